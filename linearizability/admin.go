@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// The specification knows what administrators do to accounts and devices. It does not know who is one, nor which invites
-// are good: operators need not record that. Refusals for these reasons are outside it.
+// The specification knows what administrators do to accounts and devices. It does not know who is one, nor which
+// invites are good: operators need not record that. Refusals for these reasons are outside it.
 
 // The kinds of OpAdmin. Of these, all but AdminInvite, AdminRevoke, AdminProfile and AdminDropFile have a Name.
 const (
@@ -22,20 +22,27 @@ const (
 	AdminRevoke  = "revoke"  // an invite
 	AdminProfile = "profile" // any account changes its own; no recorded answer shows that
 
-	AdminDropFile = "drop-file" // any account removes an upload of its own. The specification knows files only as lines in a body
+	// any account removes an upload of its own. The specification knows files only as lines in a body
+	AdminDropFile = "drop-file"
 )
 
-// AdminOther is the kind of any command that changes neither the order of messages nor who may read them. To is the command's name.
-// The specification knows only that it needs a device that is open and not fenced, and that it uses up a number.
+// AdminOther is the kind of any command that changes neither the order of messages nor who may read them. To is the
+// command's name. The specification knows only that it needs a device that is open and not fenced, and that it uses up
+// a number.
 const AdminOther = "other"
 
-var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset, AdminDelete, AdminSet,
-	AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminRevoke, AdminEndDevice, AdminEndDevices, AdminResetLink, AdminManageRoom,
+var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset,
+	AdminDelete, AdminSet,
+	AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminRevoke, AdminEndDevice, AdminEndDevices,
+	AdminResetLink, AdminManageRoom,
 	AdminProfile, AdminMakeGuest, AdminInviteGuest, AdminDropFile, AdminNotify, AdminUnsubscribe,
-	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever, AdminRevokeHook, AdminCreateBot, AdminBotToken,
-	AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel, AdminImportBegin, AdminImportPrivate, AdminImportMessage,
+	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever, AdminRevokeHook,
+	AdminCreateBot, AdminBotToken,
+	AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel, AdminImportBegin, AdminImportPrivate,
+	AdminImportMessage,
 	AdminImportNotice, AdminImportFinish, AdminImportArchived, AdminOther, AdminAgeByDate, AdminAgeFromImport,
-	AdminOffboard, AdminTakeHook, AdminImportLate, AdminImportEdit, AdminLink, AdminUnlink, RoomAutoJoin, RoomNoAutoJoin,
+	AdminOffboard, AdminTakeHook, AdminImportLate, AdminImportEdit, AdminLink, AdminUnlink,
+	RoomAutoJoin, RoomNoAutoJoin,
 	AdminCreateUserGroup, AdminRenameUserGroup, AdminDeleteUserGroup, AdminChangeUserGroup}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
@@ -109,7 +116,8 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return outcome{code: codeYourself}
 	case st.adminKind() == AdminBotToken && !sp.isBot(acct):
 		return outcome{code: codeNotBot}
-	case st.adminKind() == AdminBotToken && s.accounts[acct].token == st.body, st.isKind(AdminUnlink) && !s.accounts[acct].linked:
+	case st.adminKind() == AdminBotToken && s.accounts[acct].token == st.body,
+		st.isKind(AdminUnlink) && !s.accounts[acct].linked:
 		return outcome{account: nobody}
 	case st.isKind(AdminReset, AdminResetLink) && sp.isBot(acct):
 		return outcome{code: codeIsBot}

@@ -13,7 +13,8 @@ func TestAdministration(t *testing.T) {
 		text string
 		want Verdict
 	}{
-		{suspended + "d2 passwd ! E_NO_SESSION @13; d3 login bob ! E_SUSPENDED @15; d1 send bob m1 = 11,12#1 @16", Pass},
+		{suspended + "d2 passwd ! E_NO_SESSION @13; d3 login bob ! E_SUSPENDED @15; d1 send bob m1 = 11,12#1 @16",
+			Pass},
 		{suspended + "d2 passwd = @14", Illegal},
 		{suspended + "d3 login! bob = 12 2 0 @14", Illegal},
 		{suspended + "d1 admin resume BOB = @14; d3 login bob = 12 2 0 @15", Pass},
@@ -50,7 +51,8 @@ func TestAdministration(t *testing.T) {
 	}
 }
 
-// Ending a device and using a reset link close the devices that they should, with their leases and feeds, and no others.
+// Ending a device and using a reset link close the devices that they should, with their leases and feeds,
+// and no others.
 func TestEndedDevicesAndResetLinks(t *testing.T) {
 	const phone = "d3 login bob = 12 1 0 @13;"
 	for _, test := range []struct {
@@ -67,8 +69,11 @@ func TestEndedDevicesAndResetLinks(t *testing.T) {
 		{multi(), phone + "operator admin end-devices bob = @14; d3 passwd = @15", Illegal},
 		{multi(), phone + "a: d2 admin end-devices -; b: d3 admin end-devices -; a = @14; b = @15", Illegal},
 		{multi(), phone + "a: d2 admin end-devices -; a info; d3 passwd = @14; d3 passwd ! E_NO_SESSION @16", Pass},
-		{multi(), phone + "sub 1 d3 0; d2 admin end-devices - = @14; d1 send bob m1 = 11,12#1 @15; phase drained", Pass},
-		{multi(), "a: d9 login bob; a fail;" + phone + "sub 1 d3 0; d3 admin end-device - d2 = @14; d1 send bob m1 = 11,12#1 @15; push 1 1 @15 11,12#1 11:m1", Pass},
+		{multi(), phone + "sub 1 d3 0; d2 admin end-devices - = @14; d1 send bob m1 = 11,12#1 @15; phase drained",
+			Pass},
+		{multi(), "a: d9 login bob; a fail;" + phone +
+			"sub 1 d3 0; d3 admin end-device - d2 = @14; d1 send bob m1 = 11,12#1 @15; push 1 1 @15 11,12#1 11:m1",
+			Pass},
 		{multi(), "d1 admin reset-link bob = @13; d2 passwd = @14; d4 use-reset bob = 12 1 0 @15; d2 passwd ! E_NO_SESSION @15; d4 passwd = @16", Pass},
 		{multi(), "d4 use-reset bob = 12 1 0 @13; d2 passwd = @14", Illegal},
 		{multi(), "d4 use-reset bob ! E_NO_SUCH_RESET @13;" + strings.Repeat("d2 list x - 5 = @13;", 20), Pass},
@@ -78,8 +83,10 @@ func TestEndedDevicesAndResetLinks(t *testing.T) {
 		{never0, "d1 admin end-device bob d2 = @13; d3 login bob = 12 2 0 @14", Pass},
 		{never0, "d1 admin end-device bob d2 = @13; d3 login bob ! E_LOGGED_IN_ELSEWHERE @14", Illegal},
 		{never0, "d1 admin suspend bob = @13; d1 admin reset-link bob = @14", Illegal},
-		{never0, bothInRoom + "d1 room leave #ops = 13#3 uid=11 @17; operator admin manage-room bob 13 = @18; d2 room members #ops = room=13 names=@Bob @18", Pass},
-		{never0, bothInRoom + "d1 room leave #ops = 13#3 uid=11 @17; operator admin manage-room - 13 = @18; d2 room send #ops body=x = 13#4 @19", Illegal},
+		{never0, bothInRoom +
+			"d1 room leave #ops = 13#3 uid=11 @17; operator admin manage-room bob 13 = @18; d2 room members #ops = room=13 names=@Bob @18", Pass},
+		{never0, bothInRoom +
+			"d1 room leave #ops = 13#3 uid=11 @17; operator admin manage-room - 13 = @18; d2 room send #ops body=x = 13#4 @19", Illegal},
 		{never0, bothInRoom + "operator admin manage-room - 13 = @18", Illegal},
 	} {
 		for _, meta := range []Meta{test.meta, withoutPositions(test.meta)} {
@@ -88,13 +95,15 @@ func TestEndedDevicesAndResetLinks(t *testing.T) {
 			}
 		}
 	}
-	shown := phone + "sub 1 d3 0; d2 admin end-device - d3 = @14; d1 send bob m1 = 11,12#1 @15; push 1 1 @15 11,12#1 11:m1"
+	shown := phone +
+		"sub 1 d3 0; d2 admin end-device - d3 = @14; d1 send bob m1 = 11,12#1 @15; push 1 1 @15 11,12#1 11:m1"
 	if r := checkFile(t, multi(), annAndBob+shown); r.Verdict <= Unknown {
 		t.Errorf("the feed of an ended device goes on: %v", r)
 	}
 }
 
-// A command that the judge knows only by name needs an open device that is not fenced. Any other refusal of it is believed.
+// A command that the judge knows only by name needs an open device that is not fenced. Any other refusal
+// of it is believed.
 func TestOtherCommands(t *testing.T) {
 	calls := "" // a history cannot pass if many of its calls are refused for reasons outside the specification
 	for i := range 20 {

@@ -1,6 +1,7 @@
 package linearizability
 
-// The specification of blocks, written from docs/reference/protocol.md. What a block keeps out of a feed is in feedblocked.go.
+// The specification of blocks, written from docs/reference/protocol.md. What a block keeps out of a feed is in
+// feedblocked.go.
 
 const (
 	codeBlocked    = "E_BLOCKED"
@@ -10,8 +11,9 @@ const (
 
 func (o *operation) changesBlock() bool { return o.op == opBlock || o.op == opUnblock }
 
-// hasAllChanges says that no block, unblock or change of a setting is missing. Browsers record nothing, so any other history may lack
-// one, and their refusals are neither demanded nor judged there. Only the simulator writes the log's entries, and it records everybody.
+// hasAllChanges says that no block, unblock or change of a setting is missing. Browsers record nothing, so any other
+// history may lack one, and their refusals are neither demanded nor judged there. Only the simulator writes the log's
+// entries, and it records everybody.
 func (r *record) hasAllChanges() bool { return r.whole || len(r.entries) > 0 }
 
 // modelsBlock says that o was refused with a code about blocks, and that the specification knows when it is.
@@ -73,7 +75,8 @@ func (sp *spec) unblock(s *state, st *step) outcome {
 	return outcome{account: other}
 }
 
-// blocksPartner says that the caller surely blocks the other one of a direct conversation. A block ends with that account.
+// blocksPartner says that the caller surely blocks the other one of a direct conversation. A block ends
+// with that account.
 func (x *roomStep) blocksPartner() bool {
 	if !x.me.blocks || !x.st.in.hasAllChanges() {
 		return false

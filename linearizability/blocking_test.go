@@ -26,7 +26,8 @@ func TestBlockRefusals(t *testing.T) {
 		{talked + "d1 room edit to=bob seq=1 body=x", "! E_BLOCKED", "= 13#1"},
 		{talked + "d1 room react to=bob seq=1 body=x", "! E_BLOCKED", "= 13#1"},
 		{talked + "d1 room unsend to=bob seq=1", "= 13#1", "! E_BLOCKED"},
-		{talked + "d1 room mark-read to=bob seq=1 = 13#1 @15; d2 delete = @16; d1 room edit room=13 seq=1 body=x", "= 13#1", "! E_BLOCKED"},
+		{talked + "d1 room mark-read to=bob seq=1 = 13#1 @15; d2 delete = @16; d1 room edit room=13 seq=1 body=x",
+			"= 13#1", "! E_BLOCKED"},
 		{talked + "d1 room report to=bob seq=1", "! E_YOURSELF", "= 13#1"},
 		{talked + "d2 room report to=ann seq=1", "= 13#1", "! E_YOURSELF"},
 	})

@@ -10,12 +10,13 @@ import (
 	"time"
 )
 
-// Clients do not see the log, so their histories have no call for the delivery of a scheduled message. This file adds those calls,
-// and scheduled.go judges them like any other:
+// Clients do not see the log, so their histories have no call for the delivery of a scheduled message. This file adds
+// those calls, and scheduled.go judges them like any other:
 //
-//   - A message that a page or a push shows, and that only one item can explain, is a delivery with an answer. It happens between
-//     the call that made the item and the first sight of the message.
-//   - Where a conversation has numbers that nothing explains, each item that may go there gets deliveries without an answer.
+//   - A message that a page or a push shows, and that only one item can explain, is a delivery with an answer. It
+//     happens between the call that made the item and the first sight of the message.
+//   - Where a conversation has numbers that nothing explains, each item that may go there gets deliveries
+//     without an answer.
 //
 // An item that merely waits thus adds nothing to search.
 
@@ -87,10 +88,13 @@ func (f *scheduledFacts) addCommand(o *operation) {
 // sourcesOf lists the items that may have been delivered as this message.
 func (f *scheduledFacts) sourcesOf(message string) (list []*scheduled) {
 	list = f.byText[message]
-	if _, text, _ := strings.Cut(message, ": "); strings.HasPrefix(message, reminderPrefix) || strings.HasPrefix(message, aboutPrefix) {
+	if _, text, _ := strings.Cut(message, ": "); strings.HasPrefix(message, reminderPrefix) ||
+		strings.HasPrefix(message, aboutPrefix) {
 		list = slices.Concat(list, f.byText[text])
 	}
-	return slices.DeleteFunc(slices.Clone(list), func(c *scheduled) bool { return !c.mayBeDeliveredAs(message, forever) })
+	return slices.DeleteFunc(slices.Clone(list), func(c *scheduled) bool {
+		return !c.mayBeDeliveredAs(message, forever)
+	})
 }
 
 // mayBeDeliveredAs says whether the item may have been delivered as this message by a time.
@@ -158,7 +162,8 @@ func (r *record) noteScheduled() {
 	r.rooms = newRoomFacts(slices.Concat(r.ops, f.sends))
 }
 
-// addSends notes a delivery as a send. That has no answer if its item is in doubt, or its direct conversation is not known.
+// addSends notes a delivery as a send. That has no answer if its item is in doubt, or its direct
+// conversation is not known.
 func (f *scheduledFacts) addSends(o *operation) {
 	items := f.named(o)
 	for _, c := range items {
@@ -196,8 +201,8 @@ type inference struct {
 	unseen map[family][]*scheduled // the item of each delivery without an answer so far
 }
 
-// A family is items that no answer tells apart. Whatever one of them explains, an earlier one does too, so only the first few
-// are searched, and only in their order.
+// A family is items that no answer tells apart. Whatever one of them explains, an earlier one does too, so only the
+// first few are searched, and only in their order.
 type family struct {
 	single       uint64 // id of its call, for an item that is like no other
 	device       int32
@@ -258,7 +263,8 @@ func (in *inference) shownMessages(yield func(shownMessage) bool) {
 	for _, o := range in.ops {
 		for i := 0; o.ok() && i < len(o.ans.Rows); i++ {
 			row := &o.ans.Rows[i]
-			m := shownMessage{spot{o.conv, o.ans.Room, row.Seq}, o.ans.words[i], row.From, in.deviceUID[o.device], row.Pos, o.ret}
+			m := shownMessage{spot{o.conv, o.ans.Room, row.Seq}, o.ans.words[i], row.From,
+				in.deviceUID[o.device], row.Pos, o.ret}
 			if !row.Edited && !yield(m) {
 				return
 			}
@@ -288,7 +294,8 @@ func (at spot) mayBeSame(other spot) bool {
 	return at.seq == other.seq && !differ(uint64(at.conv), uint64(other.conv)) && !differ(at.room, other.room)
 }
 
-// deliveries returns the calls that the history lacks: first those for the messages that it shows, then those for its open numbers.
+// deliveries returns the calls that the history lacks: first those for the messages that it shows, then those for its
+// open numbers.
 func (in *inference) deliveries() []*operation {
 	for m := range in.shownMessages {
 		settled := in.explain(m)
@@ -310,7 +317,8 @@ func (in *inference) deliveries() []*operation {
 	return in.found
 }
 
-// explain adds the delivery of a message, if it must be one. It returns false if a delivery without an answer may be needed for it.
+// explain adds the delivery of a message, if it must be one. It returns false if a delivery without an answer may be
+// needed for it.
 func (in *inference) explain(m shownMessage) (settled bool) {
 	message := in.words.at(m.body)
 	verb := RoomDeliver
@@ -437,7 +445,8 @@ func (in *inference) noteNumbers() {
 		switch {
 		case o.unknown():
 		case !o.ok():
-			findsMessage := o.op == opRoom && !o.concernsItem() && o.code() != codeNoSuchMessage && o.code() != codeNoSuchRoom
+			findsMessage := o.op == opRoom && !o.concernsItem() && o.code() != codeNoSuchMessage &&
+				o.code() != codeNoSuchRoom
 			reach(spot{room: o.roomID, seq: uint64(bit(findsMessage)) * max(o.seq, o.root)}, o.ret)
 		case o.op == opSend || o.op == opHistory || o.op == opRoom:
 			at := o.spot()
@@ -459,7 +468,8 @@ func (in *inference) noteNumbers() {
 // mostUnseen bounds the unseen deliveries of one item. The search would not get through so many.
 const mostUnseen = 1000
 
-// addUnseen gives an item the deliveries and notices that may be needed. open counts by conversation the numbers that nothing explains.
+// addUnseen gives an item the deliveries and notices that may be needed. open counts by conversation the numbers that
+// nothing explains.
 func (in *inference) addUnseen(c *scheduled, open map[spot]uint64) {
 	if c.verb == RoomEndStatus {
 		return

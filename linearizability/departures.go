@@ -6,12 +6,13 @@ import (
 	"strings"
 )
 
-// The specification of departures, written from docs/admin/offboarding.md. It assumes that administrators got the tokens of bots at
-// feature level 8: of older ones a server does not know the holder.
+// The specification of departures, written from docs/admin/offboarding.md. It assumes that administrators got the
+// tokens of bots at feature level 8: of older ones a server does not know the holder.
 
 // More kinds of OpAdmin.
 const (
-	// AdminOffboard has Name and UID, and To, who takes over. Body has some of the words end-hooks, keep-tokens and archive-rooms.
+	// AdminOffboard has Name and UID, and To, who takes over. Body has some of the words end-hooks, keep-tokens and
+	// archive-rooms.
 	AdminOffboard = "offboard"
 	AdminTakeHook = "take-hook" // UID, and To, the new token or none; the room's owners may give it too
 )
@@ -25,8 +26,8 @@ func (r *room) hasOwner(s *state) bool {
 	return slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner && !s.accounts[m.account].suspended })
 }
 
-// mayFollowSuspension says that o manages another's room, that no command has changed its owners, and that the creator's device is not
-// used afterwards. An operator may have suspended the creator, which no client records.
+// mayFollowSuspension says that o manages another's room, that no command has changed its owners, and that the
+// creator's device is not used afterwards. An operator may have suspended the creator, which no client records.
 func (ev *evidence) mayFollowSuspension(o *operation) bool {
 	created := ev.rooms.began[o.ans.Room]
 	if !o.manages() || created == nil || !created.creates() || ev.deviceUID[o.device] == ev.deviceUID[created.device] {
@@ -123,7 +124,8 @@ func (sp *spec) takeHook(s *state, st *step) outcome {
 		return outcome{code: codeNoSuchHook}
 	}
 	a := s.accounts[hook]
-	if _, isMember := s.room(a.room).member(me); st.byOperator() || (st.body != 0 && s.room(a.room).private && !isMember) {
+	if _, isMember := s.room(a.room).member(me); st.byOperator() ||
+		(st.body != 0 && s.room(a.room).private && !isMember) {
 		return outcome{code: codeNotAllowed}
 	}
 	a.maker = me

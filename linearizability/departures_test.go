@@ -23,12 +23,13 @@ func TestDepartureAnswers(t *testing.T) {
 		{postedP1 + "d2 admin suspend ann = @19; d2 admin take-hook - uid=17 = @20;" + post, "= 13#6", "! E_SUSPENDED"},
 		{postedP1 + "d1 admin take-hook - uid=17 to=token-c = @19;" + post, "! E_NO_SUCH_HOOK", "= 13#6"},
 		{bothInRoom + "d2 admin suspend ann = @19; d2 room archive #ops", "= 13#4", "= 13#5"},
-		{bothInRoom + "operator admin clean ann = last=1 @18;" + members, "= room=13 names=@ann,Bob", "! E_NO_SUCH_ROOM"},
+		{bothInRoom + "operator admin clean ann = last=1 @18;" + members, "= room=13 names=@ann,Bob",
+			"! E_NO_SUCH_ROOM"},
 	})
 }
 
-// Clients do not record that an operator has suspended an owner. So a room that somebody takes over is no proof of a fault,
-// unless the owner's device is still open, or the history has everything.
+// Clients do not record that an operator has suspended an owner. So a room that somebody takes over is no proof of a
+// fault, unless the owner's device is still open, or the history has everything.
 func TestRoomTakenOverAfterUnrecordedSuspension(t *testing.T) {
 	const takenOver = bothInRoom + "d2 room promote #ops name=bob = 13#3 uid=12 @18;"
 	judgeBothWays(t, takenOver, Unknown, RulePart)

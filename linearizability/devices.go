@@ -2,8 +2,8 @@ package linearizability
 
 import "slices"
 
-// The specification of ending devices, of reset links, and of what an operator does to a room. It does not know which links are
-// good. The use of one is an OpLogin with Takeover and CloseOthers.
+// The specification of ending devices, of reset links, and of what an operator does to a room. It does not know which
+// links are good. The use of one is an OpLogin with Takeover and CloseOthers.
 
 // More kinds of OpAdmin. The first two are for any account: an empty Name means the caller's own.
 const (
@@ -77,7 +77,8 @@ func (sp *spec) manageRoom(s *state, st *step) outcome {
 		return outcome{code: codeNotMember}
 	case !live, appoints && m.owner:
 		return outcome{}
-	case r.hasOwner(s), st.code() == codeNotAllowed && slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner }):
+	case r.hasOwner(s), st.code() == codeNotAllowed &&
+		slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner }):
 		return outcome{code: codeNotAllowed}
 	case appoints:
 		m.owner = true

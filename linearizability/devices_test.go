@@ -27,9 +27,13 @@ func TestDevicesThatOthersClose(t *testing.T) {
 		{multi(), taken + "d3 passwd ! E_NO_SESSION @15; d1 passwd = @16", Pass},
 		{multi(), taken + "d3 passwd = @15; d1 passwd ! E_NO_SESSION @16", Pass},
 		{multi(), taken + "d3 passwd ! E_NO_SESSION @15", Pass},
-		{multi(), two + "sub 1 d3 0; d4 login! ann = 11 1 0 @14; d1 passwd = @15; d2 send ann m1 = 11,12#1 @16; phase drained", Pass},
+		{multi(), two +
+			"sub 1 d3 0; d4 login! ann = 11 1 0 @14; d1 passwd = @15; d2 send ann m1 = 11,12#1 @16; phase drained",
+			Pass},
 		{multi(), taken + "d4 logout = @15; d5 login ann = 11 1 0 @16", Pass},
-		{multi(), taken + "d1 passwd = @15; d5 login! ann = 11 1 0 @16; d1 passwd ! E_NO_SESSION @17; d3 passwd ! E_NO_SESSION @18", Pass},
+		{multi(), taken +
+			"d1 passwd = @15; d5 login! ann = 11 1 0 @16; d1 passwd ! E_NO_SESSION @17; d3 passwd ! E_NO_SESSION @18",
+			Pass},
 		{multi(), taken + "d1 passwd = @15; d3 passwd = @16", Illegal},
 		{multi(), taken + "d1 passwd ! E_NO_SESSION @15; d3 passwd ! E_NO_SESSION @16", Illegal},
 		{multi(), taken + "d3 passwd = @15; d3 passwd ! E_NO_SESSION @16", Illegal},

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// The specification of erasure, written from core/chat/rules/erasure.md: removing and reporting a message, deleting a room, and erasing an
-// account. A message that has lost its text is like one that was taken back. retention.go has the messages that go by age.
+// The specification of erasure, written from core/chat/rules/erasure.md: removing and reporting a message, deleting a
+// room, and erasing an account. A message that has lost its text is like one that was taken back. retention.go has the
+// messages that go by age.
 
 // More kinds of OpRoom. They also work in a direct conversation, and their answers have the Seq of their calls.
 const (
@@ -25,7 +26,8 @@ const (
 	codeNoSuchReport = "E_NO_SUCH_REPORT"
 	codeNotConfirmed = "E_NOT_CONFIRMED"
 
-	warningRoom = "#parley" // the servers' own, where they tell administrators of reports and faults. It is outside the specification
+	// the servers' own, where they tell administrators of reports and faults. It is outside the specification
+	warningRoom = "#parley"
 )
 
 func (c roomCall) moderates() bool { return c.is(RoomRemoveMessage, RoomReport, RoomDismiss) }
@@ -85,7 +87,8 @@ func (x *roomStep) moderate() string {
 	st := x.st
 	x.seq = st.seq
 	code := x.find()
-	seesReports := (x.admin && st.verb == RoomRemoveMessage) || st.verb == RoomDismiss // E_NOT_ADMIN is outside the specification
+	// E_NOT_ADMIN is outside the specification
+	seesReports := (x.admin && st.verb == RoomRemoveMessage) || st.verb == RoomDismiss
 	reported := seesReports && ((code == "" && r.isReported(x.s, st.seq)) || x.findReported())
 	switch {
 	case st.verb == RoomDismiss:
@@ -168,7 +171,9 @@ func (sp *spec) deleteRoom(s *state, st *step) outcome {
 
 // eraseUser executes an AdminErase.
 func (sp *spec) eraseUser(s *state, st *step) outcome {
-	acct := sp.withUID(s, st, func(acct int32) bool { return s.accounts[acct].life != unborn && sp.signups[acct].key == st.key })
+	acct := sp.withUID(s, st, func(acct int32) bool {
+		return s.accounts[acct].life != unborn && sp.signups[acct].key == st.key
+	})
 	switch {
 	case acct == nobody:
 		return outcome{code: codeNoSuchUser}

@@ -2,7 +2,8 @@ package linearizability
 
 import "slices"
 
-// The rules for erasure in feeds. A push shows its message as it is when the server sends it, so two pushes of one event may differ.
+// The rules for erasure in feeds. A push shows its message as it is when the server sends it, so two pushes of one
+// event may differ.
 
 // The kinds of pushes that stand for a message or an edit, once the message is erased with all before it.
 const (
@@ -53,15 +54,18 @@ func (w *follower) erasedShown(f *feed, e *push) {
 	}
 	now := instant{t: w.later(e.T)}
 	expires := func(o *operation) bool {
-		covers := o.adminKind() == AdminRetention || (o.adminKind() == AdminRoomRetention && w.rooms.mayHaveRetentionOf(e.Room, o.roomID))
+		covers := o.adminKind() == AdminRetention ||
+			(o.adminKind() == AdminRoomRetention && w.rooms.mayHaveRetentionOf(e.Room, o.roomID))
 		return covers && o.seconds != 0 && (sent == nil || w.mayHavePassed(o.seconds, instant{t: sent.call}, now))
 	}
 	if !w.mayBeDeleted(e.Room, now.t) && (!w.anyErasure(now.t, expires) || w.logKeeps(e, now)) {
-		w.wrong(RuleFeedErased, f, e, sent, "event %d says that message %d is erased, and no deletion or retention explains that", e.N, e.Seq)
+		w.wrong(RuleFeedErased, f, e, sent,
+			"event %d says that message %d is erased, and no deletion or retention explains that", e.N, e.Seq)
 	}
 }
 
-// logKeeps says that by the certified log no retention can have erased the message of a push. That takes a place for every command.
+// logKeeps says that by the certified log no retention can have erased the message of a push. That takes a place for
+// every command.
 func (w *follower) logKeeps(e *push, by instant) bool {
 	if w.l == nil || !w.l.complete {
 		return false
@@ -85,7 +89,8 @@ func (w *follower) passErased(f *feed, e *push) {
 	case !known || at.vague:
 		w.progress[e.Room] = roomProgress{round: w.round, member: true, seq: max(at.seq, e.Seq), vague: true}
 	case !at.member:
-		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member", e.N, w.roomName(e.Room))
+		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member",
+			e.N, w.roomName(e.Room))
 	default:
 		if e.Seq > w.rooms.late.past(e.Room, at.seq)+1 {
 			w.roomGap(f, e, at.seq+1)
@@ -94,11 +99,13 @@ func (w *follower) passErased(f *feed, e *push) {
 	}
 }
 
-// mayBeLeftOut says that a direct message may have expired, and may thus be missing from the feed of a client below feature level 7.
-// Such a client gets words in place of an erased message, and a catch-up without the erased ones.
+// mayBeLeftOut says that a direct message may have expired, and may thus be missing from the feed of a client below
+// feature level 7. Such a client gets words in place of an erased message, and a catch-up without the erased ones.
 func (w *follower) mayBeLeftOut(o *operation) bool {
 	mayBeOlder := w.upgraded || (len(w.deferred) > 0 && w.deviceUID[o.device] == w.uid)
-	return mayBeOlder && w.anyErasure(forever, func(set *operation) bool { return set.adminKind() == AdminRetention && set.seconds != 0 })
+	return mayBeOlder && w.anyErasure(forever, func(set *operation) bool {
+		return set.adminKind() == AdminRetention && set.seconds != 0
+	})
 }
 
 // seenErased is what one stream has shown to be erased. It has one server, whose state only moves on.
@@ -132,6 +139,8 @@ func (w *follower) staysErased(f *feed, e *push, seen *seenErased) {
 		seen.texts[at] = true
 		seen.authors[e.From] = seen.authors[e.From] || len(w.commands.edits[e.Seq]) == 0
 	case seen.texts[at] || seen.authors[e.From] || e.Seq <= seen.through[in]:
-		w.wrong(RuleFeedErased, f, e, nil, "event %d shows %s as message %d, after this feed has shown that it is erased", e.N, quoted(f.body(e)), e.Seq)
+		w.wrong(RuleFeedErased, f, e, nil,
+			"event %d shows %s as message %d, after this feed has shown that it is erased",
+			e.N, quoted(f.body(e)), e.Seq)
 	}
 }

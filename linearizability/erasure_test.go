@@ -34,7 +34,8 @@ func TestErasureAnswers(t *testing.T) {
 			"= room=13 3:11:* last=3", "= room=13 3:11:m2 last=3"},
 
 		{annToBob + "d2 room remove-message to=ann seq=1", "! E_NOT_ALLOWED", "= 13#1"},
-		{bobReports + "d3 room remove-message 13#1 = 13#1 @22; d2 history 11,12 0 9", "= 1:11:* 2:11:m2 last 2", "= 1:11:m1 2:11:m2 last 2"},
+		{bobReports + "d3 room remove-message 13#1 = 13#1 @22; d2 history 11,12 0 9", "= 1:11:* 2:11:m2 last 2",
+			"= 1:11:m1 2:11:m2 last 2"},
 		{bobReports + "d3 room remove-message 13#2", "! E_NO_SUCH_ROOM", "= 13#2"},
 		{bobReports + "d3 room dismiss 13#1", "= 13#1", "! E_NO_SUCH_REPORT"},
 		{bobReports + "d3 room dismiss 13#1 = 13#1 @22; d3 room remove-message 13#1", "! E_NO_SUCH_ROOM", "= 13#1"},
@@ -46,14 +47,16 @@ func TestErasureAnswers(t *testing.T) {
 		{opsDeleted + "operator admin delete-room - room=13 to=#ops", "=", "! E_NO_SUCH_ROOM"},
 		{opsDeleted + "operator admin keep-forever - room=13", "! E_NO_SUCH_ROOM", "="},
 		{bothInRoom + "operator admin delete-room - room=13 to=#dev", "! E_NOT_CONFIRMED", "="},
-		{"a: d1 room create #ops; a info; d2 room create #ops ! E_NAME_TAKEN @14; operator admin delete-room - room=0 to=#dev", "! E_NO_SUCH_ROOM", "! E_NOT_CONFIRMED"},
+		{"a: d1 room create #ops; a info; d2 room create #ops ! E_NAME_TAKEN @14; operator admin delete-room - room=0 to=#dev",
+			"! E_NO_SUCH_ROOM", "! E_NOT_CONFIRMED"},
 		{privateGeneral + "d1 delete = @15; operator admin delete-room - room=14 to=#general", "=", "! E_NO_SUCH_ROOM"},
 		{bobReports + "operator admin delete-room - room=13 to=#ops", "! E_NO_SUCH_ROOM", "="},
 
 		{bothInRoom + annErased + readOps, "= room=13 3:11:* last=3", "= room=13 3:11:m2 last=3"},
 		{annToBob + "d1 delete erase = @15; d2 history 11,12 0 9", "= 1:11:* 2:11:* last 2", "= 1:11:* 2:11:m2 last 2"},
 		{annToBob + "d1 delete = @15; d2 history 11,12 0 9", "= 1:11:m1 2:11:m2 last 2", "= 1:11:* 2:11:* last 2"},
-		{annToBob + "d2 delete erase = @15; d1 history 11,12 0 9", "= 1:11:m1 2:11:m2 last 2", "= 1:11:* 2:11:* last 2"},
+		{annToBob + "d2 delete erase = @15; d1 history 11,12 0 9", "= 1:11:m1 2:11:m2 last 2",
+			"= 1:11:* 2:11:* last 2"},
 		{annErased + "d1 send bob m1", "! E_NO_SESSION", "= 11,12#1"},
 		{annErased + "d2 list - - 9", "= Bob", "= ann Bob"},
 		{"d1 delete = @15; d3 signup ann = 20 @20;" + annErased + "d3 send bob m1", "= 12,20#1", "! E_NO_SESSION"},
@@ -80,15 +83,18 @@ func TestRetentionAnswers(t *testing.T) {
 		{annToBob + cluster + "d1 room edit to=bob seq=1 body=x ! E_NO_SUCH_MESSAGE @21;" + read, onlyM2, both},
 		{annToBob + cluster + read + onlyM2 + " @21; d1 send bob r root=1", "! E_NO_SUCH_MESSAGE", "= 11,12#3"},
 		{annToBob + cluster + "d1 send bob r root=1 ! E_NO_SUCH_MESSAGE @21;" + read, onlyM2, both},
-		{annToBob + cluster + "operator admin retention - = @21; d1 send bob m3 = 11,12#3 @22;" + read, "= 3:11:m3 last 3 first=3", "= last 3 first=4"},
-		{bobReports + "operator admin retention - seconds=9 = @22; d3 room dismiss 13#1 ! E_NO_SUCH_REPORT @23;" + read, onlyM2, both},
+		{annToBob + cluster + "operator admin retention - = @21; d1 send bob m3 = 11,12#3 @22;" + read,
+			"= 3:11:m3 last 3 first=3", "= last 3 first=4"},
+		{bobReports + "operator admin retention - seconds=9 = @22; d3 room dismiss 13#1 ! E_NO_SUCH_REPORT @23;" + read,
+			onlyM2, both},
 		{inOps + readOps + opsGone + " @21;" + readOps, opsGone, opsKept},
 		{inOps + "d2 room summary #ops", "= 13#3 first=4 last=3", "= 13#2 first=4 last=3 unread=1"},
 		{publicRoom + cluster + "d2 room summary #ops", "= 13#0 first=3 last=2", "= 13#2 first=3 last=2"},
 		{inOps + "d1 send bob m1 = 11,12#1 @21;" + read, "= 1:11:m1 last 1", "= last 1 first=2"},
 		{bothInRoom + "operator admin keep-forever - room=13 = @19;" + cluster + readOps, opsKept, opsGone},
 		{bothInRoom + readOps, opsKept, "= room=13 3:11:m2 first=2 last=3"},
-		{inOps + "d1 room send #ops body=r root=3 = 13#4 @21; d2 room thread #ops root=3", "= room=13 4:11:r:3 first=4 last=4", "= room=13 4:11:r:3 last=4"},
+		{inOps + "d1 room send #ops body=r root=3 = 13#4 @21; d2 room thread #ops root=3",
+			"= room=13 4:11:r:3 first=4 last=4", "= room=13 4:11:r:3 last=4"},
 	})
 }
 
@@ -114,8 +120,10 @@ func TestRetentionErasesNothingEarly(t *testing.T) {
 		{timed, aged + read + "= 2:11:m2 last 2 first=2 @16", Pass},
 		{timed, aged + read + "= last 2 first=3 @16", Illegal},
 		{withoutPositions(timed), aged + read + "= last 2 first=3 @16", Illegal},
-		{timed, aged + "operator admin retention - seconds=60 = @16; wait 9s;" + read + "= 2:11:m2 last 2 first=2 @17", Pass},
-		{timed, aged + "operator admin retention - seconds=60 = @16; wait 9s;" + read + "= last 2 first=3 @17", Illegal},
+		{timed, aged + "operator admin retention - seconds=60 = @16; wait 9s;" + read + "= 2:11:m2 last 2 first=2 @17",
+			Pass},
+		{timed, aged + "operator admin retention - seconds=60 = @16; wait 9s;" + read + "= last 2 first=3 @17",
+			Illegal},
 		{timed, set + importGone, Illegal},
 		{timed, byDate + importGone, Pass},
 		{timed, byDate + "operator admin age-from-import - = @15;" + importGone, Illegal},
@@ -125,7 +133,8 @@ func TestRetentionErasesNothingEarly(t *testing.T) {
 		{never0, "a: " + read + ";" + log + "a = 2:11:m2 last 2 first=2 @16", Pass},
 		{never0, "a: " + read + ";" + log + "a = last 2 first=3 @16", PositionContract},
 	} {
-		if r := checkFile(t, test.meta, annAndBob+"phase whole;"+test.text); r.Verdict != test.want || strings.Contains(r.String(), "a bug") {
+		if r := checkFile(t, test.meta, annAndBob+"phase whole;"+test.text); r.Verdict != test.want ||
+			strings.Contains(r.String(), "a bug") {
 			t.Errorf("%s\nwant %v, got %v", test.text, test.want, r)
 		}
 	}
@@ -148,23 +157,30 @@ func TestErasureFeeds(t *testing.T) {
 		{opsDeleted + joined + "push 1 2 @16 room-erased 13#3; push 1 3 @17 left 13#3; phase drained", ""},
 		{opsDeleted + "phase drained", ""}, // the join was still deferred
 		{annToBob + "push 1 1 @13 11,12#1 11:m1;" + annErased + "sub 2 d2 0; push 2 1 @13 11,12#1 11:*", ""},
-		{annToBob + "push 1 1 @13 11,12#1 11:m1;" + retained + "sub 2 d2 0; push 2 1 @13 erased 11,12#1; push 2 2 @14 11,12#2 11:m2", ""},
-		{annToBob + "d1 room edit to=bob seq=1 body=x = 13#1 @15;" + retained + "push 1 1 @13 erased 11,12#1; push 1 2 @14 11,12#2 11:m2; push 1 3 @15 erased 11,12#1; phase drained", ""},
+		{annToBob + "push 1 1 @13 11,12#1 11:m1;" + retained +
+			"sub 2 d2 0; push 2 1 @13 erased 11,12#1; push 2 2 @14 11,12#2 11:m2", ""},
+		{annToBob + "d1 room edit to=bob seq=1 body=x = 13#1 @15;" + retained +
+			"push 1 1 @13 erased 11,12#1; push 1 2 @14 11,12#2 11:m2; push 1 3 @15 erased 11,12#1; phase drained", ""},
 		{toAll + retained + "push 1 1 @13 room-erased 2#1; push 1 2 @14 room-message 2#2 11:m2; phase drained", ""},
-		{bothInRoom + bobRemoved + "d1 room edit 13#3 body=x = 13#3 @18;" + joined + "push 1 2 @16 room-message 13#3 11:REPLACED*", ""},
+		{bothInRoom + bobRemoved + "d1 room edit 13#3 body=x = 13#3 @18;" + joined +
+			"push 1 2 @16 room-message 13#3 11:REPLACED*", ""},
 		{annToBob + retained + "push 1 1 @13 upgrade; push 1 2 @14 11,12#2 11:m2; phase drained", ""},
 
 		{bothInRoom + joined + "push 1 2 @16 room-message 13#3 11:REPLACED*", RuleFeedAgreement},
 		{annToBob + "push 1 1 @13 11,12#1 11:*;" + annErased, RuleFeedAgreement},
 		{bothInRoom + gotM2 + annErased + "push 1 3 @22 room-edit 13#3 11:*", RuleFeedAgreement},
-		{bothInRoom + gotM2 + "push 1 3 @17 left 13#3; operator admin delete-room - room=13 to=#ops = @17", RuleFeedAgreement},
-		{annToBob + "push 1 1 @13 11,12#1 11:m1;" + retained + "sub 2 d2 0; push 2 1 @13 erased 11,12#2", RuleFeedAgreement},
+		{bothInRoom + gotM2 + "push 1 3 @17 left 13#3; operator admin delete-room - room=13 to=#ops = @17",
+			RuleFeedAgreement},
+		{annToBob + "push 1 1 @13 11,12#1 11:m1;" + retained + "sub 2 d2 0; push 2 1 @13 erased 11,12#2",
+			RuleFeedAgreement},
 		{annToBob + "push 1 1 @13 erased 11,12#1", RuleFeedErased},
 		{annToBob + "push 1 1 @13 erased 11,12#1;" + retained, RuleFeedErased},
-		{annToBob + "d1 room create #b = 15#1 @15; operator admin room-retention - room=15 seconds=9 = @16; push 1 1 @13 erased 11,12#1", RuleFeedErased},
+		{annToBob + "d1 room create #b = 15#1 @15; operator admin room-retention - room=15 seconds=9 = @16; push 1 1 @13 erased 11,12#1",
+			RuleFeedErased},
 		{bothInRoom + joined + "push 1 2 @16 room-erased 13#3", RuleFeedErased},
 		{annToBob + annErased + "push 1 1 @13 11,12#1 11:*; push 1 2 @14 11,12#2 11:m2", RuleFeedErased},
-		{bothInRoom + editedM2 + "d1 room unsend 13#3 = 13#3 @18;" + joined + "push 1 2 @16 room-message 13#3 11:*;" + gotEdit, RuleFeedErased},
+		{bothInRoom + editedM2 + "d1 room unsend 13#3 = 13#3 @18;" + joined + "push 1 2 @16 room-message 13#3 11:*;" +
+			gotEdit, RuleFeedErased},
 		{bothInRoom + editedM2 + retained + joined + "push 1 2 @16 room-erased 13#3;" + gotEdit, RuleFeedErased},
 		{annToBob + "push 1 1 @13 upgrade; push 1 2 @14 11,12#2 11:m2", RuleFeedGap},
 		{annToBob + retained + "push 1 1 @14 erased 11,12#2", RuleFeedGap},

@@ -13,8 +13,8 @@ type blocking struct {
 	on bool
 }
 
-// noteBlocks finds out who blocked whom. Of whoever may have done so without an answer, or without a position, nothing is
-// demanded.
+// noteBlocks finds out who blocked whom. Of whoever may have done so without an answer, or without a
+// position, nothing is demanded.
 func (c *feedCheck) noteBlocks() {
 	c.blocked = map[[2]uint64][]blocking{}
 	c.unsure = map[uint64]bool{}
@@ -53,7 +53,8 @@ func (c *feedCheck) hears(uid uint64, o *operation) (must, mustNot bool) {
 	return !on, on
 }
 
-// mayBlockWriter is for a delivery whose writer is not known. It says that an account then blocked somebody who may be the writer.
+// mayBlockWriter is for a delivery whose writer is not known. It says that an account then blocked
+// somebody who may be the writer.
 func (c *feedCheck) mayBlockWriter(uid uint64, o *operation) bool {
 	byToken := strings.HasPrefix(o.deviceName(), TokenPrefix)
 	for pair, list := range c.blocked {

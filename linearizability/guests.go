@@ -7,8 +7,9 @@ import (
 
 // The specification of guests, written from core/chat/rules/conversations.md.
 //
-// No history says which invite a signup has used. So once there is an invite for guests, a new account's role is in doubt, and so is
-// its place in the rooms that newcomers join. It is taken for a member until an answer fits only one of the two. From then on it is held to that.
+// No history says which invite a signup has used. So once there is an invite for guests, a new account's role is in
+// doubt, and so is its place in the rooms that newcomers join. It is taken for a member until an answer fits only one
+// of the two. From then on it is held to that.
 
 // More kinds of OpAdmin. AdminPromote and AdminDemote end the role of a guest.
 const (
@@ -31,7 +32,8 @@ func (o *operation) makesGuests() bool {
 
 func (x *roomStep) isGuest() bool { return x.s.accounts[x.me.account].role == guest }
 
-// removesOwnGuest says that the caller removes a guest whom it has added. That takes feature level 8, so a refusal is believed.
+// removesOwnGuest says that the caller removes a guest whom it has added. That takes feature level 8, so
+// a refusal is believed.
 func (x *roomStep) removesOwnGuest(m member) bool {
 	mayRemove := x.st.is(RoomRemove) && x.st.code() != codeNotAllowed
 	addedByCaller := m.invited && m.inviter == x.me.account
@@ -46,7 +48,8 @@ func (sp *spec) seen(s *state, st *step, key int32) int32 {
 	return nobody
 }
 
-// sees says whether the caller may know of another account. If that depends on a membership in doubt, it returns answered.
+// sees says whether the caller may know of another account. If that depends on a membership in doubt, it
+// returns answered.
 func (sp *spec) sees(s *state, st *step, other int32, answered bool) (sees bool) {
 	me := s.devices[st.dev].account
 	if s.accounts[me].role != guest || me == other {
@@ -72,8 +75,8 @@ func (sp *spec) mayBeWarned(s *state, acct int32) bool {
 	return sp.rooms.warns && (s.accounts[acct].role != guest || slices.ContainsFunc(sp.rooms.guests, makesGuest))
 }
 
-// refusesPartner says that a guest reads its conversation with an account that it does not see. other is nobody if no account is
-// known to have the uid.
+// refusesPartner says that a guest reads its conversation with an account that it does not see. other is nobody if no
+// account is known to have the uid.
 func (sp *spec) refusesPartner(s *state, st *step, other int32) bool {
 	refused := st.code() == codeNoSuchUser
 	if other == nobody {
@@ -88,7 +91,8 @@ type doubt struct {
 	room    int32 // whether it is in the room of this number; nobody: whether it is a guest
 }
 
-// settle answers the question, unless it is answered. While nothing has changed the role or a membership, each tells the others.
+// settle answers the question, unless it is answered. While nothing has changed the role or a membership,
+// each tells the others.
 func (d doubt) settle(s *state, yes bool) {
 	a := s.accounts[d.account]
 	linked := a.role == maybeGuest
@@ -181,15 +185,17 @@ func (x *roomStep) settleMembers() {
 	for _, m := range x.room.living(x.s) {
 		if m.doubted {
 			name := x.sp.signups[m.account].userName()
-			listed := slices.ContainsFunc(x.st.ans.Names, func(shown string) bool { return strings.TrimPrefix(shown, "@") == name })
+			listed := slices.ContainsFunc(x.st.ans.Names, func(shown string) bool {
+				return strings.TrimPrefix(shown, "@") == name
+			})
 			doubt{m.account, x.room.no}.settle(x.s, listed)
 		}
 	}
 	x.room = *x.s.room(x.room.no)
 }
 
-// isOutsider says that the account of the feed surely did not join #general at its signup. That takes a certified log in which every
-// command has its place: else one without an answer may explain what looked like a guest.
+// isOutsider says that the account of the feed surely did not join #general at its signup. That takes a certified log
+// in which every command has its place: else one without an answer may explain what looked like a guest.
 func (w *follower) isOutsider() bool {
 	if signup := w.signupOf[w.uid]; signup != nil && !signup.joinsGeneral() {
 		return true

@@ -1,7 +1,8 @@
 package linearizability
 
-// The specification of later exports. They add messages to an imported conversation that has appeared, and edit its imported ones. That is
-// no event in a feed. A history has only the steps that took effect, with the numbers that their messages got.
+// The specification of later exports. They add messages to an imported conversation that has appeared, and edit its
+// imported ones. That is no event in a feed. A history has only the steps that took effect, with the numbers that their
+// messages got.
 
 // More kinds of OpAdmin.
 const (
@@ -21,7 +22,8 @@ func (sp *spec) updateImport(s *state, st *step) string {
 		s.setRoom(r)
 		return ""
 	}
-	msg := message{pos: st.at, author: sp.withUID(s, st, func(acct int32) bool { return s.accounts[acct].life != unborn }), op: st.operation}
+	msg := message{pos: st.at,
+		author: sp.withUID(s, st, func(acct int32) bool { return s.accounts[acct].life != unborn }), op: st.operation}
 	if (msg.author == nobody && st.uid != 0) || st.seq != r.last.count()+1 {
 		return "E_BAD_IMPORT"
 	}
@@ -49,7 +51,8 @@ func (sp *spec) updated(s *state, st *step) (r room, people [2]int32, found bool
 		r, found = sp.byID(s, st)
 		return r, people, found && r.importing == nil
 	}
-	if people = [2]int32{sp.find(s, c.begin.Conv[0]), sp.find(s, c.begin.Conv[len(c.begin.Conv)-1])}; people[0] == nobody || people[1] == nobody {
+	if people = [2]int32{sp.find(s, c.begin.Conv[0]),
+		sp.find(s, c.begin.Conv[len(c.begin.Conv)-1])}; people[0] == nobody || people[1] == nobody {
 		return r, people, false
 	}
 	r = sp.direct(s, people[0], people[1])

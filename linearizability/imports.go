@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// The specification of imports. An operator makes accounts, and fills hidden rooms with messages. Each such room then appears whole, as a
-// room, a group or a direct conversation. None of that is an event in a feed. A command that is repeated succeeds, and does nothing.
+// The specification of imports. An operator makes accounts, and fills hidden rooms with messages. Each such room then
+// appears whole, as a room, a group or a direct conversation. None of that is an event in a feed. A command that is
+// repeated succeeds, and does nothing.
 
 // More kinds of OpAdmin. Those that make accounts have a Name, and their answers a UID unless they are repeats.
 const (
@@ -18,11 +19,13 @@ const (
 	AdminImportBot    = "import-bot"
 	AdminImportLabel  = "import-label" // never lives: a deleted person, or a program without an account
 
-	AdminImportBegin    = "import-begin"         // To, the hidden room's name; Conv, for a direct conversation → Room, unless it is a repeat
-	AdminImportPrivate  = "import-begin-private" // the same; a direct conversation is private
-	AdminImportMessage  = "import-message"       // Room Seq Body Root Both Edited, and UID, the author; 0: the system
-	AdminImportNotice   = "import-notice"        // the same
-	AdminImportFinish   = "import-finish"        // Room; To, if it becomes a room; Names, the members' uids, an owner's with "@" before it
+	// To, the hidden room's name; Conv, for a direct conversation → Room, unless it is a repeat
+	AdminImportBegin   = "import-begin"
+	AdminImportPrivate = "import-begin-private" // the same; a direct conversation is private
+	AdminImportMessage = "import-message"       // Room Seq Body Root Both Edited, and UID, the author; 0: the system
+	AdminImportNotice  = "import-notice"        // the same
+	// Room; To, if it becomes a room; Names, the members' uids, an owner's with "@" before it
+	AdminImportFinish   = "import-finish"
 	AdminImportArchived = "import-finish-archived"
 )
 
@@ -46,7 +49,8 @@ func (o *operation) importsConversation() bool {
 
 // importCall keeps the arguments of an OpAdmin that importsConversation.
 func (w *recordWriter) importCall(o *operation, l *line) {
-	call := roomCall{roomID: l.Room, seq: l.Seq, placement: placement{l.Root, l.Both && l.Root != 0}, spelt: normal(o.text())}
+	call := roomCall{roomID: l.Room, seq: l.Seq, placement: placement{l.Root, l.Both && l.Root != 0},
+		spelt: normal(o.text())}
 	o.callDetails = &callDetails{roomCall: call, Conv: l.Conv, uid: l.UID, members: l.Names, edited: l.Edited, in: w.r}
 	if o.importsMessage() {
 		o.body = l.no[cBody]
@@ -60,7 +64,8 @@ func (o *operation) eachMember(yield func(uid uint64, part member) bool) {
 		number, owner := strings.CutPrefix(word, "@")
 		number, from, _ := strings.Cut(number, "/")
 		first, _ := strconv.ParseUint(from, 10, 64) // 0 if there is none
-		if uid, err := strconv.ParseUint(number, 10, 64); err == nil && !yield(uid, member{owner: owner, first: first}) {
+		if uid, err := strconv.ParseUint(number, 10, 64); err == nil &&
+			!yield(uid, member{owner: owner, first: first}) {
 			return
 		}
 	}
@@ -79,14 +84,16 @@ func (sp *spec) importConversation(s *state, st *step) outcome {
 			if st.ok() {
 				id = st.ans.Room
 			}
-			s.setRoom(room{no: sp.roomNo(roomKey{call: st.ID}), id: id, name: fold(st.spelt), spelt: st.spelt, archived: true,
+			s.setRoom(room{no: sp.roomNo(roomKey{call: st.ID}), id: id, name: fold(st.spelt),
+				spelt: st.spelt, archived: true,
 				private: st.adminKind() == AdminImportPrivate, creator: nobody, importing: st.operation})
 		}
 		return outcome{}
 	}
 	r, found := sp.byID(s, st)
 	switch {
-	case !found && sp.rooms.imports[st.roomID].isDirect(), found && r.importing == nil, found && st.importsMessage() && st.seq <= r.last.count():
+	case !found && sp.rooms.imports[st.roomID].isDirect(), found && r.importing == nil,
+		found && st.importsMessage() && st.seq <= r.last.count():
 		return outcome{}
 	case !found:
 		return outcome{code: codeNoSuchRoom}
@@ -122,7 +129,8 @@ func (sp *spec) finishImport(s *state, st *step, r room) string {
 		}
 		people = append(people, acct)
 		if isGroup || s.accounts[acct].life == alive {
-			r.put(member{account: acct, inviter: acct, owner: part.owner && !isGroup, first: part.first, joined: last, mark: last})
+			r.put(member{account: acct, inviter: acct, owner: part.owner && !isGroup, first: part.first,
+				joined: last, mark: last})
 		}
 	}
 	r.importing = nil
@@ -210,8 +218,8 @@ func (c imported) isPrivate() bool {
 
 func (c imported) isGeneral() bool { return c.finish != nil && fold(c.finish.spelt) == general }
 
-// mayHaveRetentionOf says whether the retention of another room may apply to a room. An imported #general takes over that of
-// the #general which it replaces.
+// mayHaveRetentionOf says whether the retention of another room may apply to a room. An imported #general takes over
+// that of the #general which it replaces.
 func (f *roomFacts) mayHaveRetentionOf(id, other uint64) bool {
 	name := f.names[other]
 	return id == other || (f.imports[id].isGeneral() && (name == "" || f.mayNameOne(name, general)))

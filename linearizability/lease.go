@@ -11,7 +11,8 @@ import (
 // leases last (Meta.LeaseMs), the checks here demand that none ended sooner. They count only renewals that surely
 // happened, so an unknown outcome never accuses a server.
 
-// clockErrorPercent is by how much a lease or a retention may be too short on the recorder's clock: a leader's clock may run fast.
+// clockErrorPercent is by how much a lease or a retention may be too short on the recorder's clock: a leader's clock
+// may run fast.
 const clockErrorPercent = 10
 
 // A logTime is the cluster time of the log from a position on.
@@ -59,7 +60,8 @@ func (ev *evidence) earlyExpiry(h *History, r *Report) {
 			shortened(dev), millis(end.ms)-millis(since), millis(ev.meta.LeaseMs))
 		illegal(r, RuleLease, end.pos, ids(last.by), "%s", text)
 		core := &Core{Rule: RuleLease, Of: ev.calls}
-		core.say(fmt.Sprintf("line %d", entryLine(h, end.pos, dev)), "%s loses its lease, at position %d, cluster time %v",
+		core.say(fmt.Sprintf("line %d", entryLine(h, end.pos, dev)),
+			"%s loses its lease, at position %d, cluster time %v",
 			shortened(dev), end.pos, millis(end.ms))
 		op := CoreOp{Line: entryLine(h, last.pos, dev), Text: shortened(dev) + " is attached to a server"}
 		if last.by != nil {
@@ -73,8 +75,8 @@ func (ev *evidence) earlyExpiry(h *History, r *Report) {
 	}
 }
 
-// lastRenewals finds for each of ev.expires the last renewal before it, or none. An entry renews no lease that is free, but
-// then a later command must have taken the one that ends.
+// lastRenewals finds for each of ev.expires the last renewal before it, or none. An entry renews no lease that is free,
+// but then a later command must have taken the one that ends.
 func (ev *evidence) lastRenewals() []renewal {
 	ends := make([][]int, len(ev.devices)) // places in ev.expires
 	for i, e := range ev.expires {

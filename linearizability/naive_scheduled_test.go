@@ -18,7 +18,8 @@ type naiveItem struct {
 
 // scheduledFlaws are those of a naive server that schedules.
 var scheduledFlaws = []string{
-	"a delivery keeps its item", "a cancellation keeps its item", "a change keeps the old text", "a user group takes no name",
+	"a delivery keeps its item", "a cancellation keeps its item", "a change keeps the old text",
+	"a user group takes no name",
 }
 
 // doItem executes a call about an item. pos is the id of a new one.
@@ -74,7 +75,8 @@ func (n *naive) tell(id, pos uint64) Event {
 	it.untold = false
 	n.items[id] = it
 	own := convID{it.writer}
-	n.convs[own] = append(n.convs[own], Row{Seq: uint64(len(n.convs[own])) + 1, Pos: pos, Body: fmt.Sprintf(naiveNotice, id)})
+	n.convs[own] = append(n.convs[own],
+		Row{Seq: uint64(len(n.convs[own])) + 1, Pos: pos, Body: fmt.Sprintf(naiveNotice, id)})
 	return Event{E: OK}
 }
 

@@ -2,8 +2,8 @@ package linearizability
 
 import "testing"
 
-// Only a member chooses the level of a conversation, and only an open device changes settings. A fenced one may still unsubscribe,
-// which leaves the lease where it is.
+// Only a member chooses the level of a conversation, and only an open device changes settings. A fenced one may still
+// unsubscribe, which leaves the lease where it is.
 func TestCommandsOfNotifications(t *testing.T) {
 	const fenced = "d3 login! bob = 12 2 0 @13;"
 	judgeAnswers(t, [][3]string{

@@ -8,11 +8,12 @@ import (
 
 // Operators and settings. Meta has the settings that a history begins with; AdminSet changes them.
 
-// Operator is the Dev of an OpAdmin that whoever runs a server gives. It has no session. Its Dseq only tells its commands apart.
+// Operator is the Dev of an OpAdmin that whoever runs a server gives. It has no session. Its Dseq only tells its
+// commands apart.
 const Operator = "operator"
 
-// The settings that the specification knows, with those of room_limits.go and setting_limits.go. The others only cause refusals that
-// are outside it.
+// The settings that the specification knows, with those of room_limits.go and setting_limits.go. The others only cause
+// refusals that are outside it.
 const (
 	setLogin        = "login-policy"
 	setMaxDevices   = "max-devices"

@@ -7,8 +7,8 @@ import (
 )
 
 // missing says what a history shows that was there before it, or that somebody did who is not in it. Of such a part no
-// verdict is possible, unless it is the server that made it up: that is so if whoever recorded knew all who took part, and
-// if the account is not older than the first command.
+// verdict is possible, unless it is the server that made it up: that is so if whoever recorded knew all who took part,
+// and if the account is not older than the first command.
 func (ev *evidence) missing() string {
 	c := newCensus(ev)
 	for _, o := range ev.ops {

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// The specification of webhooks and bots. Both are accounts that a command makes without a device. A bot lives, and logs in as people
-// do. A webhook is a label: an account that never lives, and only stands as the author of messages.
+// The specification of webhooks and bots. Both are accounts that a command makes without a device. A bot lives, and
+// logs in as people do. A webhook is a label: an account that never lives, and only stands as the author of messages.
 //
-// A post is an OpSend or a RoomSend whose Dev names a token, and whose Dseq stands for its idempotency key. A webhook's post names no room.
-// A bot's may also be another command of OpRoom, such as an edit, or one for a user group.
+// A post is an OpSend or a RoomSend whose Dev names a token, and whose Dseq stands for its idempotency key. A webhook's
+// post names no room. A bot's may also be another command of OpRoom, such as an edit, or one for a user group.
 
 // TokenPrefix begins the name of a token. No device has such a name.
 const TokenPrefix = "token-"
@@ -83,7 +83,8 @@ func (sp *spec) isBot(acct int32) bool { return sp.signups[acct].createsBot() }
 // makeAccount executes a command that asksForAccount, other than a signup.
 func (sp *spec) makeAccount(s *state, st *step, p program) outcome {
 	bearer := s.names[st.key]
-	again := bearer != nobody && st.adminKind() == AdminCreateBot && sp.isBot(bearer) && s.accounts[bearer].token == p.token
+	again := bearer != nobody && st.adminKind() == AdminCreateBot && sp.isBot(bearer) &&
+		s.accounts[bearer].token == p.token
 	switch {
 	case !st.makesAccount() && (again || st.importsAccount()), again && st.unknown():
 		return outcome{}
@@ -126,8 +127,8 @@ func (x *roomStep) createHook() string {
 	return made.code
 }
 
-// works says that an account's token is good. A webhook ends with its room, with the erasure of its label, and with a maker
-// that is deleted while it is suspended.
+// works says that an account's token is good. A webhook ends with its room, with the erasure of its label, and with a
+// maker that is deleted while it is suspended.
 func (sp *spec) works(s *state, acct int32) bool {
 	a := &s.accounts[acct]
 	if a.token == 0 || sp.isBot(acct) {
@@ -137,13 +138,15 @@ func (sp *spec) works(s *state, acct int32) bool {
 	return !a.erased && !s.room(a.room).deleted && !(maker.suspended && maker.life == dead)
 }
 
-// managedHook is the webhook that a step may change, or nobody. Anybody may succeed, who may be an administrator. An owner of the room must.
+// managedHook is the webhook that a step may change, or nobody. Anybody may succeed, who may be an administrator. An
+// owner of the room must.
 func (sp *spec) managedHook(s *state, st *step) int32 {
 	hook := sp.hookByID(s, st)
 	if hook == nobody || !sp.works(s, hook) {
 		return nobody
 	}
-	if m, _ := s.room(s.accounts[hook].room).member(s.devices[st.dev].account); st.code() == codeNoSuchHook && !m.owner && !st.byOperator() {
+	if m, _ := s.room(s.accounts[hook].room).member(s.devices[st.dev].account); st.code() == codeNoSuchHook &&
+		!m.owner && !st.byOperator() {
 		return nobody
 	}
 	return hook
@@ -211,8 +214,8 @@ func (sp *spec) postToHook(s *state, st *step, hook int32) outcome {
 	return outcome{room: x}
 }
 
-// foldPosts makes one operation of the posts with one token and key: it begins with the first, and ends with the first answer. Of those
-// that were answered with another message, it keeps a list.
+// foldPosts makes one operation of the posts with one token and key: it begins with the first, and ends with the first
+// answer. Of those that were answered with another message, it keeps a list.
 func (r *record) foldPosts() {
 	type first struct {
 		*operation
@@ -253,7 +256,8 @@ func (ev *evidence) onceForKey(r *Report) {
 	for _, pair := range ev.twice {
 		a := pair[0]
 		b := pair[1]
-		illegal(r, RuleDuplicate, b.pos(), ids(a, b), "%s was answered %s, and its repeat %s", a.name(), a.answer(), b.answer())
+		illegal(r, RuleDuplicate, b.pos(), ids(a, b), "%s was answered %s, and its repeat %s",
+			a.name(), a.answer(), b.answer())
 	}
 }
 
@@ -294,7 +298,8 @@ func (ev *evidence) noteTokens() {
 			}
 		}
 		uid := cmp.Or(uids...)
-		if doubted[device] = doubted[device] || slices.ContainsFunc(uids, func(u uint64) bool { return u != 0 && u != uid }); doubted[device] {
+		if doubted[device] = doubted[device] ||
+			slices.ContainsFunc(uids, func(u uint64) bool { return u != 0 && u != uid }); doubted[device] {
 			uid = 0
 		}
 		ev.deviceUID[device] = uid

@@ -21,8 +21,10 @@ func TestWebhookAnswers(t *testing.T) {
 		{bothInRoom + "d1 room create-hook #ops name=x body=token-a", "= 13#4 uid=99", "= 13#3 uid=99"},
 		{bothInRoom + "d1 room create-hook #ops name=x body=token-a", "= 13#4 uid=99", "= 13#4 uid=12"},
 		{bothInRoom + "d2 room create-hook #ops name=x body=token-a", "! E_NOT_ALLOWED", "= 13#4 uid=99"},
-		{bothInRoom + "d1 delete = @17;" + catComes + "d3 room create-hook #ops name=x body=token-a", "! E_NO_SUCH_ROOM", "= 13#4 uid=99"},
-		{withHook + "d2 room messages room=13 after=3 limit=9", "= room=13 4:11:added-alerts last=4", "= room=13 4:17:added-alerts last=4"},
+		{bothInRoom + "d1 delete = @17;" + catComes + "d3 room create-hook #ops name=x body=token-a",
+			"! E_NO_SUCH_ROOM", "= 13#4 uid=99"},
+		{withHook + "d2 room messages room=13 after=3 limit=9", "= room=13 4:11:added-alerts last=4",
+			"= room=13 4:17:added-alerts last=4"},
 		{withHook + "d3 signup alerts", "= 99", "! E_NAME_TAKEN"},
 		{withHook + "d2 send alerts m", "! E_NO_SUCH_USER", "= 12,17#1"},
 
@@ -37,7 +39,8 @@ func TestWebhookAnswers(t *testing.T) {
 		{postedP1 + "d1 room archive #ops = 13#6 @19;" + post, "! E_NO_SUCH_ROOM", "= 13#7"},
 		{postedP1 + "operator admin delete-room - room=13 to=#ops = @19;" + post, refused, "= 13#6"},
 		{postedP1 + "operator admin erase alerts uid=17 = @19;" + post, refused, "= 13#6"},
-		{postedP1 + "operator admin erase alerts uid=17 = @19;" + readNew, "= room=13 5:17:* last=5", "= room=13 5:17:p1 last=5"},
+		{postedP1 + "operator admin erase alerts uid=17 = @19;" + readNew, "= room=13 5:17:* last=5",
+			"= room=13 5:17:p1 last=5"},
 		{postedP1 + "d1 admin revoke-hook - uid=17 = @19;" + post, refused, "= 13#6"},
 		{postedP1 + "d2 admin revoke-hook - uid=17 " + refused + " @19;" + post, "= 13#6", refused},
 		{postedP1 + "d1 admin revoke-hook - uid=17", "=", refused},
@@ -91,8 +94,10 @@ func TestBotAnswers(t *testing.T) {
 		{withBot + "d1 admin suspend robo = @22; token-b send bob m", "! E_SUSPENDED", "= 12,20#1"},
 		{withBot + "d1 admin delete robo = @22; token-b send bob m", refused, "= 12,20#1"},
 		{publicRoom + withBot + "token-b room send #ops body=x", "! E_NOT_MEMBER", "= 13#3"},
-		{publicRoom + withBot + "d1 room invite #ops name=robo = 13#2 uid=20 @21; token-b room send #ops body=x", "= 13#3", "! E_NOT_MEMBER"},
-		{"a: operator admin create-bot robo to=token-b; a info; d3 login robo = 20 2 0 @21; token-b send bob m", "= 12,20#1", "= 12,21#1"},
+		{publicRoom + withBot + "d1 room invite #ops name=robo = 13#2 uid=20 @21; token-b room send #ops body=x",
+			"= 13#3", "! E_NOT_MEMBER"},
+		{"a: operator admin create-bot robo to=token-b; a info; d3 login robo = 20 2 0 @21; token-b send bob m",
+			"= 12,20#1", "= 12,21#1"},
 	})
 }
 
@@ -108,7 +113,8 @@ func TestPostsInFeeds(t *testing.T) {
 		{postedP1 + notice + "phase drained", RuleFeedComplete},
 		{postedP1 + notice + "push 1 4 @18 room-message 13#5 11:p1", RuleFeedAgreement},
 		{postedP1 + joined + "push 1 3 @18 room-message 13#5 17:p1", RuleFeedGap},
-		{withHook + "d2 room members #ops = room=13 names=@ann,Bob @17; a: token-a/7 room send body=p1; a info;" + notice + "push 1 4 @18 room-message 13#5 17:p1", ""},
+		{withHook + "d2 room members #ops = room=13 names=@ann,Bob @17; a: token-a/7 room send body=p1; a info;" +
+			notice + "push 1 4 @18 room-message 13#5 17:p1", ""},
 		{withHook + notice + "push 1 4 @18 room-message 13#5 17:p1", RuleFeedEarly},
 		{direct + "push 1 1 @21 12,20#1 20:m1; phase drained", ""},
 		{direct + "phase drained", RuleFeedComplete},
@@ -116,8 +122,10 @@ func TestPostsInFeeds(t *testing.T) {
 	general := botIn + "sub 2 d3 0; d1 room send #general body=x = 2#1 @22;"
 	judgeBothWays(t, general+"phase drained", Pass, "")
 	judgeBothWays(t, general+"push 2 1 @22 room-message 2#1 11:x; phase drained", Illegal, RuleFeedOutsider)
-	judgeBothWays(t, botIn+"sub 2 d3 0; d1 admin bot-token robo to=token-b = @22; d1 send robo m = 11,20#1 @23; push 2 1 @23 11,20#1 11:m", Pass, "")
-	text := annAndBob + botIn + "sub 2 d3 0; d1 admin bot-token robo = @22; d1 send robo m = 11,20#1 @23; push 2 1 @23 11,20#1 11:m"
+	judgeBothWays(t,
+		botIn+"sub 2 d3 0; d1 admin bot-token robo to=token-b = @22; d1 send robo m = 11,20#1 @23; push 2 1 @23 11,20#1 11:m", Pass, "")
+	text := annAndBob + botIn +
+		"sub 2 d3 0; d1 admin bot-token robo = @22; d1 send robo m = 11,20#1 @23; push 2 1 @23 11,20#1 11:m"
 	if r := checkFile(t, never0, text); r.Verdict != Illegal || r.Findings[0].Rule != RuleFeedEnd {
 		t.Errorf("a feed that outlives its token: %v", r)
 	}

@@ -5,9 +5,9 @@ import (
 	"math"
 )
 
-// Read marks have two rules, and no history says which feature level was in force. They differ for a mark that was put before own
-// messages whose numbers the servers do not keep. Below level 7 those count as unread, and the next own message moves the mark.
-// From level 7 on they do not count, and the mark stays.
+// Read marks have two rules, and no history says which feature level was in force. They differ for a mark that was put
+// before own messages whose numbers the servers do not keep. Below level 7 those count as unread, and the next own
+// message moves the mark. From level 7 on they do not count, and the mark stays.
 
 const (
 	keptOwn    = 32     // the servers keep the numbers of so many own messages since the join
@@ -109,7 +109,8 @@ func (x *roomStep) keptMark() (mark, unread uint64) {
 
 // own lists the caller's messages behind the mark and the join, newest first, up to one more than keptOwn.
 func (x *roomStep) own() (list []uint64) {
-	for m := x.room.last; m.count() > max(x.me.mark, x.me.passedKept, x.me.joined) && len(list) <= x.keptOwn(); m = m.prev {
+	for m := x.room.last; m.count() > max(x.me.mark, x.me.passedKept, x.me.joined) &&
+		len(list) <= x.keptOwn(); m = m.prev {
 		if m.signer() == x.me.account {
 			list = append(list, m.count())
 		}

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// A mark that was put before more own messages than the servers keep follows the rule of either feature level, and no other.
+// A mark that was put before more own messages than the servers keep follows the rule of either feature
+// level, and no other.
 func TestReadMarkBeforeKeptMessages(t *testing.T) {
 	many := bothInRoom
 	for i := range keptOwn + 2 {
@@ -13,10 +14,12 @@ func TestReadMarkBeforeKeptMessages(t *testing.T) {
 	}
 	back := many + "d2 room mark-unread 13#2 = 13#2 @90;"
 	wrote := back + "d2 room send #ops body=more = 13#38 @91;"
-	again := publicRoom + "d2 room join #ops = 13#2 uid=12 @15; d2 room send #ops body=b = 13#3 @16; d2 room leave #ops = 13#3 uid=12 @17;" +
+	again := publicRoom +
+		"d2 room join #ops = 13#2 uid=12 @15; d2 room send #ops body=b = 13#3 @16; d2 room leave #ops = 13#3 uid=12 @17;" +
 		"d2 room join #ops = 13#3 uid=12 @18; d2 room mark-unread 13#0 = 13#0 @19;"
 	for _, test := range [][4]string{ // the call; its answer at level 6, at level 7, and at none
-		{back + "d2 room summary #ops", "= 13#2 last=37 unread=3", "= 13#2 last=37 unread=1", "= 13#2 last=37 unread=2"},
+		{back + "d2 room summary #ops", "= 13#2 last=37 unread=3", "= 13#2 last=37 unread=1",
+			"= 13#2 last=37 unread=2"},
 		{wrote + "d2 room summary #ops", "= 13#6 last=38", "= 13#2 last=38 unread=1", "= 13#2 last=38 unread=4"},
 		{wrote + "d2 room mark-read 13#3", "= 13#6", "= 13#3", "= 13#4"},
 		{again + "d2 room summary #ops", "= 13#0 last=3 unread=3", "= 13#0 last=3 unread=2", "= 13#0 last=3 unread=1"},
@@ -29,7 +32,8 @@ func TestReadMarkBeforeKeptMessages(t *testing.T) {
 
 // The servers do not keep the numbers of imported messages, so a mark that is put before one stays.
 func TestReadMarkBeforeImportedMessages(t *testing.T) {
-	const hasMarks = "d1 room mark-read 2#0 = 2#0 @13;" // in a conversation that is older than read marks, nearly any mark fits
+	// in a conversation that is older than read marks, nearly any mark fits
+	const hasMarks = "d1 room mark-read 2#0 = 2#0 @13;"
 	wrote := hasMarks + finishedPair + "d2 room mark-unread 22#0 = 22#0 @26;"
 	for i := range keptOwn {
 		wrote += fmt.Sprintf("d2 send cat b%d = 12,20#%d @%d;", i, 3+i, 27+i)

@@ -7,9 +7,10 @@ import (
 	"time"
 )
 
-// The specification of retention, written from core/chat/rules/erasure.md. The leader erases old messages unasked, so no call stands for
-// that. The specification learns of it from the first answer that shows it, and then demands a cause: a retention that was in force
-// when the message may have been as old as that. From then on the message must stay away. How soon it goes is not judged.
+// The specification of retention, written from core/chat/rules/erasure.md. The leader erases old messages unasked, so
+// no call stands for that. The specification learns of it from the first answer that shows it, and then demands a
+// cause: a retention that was in force when the message may have been as old as that. From then on the message must
+// stay away. How soon it goes is not judged.
 
 // More kinds of OpAdmin.
 const (
@@ -98,7 +99,8 @@ func (r *room) retentionIn(s *state) uint64 {
 func (r *room) isOld(s *state, m *message, by instant) bool {
 	seconds := r.retentionIn(s)
 	return seconds != 0 &&
-		((s.settings.importsByDate && m.op.importsMessage()) || m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by))
+		((s.settings.importsByDate && m.op.importsMessage()) ||
+			m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by))
 }
 
 // mayBeExpired says whether retention may have erased the messages up to seq.
@@ -141,8 +143,8 @@ type instant struct{ t, pos uint64 }
 // latest is the last instant at which a step can have taken effect.
 func (st *step) latest() instant { return instant{st.ret, st.at} }
 
-// mayHavePassed says whether so many seconds of cluster time may lie between two instants. The recorder's clock can tell if it counts
-// time, and the log's dump if it has times.
+// mayHavePassed says whether so many seconds of cluster time may lie between two instants. The recorder's clock can
+// tell if it counts time, and the log's dump if it has times.
 func (r *record) mayHavePassed(seconds uint64, from, to instant) bool {
 	least := seconds * uint64(time.Second) / 100 * (100 - clockErrorPercent)
 	if r.meta.Clock == ClockMono && to.t < from.t+least {

@@ -2,8 +2,8 @@ package linearizability
 
 import "slices"
 
-// From feature level 7 on, a private room announces a change of its members with a notice, if it has a third person to tell.
-// No history says when that level came into force. An answer shows it: its Last is the number of the notice.
+// From feature level 7 on, a private room announces a change of its members with a notice, if it has a third person to
+// tell. No history says when that level came into force. An answer shows it: its Last is the number of the notice.
 // Before each command without an answer it may have come.
 
 // roomRaise is the verb of no call. It stands for level 7 coming into force, as far as one room can tell.
@@ -14,7 +14,8 @@ func (c roomCall) mayAnnounce() bool { return c.is(RoomInvite, RoomRemove, RoomL
 // announced says that the answer to o names a notice.
 func (o *operation) announced() bool { return o.mayAnnounce() && o.ok() && o.ans.Last != 0 }
 
-// raises has an unknown roomRaise for each unanswered command that may have written a notice. An order may leave them out.
+// raises has an unknown roomRaise for each unanswered command that may have written a notice. An order
+// may leave them out.
 func (ev *evidence) raises() (list []*operation) {
 	if !ev.rooms.used {
 		return nil

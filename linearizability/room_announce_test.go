@@ -2,7 +2,8 @@ package linearizability
 
 import "testing"
 
-// A private room may begin to announce its members at any time, also in a command without an answer. Then it never stops.
+// A private room may begin to announce its members at any time, also in a command without an answer. Then
+// it never stops.
 func TestAnnouncedMembers(t *testing.T) {
 	const (
 		invited    = "d1 room invite #ops name=bob = 13#2 uid=12 @15; d3 signup cat = 16 @16;"

@@ -2,8 +2,8 @@ package linearizability
 
 import "slices"
 
-// The specification of cleaning up, written from docs/reference/limits.md. It assumes that the rooms were made at feature level 7: of older
-// ones a server may not know the creator.
+// The specification of cleaning up, written from docs/reference/limits.md. It assumes that the rooms were made at
+// feature level 7: of older ones a server may not know the creator.
 
 // The kinds of OpAdmin that change many rooms. Their Name may be empty. The Body of the first two may be "spam".
 // The answer's Last counts the groups and private rooms that were spared.
@@ -146,7 +146,8 @@ func (c *cleanup) remove(r *room, m member) {
 	c.changes++
 }
 
-// spares says that a command leaves groups and the readers of private rooms alone, as it does from level 8 on. Only its answer shows the level.
+// spares says that a command leaves groups and the readers of private rooms alone, as it does from level 8 on. Only its
+// answer shows the level.
 func (sp *spec) spares(st *step) bool {
 	if st.chose("spam") {
 		return false
@@ -155,7 +156,8 @@ func (sp *spec) spares(st *step) bool {
 	return st.unknown() || st.ans.Last > 0
 }
 
-// archiveExcess follows the deletion of an account. If it has more active rooms than the limit, the empty ones are archived.
+// archiveExcess follows the deletion of an account. If it has more active rooms than the limit, the empty
+// ones are archived.
 func (sp *spec) archiveExcess(s *state, acct int32) {
 	var active []room
 	for r := range s.eachRoom {
@@ -166,7 +168,8 @@ func (sp *spec) archiveExcess(s *state, acct int32) {
 	if len(active) <= s.settings.limits.of(ofRooms) {
 		return
 	}
-	sp.imprecise = sp.imprecise || s.settings.limits == roomLimits{} // nothing says that the cluster has feature level 7
+	// nothing says that the cluster has feature level 7
+	sp.imprecise = sp.imprecise || s.settings.limits == roomLimits{}
 	for _, r := range active {
 		if len(r.living(s)) == 0 {
 			r.archived = true

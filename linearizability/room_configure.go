@@ -11,7 +11,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// The specification of room names, renames, unarchiving and shared histories, written from core/chat/rules/conversations.md.
+// The specification of room names, renames, unarchiving and shared histories, written from
+// core/chat/rules/conversations.md.
 
 const (
 	maxRoomName    = 80 // characters behind '#'
@@ -31,7 +32,8 @@ func (c roomCall) mayNotify() bool {
 
 func beyondASCII(r rune) bool { return r >= utf8.RuneSelf }
 
-// normal is a room's name as servers keep it: composed, and with the letters beyond ASCII in lower case. Other names stay as they are.
+// normal is a room's name as servers keep it: composed, and with the letters beyond ASCII in lower case. Other names
+// stay as they are.
 func normal(name string) string {
 	if !isRoomName(name) || !strings.ContainsFunc(name, beyondASCII) || !utf8.ValidString(name) {
 		return name
@@ -45,8 +47,9 @@ func normal(name string) string {
 	return norm.NFC.String(string(runes))
 }
 
-// refusesName says whether the name that a call gives to a room is refused. Where the specification cannot tell, the answer decides:
-// for characters that are neither surely visible nor surely not, and for names that need level 7 while it may not be in force.
+// refusesName says whether the name that a call gives to a room is refused. Where the specification cannot tell, the
+// answer decides: for characters that are neither surely visible nor surely not, and for names that need level 7 while
+// it may not be in force.
 func (x *roomStep) refusesName() bool {
 	name, isRoom := strings.CutPrefix(fold(x.st.spelt), "#")
 	length := utf8.RuneCountInString(name)
@@ -62,7 +65,8 @@ func (x *roomStep) refusesName() bool {
 		return true
 	}
 	doubtful := func(r rune) bool {
-		return beyondASCII(r) && (!unicode.In(r, unicode.L, unicode.N) || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r))
+		return beyondASCII(r) &&
+			(!unicode.In(r, unicode.L, unicode.N) || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r))
 	}
 	needsTeams := length > maxOldRoomName || strings.ContainsFunc(name, beyondASCII)
 	if x.st.code() != codeBadName {
@@ -162,8 +166,9 @@ func (f *roomFacts) mayNameOne(a, b string) bool {
 	return isRoomName(a) && isRoomName(b) && (f.renamed[a] || f.renamed[b])
 }
 
-// mayShowPast says that a shared history may explain the push of an edit to a member who joined after the message. The history must
-// have been shared when the edit was made, and not hidden for good before the edit whose text the push has.
+// mayShowPast says that a shared history may explain the push of an edit to a member who joined after the message. The
+// history must have been shared when the edit was made, and not hidden for good before the edit whose text the push
+// has.
 func (w *follower) mayShowPast(f *feed, e *push) bool {
 	event := false
 	text := !e.Edited || e.body == 0 || w.withholds(f, e) // taking a message back removes its text for everybody
@@ -173,13 +178,15 @@ func (w *follower) mayShowPast(f *feed, e *push) bool {
 		}
 		shares := w.sharesAfterHides(e, o)
 		mayBeEvent := w.l == nil || o.pos() == 0 || o.pos() == e.Pos
-		event = event || (mayBeEvent && slices.ContainsFunc(shares, func(share *operation) bool { return !w.precedes(o, share) }))
+		event = event ||
+			(mayBeEvent && slices.ContainsFunc(shares, func(share *operation) bool { return !w.precedes(o, share) }))
 		text = text || (o.body == e.body && len(shares) > 0)
 	}
 	return event && text
 }
 
-// sharesAfterHides lists what may have shared the room's history before a push, unless that was surely hidden again before an edit.
+// sharesAfterHides lists what may have shared the room's history before a push, unless that was surely hidden again
+// before an edit.
 func (w *follower) sharesAfterHides(e *push, edit *operation) (list []*operation) {
 	for _, share := range w.commands.shares {
 		undoes := func(hide *operation) bool {

@@ -8,7 +8,8 @@ import (
 
 const sharedWithBob = bothInRoom + "d1 room share-history #ops = 13#4 @17;"
 
-// A room has its name and its old names to itself, until they are freed or it is archived. Only a change leaves a notice.
+// A room has its name and its old names to itself, until they are freed or it is archived. Only a change
+// leaves a notice.
 func TestRenames(t *testing.T) {
 	const (
 		renamed  = publicRoom + "d1 room rename #ops name=#Dev = 13#3 @15;"
@@ -29,7 +30,8 @@ func TestRenames(t *testing.T) {
 		{renamed + "d1 room rename #ops name=#Dev", "= 13#3", "= 13#4"},
 		{renamed + "d1 room rename #ops name=#dev", "= 13#4", "= 13#3"},
 		{renamed + "d1 room rename #ops name=#general", "! E_NOT_ALLOWED", "! E_NAME_TAKEN"},
-		{renamed + "d1 room free-name #dev name=#OPS = 13#3 @16; d1 room send #ops body=x", "! E_NO_SUCH_ROOM", "= 13#4"},
+		{renamed + "d1 room free-name #dev name=#OPS = 13#3 @16; d1 room send #ops body=x",
+			"! E_NO_SUCH_ROOM", "= 13#4"},
 		{renamed + "d1 room messages #dev after=2", "= room=13 last=3 3:11:to-#Dev", "= room=13 last=3 3:11:to-#ops"},
 		{renamed + "d1 room unsend 13#3", "! E_NOT_ALLOWED", "= 13#3"},
 		{bothInRoom + "d2 room rename #ops name=#dev", "! E_NOT_ALLOWED", "= 13#4"},
@@ -55,7 +57,8 @@ func TestRoomNames(t *testing.T) {
 	judgeAnswers(t, [][3]string{
 		{atLevel7 + "d1 room create " + longest, "= 99#1", "! E_BAD_NAME"},
 		{atLevel7 + "d1 room create " + longest + "a", "! E_BAD_NAME", "= 99#1"},
-		{"d1 room create " + longest + " ! E_BAD_NAME @13; d1 room create #a.b", "= 99#1", "! E_BAD_NAME"}, // below level 7
+		// below level 7
+		{"d1 room create " + longest + " ! E_BAD_NAME @13; d1 room create #a.b", "= 99#1", "! E_BAD_NAME"},
 		{atLevel7 + "d1 room rename #ops name=#a\u202eb", "! E_BAD_NAME", "= 13#3"},
 		{atLevel7 + "d1 room rename #ops name=#-a", "! E_BAD_NAME", "= 13#3"},
 		{"d1 room create #Ärger = 13#1 @13; d2 room create #a\u0308rger", "! E_NAME_TAKEN", "= 99#1"},
@@ -75,9 +78,11 @@ func TestSharedHistory(t *testing.T) {
 		{hidden + "d2 room pin 13#2", "! E_NO_SUCH_MESSAGE", "= 13#2"},
 		{sharedWithBob + "d2 room mark-unread 13#0", "= 13#2", "= 13#0"},
 		{sharedWithBob + "d1 room share-history #ops", "= 13#4", "= 13#5"},
-		{sharedWithBob + "d1 room remove #ops name=bob = 13#4 uid=12 @18; d2 room messages room=13 after=1 limit=1", "= room=13", "= room=13 last=4 2:11:m1"},
+		{sharedWithBob + "d1 room remove #ops name=bob = 13#4 uid=12 @18; d2 room messages room=13 after=1 limit=1",
+			"= room=13", "= room=13 last=4 2:11:m1"},
 		{publicRoom + "d1 room share-history #ops", "! E_NOT_ALLOWED", "= 13#3"},
-		{privateRoom + "d1 room demote #ops name=ann = 13#2 uid=11 @15; d2 room share-history #ops", "! E_NOT_ALLOWED", "= 13#3"},
+		{privateRoom + "d1 room demote #ops name=ann = 13#2 uid=11 @15; d2 room share-history #ops",
+			"! E_NOT_ALLOWED", "= 13#3"},
 	})
 }
 
@@ -92,16 +97,20 @@ func TestFeedsOfConfiguredRooms(t *testing.T) {
 	)
 	judgeFeeds(t, [][2]string{
 		{gotNotice + editedM1 + "push 1 4 @20 room-edit 13#2 11:x*; phase drained", ""},
-		{gotNotice + "d2 room leave #ops = 13#4 uid=12 @18; d1 room invite #ops name=bob = 13#4 uid=12 @19;" + editedM1 +
+		{gotNotice + "d2 room leave #ops = 13#4 uid=12 @18; d1 room invite #ops name=bob = 13#4 uid=12 @19;" +
+			editedM1 +
 			"push 1 4 @18 left 13#4; push 1 5 @19 joined 13#4; push 1 6 @20 room-edit 13#2 11:x*", ""},
 		{bothInRoom + gotM2 + editedM1 + "push 1 3 @20 room-edit 13#2 11:x*", RuleFeedOutsider},
 		{gotNotice + hidden + editedM1 + "push 1 5 @20 room-edit 13#2 11:x*", RuleFeedOutsider},
-		{gotNotice + hidden + "d1 room share-history #ops = 13#6 @19; push 1 5 @19 room-message 13#6 11:shared;" + editedM1 +
+		{gotNotice + hidden + "d1 room share-history #ops = 13#6 @19; push 1 5 @19 room-message 13#6 11:shared;" +
+			editedM1 +
 			"push 1 6 @20 room-edit 13#2 11:x*", ""},
 		{gotNotice + editedM1 + "d1 room hide-history #ops = 13#5 @21; push 1 4 @20 room-edit 13#2 11:x*", ""},
-		{gotNotice + editedM1 + "d1 room hide-history #ops = 13#5 @21; d1 room edit 13#2 body=y = 13#2 @22; push 1 4 @20 room-edit 13#2 11:y*",
+		{gotNotice + editedM1 +
+			"d1 room hide-history #ops = 13#5 @21; d1 room edit 13#2 body=y = 13#2 @22; push 1 4 @20 room-edit 13#2 11:y*",
 			RuleFeedOutsider},
-		{bothInRoom + gotM2 + editedM1 + "d1 room share-history #ops = 13#4 @21; push 1 3 @20 room-edit 13#2 11:x*", RuleFeedOutsider},
+		{bothInRoom + gotM2 + editedM1 + "d1 room share-history #ops = 13#4 @21; push 1 3 @20 room-edit 13#2 11:x*",
+			RuleFeedOutsider},
 		{sharedWithBob + gotM2 + "phase drained", RuleFeedComplete},
 		{renamed + "a: d1 room send #dev body=x; a info; push 1 3 @17 room-message 13#4 11:to-#dev; push 1 4 @18 room-message 13#5 11:x", ""},
 		{renamed + "push 1 3 @17 room-message 13#4 11:to-#other", RuleFeedEarly},

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// The rules for rooms and edits in feeds. The answer to a join or leave says after which message it came, so they need neither
-// positions nor an order. A command without an answer excuses what it could have caused, and demands nothing.
+// The rules for rooms and edits in feeds. The answer to a join or leave says after which message it came, so they need
+// neither positions nor an order. A command without an answer excuses what it could have caused, and demands nothing.
 
 // roomCommands are the commands that may have succeeded, by what they did.
 type roomCommands struct {
@@ -160,7 +160,8 @@ func (w *follower) membership(id uint64) []*operation {
 	return w.commands.memberships[[2]uint64{id, w.uid}]
 }
 
-// mayBeFounder and mayBeGeneral name the ways to become a member without an event. All people of a group are its founders.
+// mayBeFounder and mayBeGeneral name the ways to become a member without an event. All people of a group
+// are its founders.
 func (w *follower) mayBeFounder(id uint64) bool {
 	if c := w.rooms.imports[id]; c.begin != nil {
 		return w.uid == 0 || c.lists(w.uid) || c.isGeneral()
@@ -169,7 +170,9 @@ func (w *follower) mayBeFounder(id uint64) bool {
 		return w.mayBeBy(o, w.uid) || (o.namesGroup() && w.mayBeNamed(o))
 	}
 	return w.mayHave(roomCall.creates, id) ||
-		slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool { return o.mayOpenGroup() && w.mayBeIn(o, id) && w.mayBeNamed(o) })
+		slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
+			return o.mayOpenGroup() && w.mayBeIn(o, id) && w.mayBeNamed(o)
+		})
 }
 
 func (w *follower) mayBeGeneral(id uint64) bool {
@@ -211,7 +214,8 @@ func (w *follower) caused(f *feed, e *push) {
 		}
 		w.roomMessage(f, e, e.Seq)
 	case PushEdit:
-		if o := w.rooms.began[e.Room]; o != nil && w.uid != 0 && !w.convs[o.ans.conv].has(w.uid) && !convOf(o.Conv).has(w.uid) {
+		if o := w.rooms.began[e.Room]; o != nil && w.uid != 0 && !w.convs[o.ans.conv].has(w.uid) &&
+			!convOf(o.Conv).has(w.uid) {
 			w.wrong(RuleFeedOutsider, f, e, o, "event %d is an edit in a conversation that %d is not in", e.N, w.uid)
 		}
 	}
@@ -224,7 +228,8 @@ func (w *follower) memberChanged(f *feed, e *push, does func(roomCall) bool) {
 	did := func(o *operation) bool { return does(o.roomCall) && o.ans.Seq == e.Seq && o.call <= w.later(e.T) }
 	deleted := e.Kind == PushLeft && w.mayBeDeleted(e.Room, w.later(e.T))
 	if !slices.ContainsFunc(w.membership(e.Room), did) && !w.mayHave(does, e.Room) && !deleted {
-		w.wrong(RuleFeedAgreement, f, e, nil, "event %d says that %d %s %s after message %d, and no command did that", e.N, w.uid, e.Kind, w.roomName(e.Room), e.Seq)
+		w.wrong(RuleFeedAgreement, f, e, nil, "event %d says that %d %s %s after message %d, and no command did that",
+			e.N, w.uid, e.Kind, w.roomName(e.Room), e.Seq)
 	}
 }
 
@@ -243,9 +248,11 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 	switch {
 	case joined || w.mayHave(roomCall.joins, e.Room):
 	case left != nil:
-		w.wrong(RuleFeedOutsider, f, e, left, "message %d of %s is shown to %d, who was out after message %d", seq, w.roomName(e.Room), w.uid, left.ans.Seq)
+		w.wrong(RuleFeedOutsider, f, e, left, "message %d of %s is shown to %d, who was out after message %d",
+			seq, w.roomName(e.Room), w.uid, left.ans.Seq)
 	case !w.mayBeFounder(e.Room) && !w.mayBeGeneral(e.Room):
-		w.wrong(RuleFeedOutsider, f, e, w.commands.messages[roomPlace{e.Room, seq}], "message %d of %s is shown to %d, who had not joined by then", seq, w.roomName(e.Room), w.uid)
+		w.wrong(RuleFeedOutsider, f, e, w.commands.messages[roomPlace{e.Room, seq}],
+			"message %d of %s is shown to %d, who had not joined by then", seq, w.roomName(e.Room), w.uid)
 	}
 }
 
@@ -255,7 +262,8 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	c := w.rooms.imports[e.Room]
 	showsImportAsNew := e.Seq <= c.last && !e.isEdit() && !e.isErased()
 	if showsImportAsNew || (late && e.Kind == PushRoomMessage) {
-		w.wrong(RuleFeedAgreement, f, e, c.finish, "event %d has message %d of %s, which was imported", e.N, e.Seq, w.roomName(e.Room))
+		w.wrong(RuleFeedAgreement, f, e, c.finish, "event %d has message %d of %s, which was imported",
+			e.N, e.Seq, w.roomName(e.Room))
 		return
 	} else if seq <= c.last || late {
 		return
@@ -273,10 +281,13 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	first, seen := w.commands.shown[at]
 	switch o := w.commands.messages[at]; {
 	case o != nil && !sent(o), seen && hasText && (first.body != e.body || first.From != e.From):
-		w.wrong(RuleFeedAgreement, f, e, o, "event %d shows %d:%s as message %d of %s, which is another one for others", e.N, e.From, quoted(f.body(e)), seq, w.roomName(e.Room))
+		w.wrong(RuleFeedAgreement, f, e, o, "event %d shows %d:%s as message %d of %s, which is another one for others",
+			e.N, e.From, quoted(f.body(e)), seq, w.roomName(e.Room))
 	case o != nil && !sentBefore(o),
-		o == nil && !slices.ContainsFunc(w.commands.notices[at], mayBeNotice) && !slices.ContainsFunc(w.commands.unanswered, sentBefore):
-		w.wrong(RuleFeedEarly, f, e, o, "event %d has message %d of %s, which nobody had sent", e.N, seq, w.roomName(e.Room))
+		o == nil && !slices.ContainsFunc(w.commands.notices[at], mayBeNotice) &&
+			!slices.ContainsFunc(w.commands.unanswered, sentBefore):
+		w.wrong(RuleFeedEarly, f, e, o, "event %d has message %d of %s, which nobody had sent",
+			e.N, seq, w.roomName(e.Room))
 	case o == nil && hasText:
 		w.commands.shown[at] = *e
 	case o != nil && e.Kind == PushRoomMessage && e.Pos != o.pos():
@@ -284,8 +295,8 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	}
 }
 
-// editShown demands that the author has made the edit, and that the reader had not left the private room by then. A push has the
-// text of the moment at which it is sent, so it may be that of a later edit.
+// editShown demands that the author has made the edit, and that the reader had not left the private room by then. A
+// push has the text of the moment at which it is sent, so it may be that of a later edit.
 func (w *follower) editShown(f *feed, e *push) {
 	var left *operation
 	withheld := w.withholds(f, e)
@@ -310,13 +321,16 @@ func (w *follower) editShown(f *feed, e *push) {
 		left = w.membership(e.Room)[i]
 	}
 	if left != nil {
-		w.wrong(RuleFeedOutsider, f, e, left, "event %d shows an edit in %s from after %d was out", e.N, w.roomName(e.Room), w.uid)
+		w.wrong(RuleFeedOutsider, f, e, left, "event %d shows an edit in %s from after %d was out",
+			e.N, w.roomName(e.Room), w.uid)
 	} else {
-		w.wrong(RuleFeedAgreement, f, e, nil, "event %d shows message %d changed to %s, and its author made no such edit", e.N, e.Seq, quoted(f.body(e)))
+		w.wrong(RuleFeedAgreement, f, e, nil,
+			"event %d shows message %d changed to %s, and its author made no such edit", e.N, e.Seq, quoted(f.body(e)))
 	}
 }
 
-// roomOrder demands that from a join to a leave each message comes once and in order, itself or in a catch-up, and none otherwise.
+// roomOrder demands that from a join to a leave each message comes once and in order, itself or in a
+// catch-up, and none otherwise.
 func (w *follower) roomOrder(f *feed, e *push) {
 	if e.Kind == PushUpgrade {
 		w.upgrade = true
@@ -335,20 +349,24 @@ func (w *follower) roomOrder(f *feed, e *push) {
 	}
 	switch {
 	case !known:
-		if e.Kind != PushJoined && e.Kind != PushRoomEdit && w.owedSinceSignup(w.commands.messages[roomPlace{e.Room, before}]) {
+		if e.Kind != PushJoined && e.Kind != PushRoomEdit &&
+			w.owedSinceSignup(w.commands.messages[roomPlace{e.Room, before}]) {
 			w.roomGap(f, e, before)
 		}
 	case e.Kind == PushJoined:
 		if at.member {
-			w.wrong(RuleFeedRepeat, f, e, nil, "event %d joins %s, which the account has not left", e.N, w.roomName(e.Room))
+			w.wrong(RuleFeedRepeat, f, e, nil, "event %d joins %s, which the account has not left",
+				e.N, w.roomName(e.Room))
 		}
 	case !at.member:
-		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member", e.N, w.roomName(e.Room))
+		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member",
+			e.N, w.roomName(e.Room))
 	case e.Kind == PushRoomEdit:
 	case before > w.rooms.late.past(e.Room, at.seq) && !at.vague:
 		w.roomGap(f, e, at.seq+1)
 	case before < at.seq:
-		w.wrong(RuleFeedRepeat, f, e, nil, "event %d goes back to message %d of %s, after message %d", e.N, e.Seq, w.roomName(e.Room), at.seq)
+		w.wrong(RuleFeedRepeat, f, e, nil, "event %d goes back to message %d of %s, after message %d",
+			e.N, e.Seq, w.roomName(e.Room), at.seq)
 	}
 	if e.Kind != PushRoomEdit {
 		w.progress[e.Room] = roomProgress{round: w.round, member: e.Kind != PushLeft, seq: max(e.Seq, e.ToSeq)}
@@ -356,7 +374,8 @@ func (w *follower) roomOrder(f *feed, e *push) {
 }
 
 func (w *follower) roomGap(f *feed, e *push, seq uint64) {
-	w.wrong(RuleFeedGap, f, e, w.commands.messages[roomPlace{e.Room, seq}], "message %d of %s is missing before event %d", seq, w.roomName(e.Room), e.N)
+	w.wrong(RuleFeedGap, f, e, w.commands.messages[roomPlace{e.Room, seq}],
+		"message %d of %s is missing before event %d", seq, w.roomName(e.Room), e.N)
 }
 
 // progressIn says where the feed stands in a room, if that is known.
@@ -373,7 +392,8 @@ func (w *follower) progressIn(id uint64) (at roomProgress, known bool) {
 	return roomProgress{}, w.whole && !w.mayBeFounder(id) && !w.mayBeGeneral(id)
 }
 
-// owedSinceSignup says that o sent a message to the first #general which this feed must have, unless it says that the account left.
+// owedSinceSignup says that o sent a message to the first #general which this feed must have, unless it says that the
+// account left.
 func (w *follower) owedSinceSignup(o *operation) bool {
 	signup := w.signupOf[w.uid]
 	if o == nil || o.mayNotify() || signup == nil || !w.whole {
@@ -401,7 +421,8 @@ func (w *follower) roomsComplete() {
 		}
 		owedAsMember := known && (at.member || w.stays(id, last.saidSeq()))
 		if owedAsMember || (!known && w.owedSinceSignup(last)) {
-			w.wrong(RuleFeedComplete, w.rest, nil, last, "message %d of %s never came, nor a word that the account is out", last.saidSeq(), w.roomName(id))
+			w.wrong(RuleFeedComplete, w.rest, nil, last,
+				"message %d of %s never came, nor a word that the account is out", last.saidSeq(), w.roomName(id))
 		}
 	}
 }
@@ -410,9 +431,10 @@ func (w *follower) roomsComplete() {
 func (w *follower) stays(id, seq uint64) bool {
 	list := w.membership(id)
 	blocks := w.commands.blocks[w.uid] || w.commands.blocks[0]
-	return !w.mayHave(roomCall.leaves, id) && !w.mayBeDeleted(id, forever) && slices.ContainsFunc(list, func(o *operation) bool {
-		surelyJoins := o.verb == RoomJoin || (o.verb == RoomInvite && !blocks)
-		return o.ans.Seq < seq && surelyJoins &&
-			!slices.ContainsFunc(list, func(l *operation) bool { return l.leaves() && l.ans.Seq >= o.ans.Seq })
-	})
+	return !w.mayHave(roomCall.leaves, id) && !w.mayBeDeleted(id, forever) &&
+		slices.ContainsFunc(list, func(o *operation) bool {
+			surelyJoins := o.verb == RoomJoin || (o.verb == RoomInvite && !blocks)
+			return o.ans.Seq < seq && surelyJoins &&
+				!slices.ContainsFunc(list, func(l *operation) bool { return l.leaves() && l.ans.Seq >= o.ans.Seq })
+		})
 }

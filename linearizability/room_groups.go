@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// The specification of groups, written from core/chat/rules/conversations.md. A group is a private room without owners. Its name is the
-// folded names of all its members, in order.
+// The specification of groups, written from core/chat/rules/conversations.md. A group is a private room without owners.
+// Its name is the folded names of all its members, in order.
 
 const (
 	minGroup = 3

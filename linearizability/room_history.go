@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// The kinds of OpRoom, with their arguments and results. A call names its conversation by To ("#ops", or "ada,bob" for a group) or
-// by its id, Room. Every answer has the id, except a page that is read by name before the conversation's first message.
-// The kinds from RoomEdit on also work in a direct conversation, where To is the partner.
+// The kinds of OpRoom, with their arguments and results. A call names its conversation by To ("#ops", or "ada,bob" for
+// a group) or by its id, Room. Every answer has the id, except a page that is read by name before the conversation's
+// first message. The kinds from RoomEdit on also work in a direct conversation, where To is the partner.
 const (
 	RoomCreate        = "create"         // Body, the topic → Seq of the notice
 	RoomCreatePrivate = "create-private" // the same
@@ -18,23 +18,25 @@ const (
 	RoomArchive       = "archive"        // → Seq of the notice
 	RoomSend          = "send"           // Body Root Both → Seq
 	RoomJoin          = "join"           // → UID of the member, Seq of the room's last message
-	RoomLeave         = "leave"          // the same, and Last, the number of the notice, if a private room has announced it
-	RoomInvite        = "invite"         // Name → the same
-	RoomRemove        = "remove"         // Name → the same
-	RoomPromote       = "promote"        // Name → as for a join
-	RoomDemote        = "demote"         // Name → the same
-	RoomMembers       = "members"        // a read: → Names, an owner's with "@" before it
-	RoomRename        = "rename"         // Name → Seq of the room's last message, which is a notice if anything has changed
-	RoomFreeName      = "free-name"      // the same, but without a notice
-	RoomUnarchive     = "unarchive"      // → as for a rename
-	RoomShare         = "share-history"  // the same
-	RoomHide          = "hide-history"   // the same
-	RoomEdit          = "edit"           // Seq Body → Seq
-	RoomUnsend        = "unsend"         // Seq → Seq
-	RoomMarkRead      = "mark-read"      // Seq → Seq, the read mark
-	RoomMarkUnread    = "mark-unread"    // the same
-	RoomMessages      = "messages"       // a read: After Limit → Rows First Last
-	RoomSummary       = "summary"        // a read: → First Last Unread, and Seq, the read mark
+	// the same, and Last, the number of the notice, if a private room has announced it
+	RoomLeave   = "leave"
+	RoomInvite  = "invite"  // Name → the same
+	RoomRemove  = "remove"  // Name → the same
+	RoomPromote = "promote" // Name → as for a join
+	RoomDemote  = "demote"  // Name → the same
+	RoomMembers = "members" // a read: → Names, an owner's with "@" before it
+	// Name → Seq of the room's last message, which is a notice if anything has changed
+	RoomRename     = "rename"
+	RoomFreeName   = "free-name"     // the same, but without a notice
+	RoomUnarchive  = "unarchive"     // → as for a rename
+	RoomShare      = "share-history" // the same
+	RoomHide       = "hide-history"  // the same
+	RoomEdit       = "edit"          // Seq Body → Seq
+	RoomUnsend     = "unsend"        // Seq → Seq
+	RoomMarkRead   = "mark-read"     // Seq → Seq, the read mark
+	RoomMarkUnread = "mark-unread"   // the same
+	RoomMessages   = "messages"      // a read: After Limit → Rows First Last
+	RoomSummary    = "summary"       // a read: → First Last Unread, and Seq, the read mark
 
 	RoomThread         = "thread"          // a read: Root After Before Limit → Rows First Last More
 	RoomWithoutReplies = "without-replies" // a read: After Before Limit → the same
@@ -47,12 +49,16 @@ const (
 	RoomMarkThread     = "mark-thread"     // Root Seq → Seq, the thread's read mark
 )
 
-var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, RoomSend, RoomJoin, RoomLeave, RoomInvite, RoomRemove,
+var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, RoomSend, RoomJoin, RoomLeave,
+	RoomInvite, RoomRemove,
 	RoomPromote, RoomDemote, RoomMembers, RoomEdit, RoomUnsend, RoomMarkRead, RoomMarkUnread, RoomMessages, RoomSummary,
-	RoomRename, RoomFreeName, RoomUnarchive, RoomShare, RoomHide, RoomOwnersOnly, RoomAllWrite, RoomAutoJoin, RoomNoAutoJoin,
-	RoomThread, RoomWithoutReplies, RoomReact, RoomUnreact, RoomPin, RoomUnpin, RoomFollow, RoomUnfollow, RoomMarkThread, RoomNotifyLevel,
+	RoomRename, RoomFreeName, RoomUnarchive, RoomShare, RoomHide, RoomOwnersOnly, RoomAllWrite,
+	RoomAutoJoin, RoomNoAutoJoin,
+	RoomThread, RoomWithoutReplies, RoomReact, RoomUnreact, RoomPin, RoomUnpin, RoomFollow, RoomUnfollow,
+	RoomMarkThread, RoomNotifyLevel,
 	RoomRemoveMessage, RoomReport, RoomDismiss, RoomCreateHook,
-	RoomSchedule, RoomRemind, RoomRemindMe, RoomEndStatus, RoomChangeText, RoomChangeTime, RoomChangeBoth, RoomCancel, RoomPutOff, RoomDone,
+	RoomSchedule, RoomRemind, RoomRemindMe, RoomEndStatus, RoomChangeText, RoomChangeTime, RoomChangeBoth, RoomCancel,
+	RoomPutOff, RoomDone,
 	RoomSendNow, RoomDeliver, RoomTell}
 
 // The kinds of pushes about rooms and edits.
@@ -161,7 +167,8 @@ func (c roomCall) models(code string) bool {
 
 func (w *recordWriter) roomCall(o *operation, l *line) {
 	to := normal(w.r.words.at(l.no[cTo]))
-	call := roomCall{verb: w.r.words.at(l.no[cKind]), where: fold(to), roomID: l.Room, seq: l.Seq, before: l.Before, repeats: l.Repeats}
+	call := roomCall{verb: w.r.words.at(l.no[cKind]), where: fold(to), roomID: l.Room, seq: l.Seq,
+		before: l.Before, repeats: l.Repeats}
 	switch {
 	case call.creates():
 		call.spelt = to
@@ -208,8 +215,9 @@ type roomFacts struct {
 	private map[string]bool // names that a private room may have had
 	renamed map[string]bool // names that a rename may have given
 
-	names map[uint64]string     // by id: a name that has led to the room or group
-	began map[uint64]*operation // by id: what created the room, or sent the first message of the group or direct conversation
+	names map[uint64]string // by id: a name that has led to the room or group
+	// by id: what created the room, or sent the first message of the group or direct conversation
+	began map[uint64]*operation
 }
 
 func newRoomFacts(ops []*operation) roomFacts {
@@ -411,10 +419,12 @@ func (o *operation) roomDeed() string {
 		return o.itemDeed()
 	}
 	text := cmp.Or(map[string]string{
-		RoomCreatePrivate: "creates ROOM, private", RoomTopic: "sets the topic of ROOM", RoomSend: "sends BODY to ROOM" + o.inThread(),
+		RoomCreatePrivate: "creates ROOM, private", RoomTopic: "sets the topic of ROOM",
+		RoomSend:   "sends BODY to ROOM" + o.inThread(),
 		RoomInvite: "invites NAME to ROOM", RoomRemove: "removes NAME from ROOM",
-		RoomPromote: "promotes NAME in ROOM", RoomDemote: "demotes NAME in ROOM", RoomMembers: "lists the members of ROOM",
-		RoomEdit: "changes message SEQ of ROOM to BODY", RoomUnsend: "takes back message SEQ of ROOM",
+		RoomPromote: "promotes NAME in ROOM", RoomDemote: "demotes NAME in ROOM",
+		RoomMembers: "lists the members of ROOM",
+		RoomEdit:    "changes message SEQ of ROOM to BODY", RoomUnsend: "takes back message SEQ of ROOM",
 		RoomMarkRead: "marks ROOM as read up to SEQ", RoomMarkUnread: "marks ROOM as unread after SEQ",
 		roomRaise:    "finds feature level 7 in force in ROOM",
 		RoomMessages: "reads ROOM after AFTER", RoomSummary: "counts the unread of ROOM",
@@ -428,10 +438,12 @@ func (o *operation) roomDeed() string {
 		RoomFollow: "follows thread ROOT of ROOM", RoomUnfollow: "stops following thread ROOT of ROOM",
 		RoomMarkThread: "marks thread ROOT of ROOM as read", RoomNotifyLevel: "chooses what notifies in ROOM",
 		RoomRemoveMessage: "removes message SEQ of ROOM", RoomReport: "reports message SEQ of ROOM",
-		RoomDismiss: "dismisses the reports on message SEQ of ROOM", RoomCreateHook: "adds the webhook NAME to ROOM, with BODY",
+		RoomDismiss:    "dismisses the reports on message SEQ of ROOM",
+		RoomCreateHook: "adds the webhook NAME to ROOM, with BODY",
 	}[o.verb], o.verb+"s ROOM")
 	return strings.NewReplacer("ROOM", o.roomName(), "NAME", quoted(o.userName()), "BODY", quoted(o.text()),
-		"SEQ", fmt.Sprint(o.seq), "AFTER", fmt.Sprint(o.After), "ROOT", fmt.Sprint(o.root), "SPELT", quoted(o.spelt)).Replace(text)
+		"SEQ", fmt.Sprint(o.seq), "AFTER", fmt.Sprint(o.After), "ROOT", fmt.Sprint(o.root), "SPELT",
+		quoted(o.spelt)).Replace(text)
 }
 
 // roomAnswerText puts an answer to o into words.

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// The limits of rooms, written from docs/reference/limits.md. A history does not say whether send-rate has turned one off, nor at which
-// feature level a room was made. So a refusal needs a limit that may be reached, and a success needs nothing. The daily limit
-// is outside the specification, which has no clock.
+// The limits of rooms, written from docs/reference/limits.md. A history does not say whether send-rate has turned one
+// off, nor at which feature level a room was made. So a refusal needs a limit that may be reached, and a success needs
+// nothing. The daily limit is outside the specification, which has no clock.
 
 const codeTooManyRooms = "E_TOO_MANY_ROOMS"
 
@@ -26,7 +26,8 @@ const (
 )
 
 var (
-	limitNames = [limitCount]string{"max-rooms", "max-created", "max-joined", "max-added", "max-added-person", "max-added-room",
+	limitNames = [limitCount]string{"max-rooms", "max-created", "max-joined", "max-added",
+		"max-added-person", "max-added-room",
 		"max-members", "cluster-rooms", "cluster-memberships"}
 	limitDefaults = roomLimits{1000, 10_000, 1000, 100_000, 1000, 500, maxMembers, 100_000, 1_000_000}
 )
@@ -59,7 +60,8 @@ func (o *operation) setsLimit(places ...int) bool {
 	return place >= 0 && o.code() == "" && (places == nil || slices.Contains(places, place))
 }
 
-// modelsLimit says that o was refused by a limit, in a history that sets limits. Other histories may be of an older level.
+// modelsLimit says that o was refused by a limit, in a history that sets limits. Other histories may be
+// of an older level.
 func (o *operation) modelsLimit() bool {
 	return o.ans.Code == codeTooManyRooms && o.takesPlace() && o.in.setsLimits
 }

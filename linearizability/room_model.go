@@ -2,7 +2,8 @@ package linearizability
 
 import "slices"
 
-// The specification of rooms, edits and read marks, written from core/chat/rules/rooms.md. It has no clock, so E_TOO_LATE is outside it.
+// The specification of rooms, edits and read marks, written from core/chat/rules/rooms.md. It has no clock, so
+// E_TOO_LATE is outside it.
 
 const (
 	general    = "#general" // is there from the start: before the cluster has rooms, nobody can tell
@@ -26,13 +27,15 @@ type roomStep struct {
 	notice      uint64 // the number of the message that announces a change of members
 }
 
-// inRoom executes an OpRoom. No history says who is an administrator, so the caller is one if only that explains the answer.
+// inRoom executes an OpRoom. No history says who is an administrator, so the caller is one if only that
+// explains the answer.
 func (sp *spec) inRoom(s *state, st *step) (out outcome) {
 	if st.concernsItem() {
 		return sp.handleItem(s, st)
 	}
 	for _, admin := range []bool{false, true} {
-		out.room = &roomStep{sp: sp, s: s, st: st, admin: admin, me: member{account: s.devices[st.dev].account}, concerned: nobody}
+		out.room = &roomStep{sp: sp, s: s, st: st, admin: admin, me: member{account: s.devices[st.dev].account},
+			concerned: nobody}
 		if out.code = out.room.execute(); out.code == "" || out.code == st.code() || out.room.isGuest() {
 			break
 		}
@@ -53,7 +56,8 @@ func (x *roomStep) execute() string {
 	}
 	switch code := x.find(); {
 	case code != "" && st.readsPage() && (st.roomID != 0 || code == codeNoSuchMessage):
-		x.room = room{id: st.roomID} // a catch-up that comes too late is empty, and so is a conversation before its first message
+		// a catch-up that comes too late is empty, and so is a conversation before its first message
+		x.room = room{id: st.roomID}
 	case code != "":
 		return code
 	case st.verb == RoomSummary && x.isMember:
@@ -63,7 +67,8 @@ func (x *roomStep) execute() string {
 	case st.reads():
 	case st.verb == roomRaise:
 		x.room.announces = x.room.private
-	case x.room.isGroup() && x.room.isLive(x.s) && st.verb != RoomSend && !st.worksInDirect(), st.verb == RoomInvite && x.isGuest():
+	case x.room.isGroup() && x.room.isLive(x.s) && st.verb != RoomSend && !st.worksInDirect(),
+		st.verb == RoomInvite && x.isGuest():
 		return codeNotAllowed
 	case st.is(RoomAutoJoin, RoomNoAutoJoin):
 		return x.setAutoJoin(st.verb == RoomAutoJoin)
@@ -114,7 +119,8 @@ func (x *roomStep) find() string {
 	}
 	findsArchived := st.reads() || st.worksInDirect() || st.is(RoomLeave, RoomUnarchive)
 	switch {
-	case !found, r.importing != nil, r.isDirect() && !st.worksInDirect(), (r.private || x.isGuest()) && !x.isMember && !x.manager,
+	case !found, r.importing != nil, r.isDirect() && !st.worksInDirect(),
+		(r.private || x.isGuest()) && !x.isMember && !x.manager,
 		!findsArchived && !r.isLive(x.s), !st.replies() && x.meansAnother():
 		return codeNoSuchRoom
 	}
@@ -145,7 +151,8 @@ func (x *roomStep) create() string {
 	case x.refusedByLimit(x.me.account):
 		return codeTooManyRooms
 	}
-	x.room = room{no: x.sp.roomNo(roomKey{call: st.ID}), name: st.where, id: st.at, private: st.verb == RoomCreatePrivate,
+	x.room = room{no: x.sp.roomNo(roomKey{call: st.ID}), name: st.where, id: st.at,
+		private: st.verb == RoomCreatePrivate,
 		creator: x.me.account, spelt: st.spelt}
 	x.room.put(member{account: x.me.account, owner: true})
 	x.say()
@@ -240,7 +247,8 @@ func (sp *spec) joinIfOpen(s *state, named *room, acct int32) {
 	last := named.last.count()
 	mayBeFull := named.isFull(s, true) || s.hasAllMemberships(true)
 	mayBeFull = mayBeFull || (sp.rooms.warns && s.settings.limits[ofMemberships] != 0) // those of the warningRoom count
-	r.put(member{account: acct, inviter: acct, joined: last, mark: last, doubted: s.accounts[acct].role == maybeGuest || mayBeFull, vague: mayBeFull})
+	r.put(member{account: acct, inviter: acct, joined: last, mark: last, doubted: s.accounts[acct].role == maybeGuest ||
+		mayBeFull, vague: mayBeFull})
 	s.setRoom(r)
 }
 
@@ -319,13 +327,15 @@ func (x *roomStep) fits() bool {
 		return slices.Equal(ans.Names, x.names())
 	case st.verb == RoomSummary && ans.Last != last, st.mayAnnounce() && ans.Last != x.notice:
 		return false
-	case showsMark && (x.me.vague || (x.isMember && x.room.mayBeExpired(x.s, 1, st.latest()))): // expiry moves marks, and nobody knows when
+	case showsMark && (x.me.vague || (x.isMember && x.room.mayBeExpired(x.s, 1, st.latest()))):
+		// expiry moves marks, and nobody knows when
 		return ans.Seq >= x.room.erased && ans.Seq+ans.Unread <= last
 	case showsMark && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.since:
 		// What was said before the cluster had read marks counts as read, and no history says when that was.
 		return ans.Seq+ans.Unread <= last && (ans.Seq >= x.seq || last > uint64(x.keptOwn()))
 	}
-	return ans.Seq == x.seq && ans.Unread == x.unread && (x.concerned == nobody || x.sp.isUID(x.s, x.concerned, ans.UID))
+	return ans.Seq == x.seq && ans.Unread == x.unread &&
+		(x.concerned == nobody || x.sp.isUID(x.s, x.concerned, ans.UID))
 }
 
 // after is the number behind which a page begins.
@@ -333,7 +343,9 @@ func (x *roomStep) after() uint64 { return max(x.st.After, x.room.hidden(x.me)) 
 
 func (x *roomStep) names() (names []string) {
 	list := x.room.living(x.s)
-	slices.SortFunc(list, func(a, b member) int { return int(x.sp.signups[a.account].key - x.sp.signups[b.account].key) })
+	slices.SortFunc(list, func(a, b member) int {
+		return int(x.sp.signups[a.account].key - x.sp.signups[b.account].key)
+	})
 	for _, m := range list {
 		name := x.sp.signups[m.account].userName()
 		if m.owner {

@@ -7,8 +7,8 @@ import (
 
 // The specification of a room's options, written from core/chat/rules/conversations.md.
 
-// More kinds of OpRoom. Their result is Seq, the room's last message. For the first two that is a notice, if anything has changed.
-// An Operator gives the last two as kinds of OpAdmin, with Room.
+// More kinds of OpRoom. Their result is Seq, the room's last message. For the first two that is a notice, if anything
+// has changed. An Operator gives the last two as kinds of OpAdmin, with Room.
 const (
 	RoomOwnersOnly = "owners-only"
 	RoomAllWrite   = "all-write"
@@ -77,6 +77,7 @@ func (w *follower) mayBeAutoJoined(id uint64) bool {
 			return turnsOff && w.mayBeIn(off, id) && w.precedes(on, off) && w.precedes(off, signup)
 		}
 		mayTurnOn := (on.is(RoomAutoJoin) || on.isKind(RoomAutoJoin)) && w.mayBeIn(on, id)
-		return mayTurnOn && (signup == nil || (!w.precedes(signup, on) && !slices.ContainsFunc(w.commands.autoJoins, undoes)))
+		return mayTurnOn &&
+			(signup == nil || (!w.precedes(signup, on) && !slices.ContainsFunc(w.commands.autoJoins, undoes)))
 	})
 }

@@ -2,7 +2,8 @@ package linearizability
 
 import "testing"
 
-// Where only owners begin messages, others reply in threads. Newcomers join the rooms that are meant for them, unless they are guests.
+// Where only owners begin messages, others reply in threads. Newcomers join the rooms that are meant for them, unless
+// they are guests.
 func TestRoomOptions(t *testing.T) {
 	const (
 		limited = publicRoom + "d2 room join #ops = 13#2 uid=12 @15; d1 room owners-only #ops = 13#3 @16;"

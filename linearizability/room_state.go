@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// A room is a cell of the state. A direct conversation has one, too, for its read marks, edits and blocks. Steps change a copy,
-// and store it with setRoom.
+// A room is a cell of the state. A direct conversation has one, too, for its read marks, edits and blocks. Steps change
+// a copy, and store it with setRoom.
 type room struct {
 	no                int32  // its place in state.rooms
 	name              string // folded; empty for a direct conversation
@@ -70,7 +70,8 @@ func (r *room) find(acct int32) (int, bool) {
 	return slices.BinarySearchFunc(r.members, acct, func(m member, acct int32) int { return int(m.account - acct) })
 }
 
-// member returns the part of an account. Only those in a direct conversation can name it, so there everybody is a member.
+// member returns the part of an account. Only those in a direct conversation can name it, so there
+// everybody is a member.
 func (r *room) member(acct int32) (member, bool) {
 	if i, found := r.find(acct); found {
 		return r.members[i], true
@@ -94,7 +95,9 @@ func (r *room) remove(acct int32) {
 
 // living lists the members whose accounts are not deleted.
 func (r *room) living(s *state) []member {
-	return slices.DeleteFunc(slices.Clone(r.members), func(m member) bool { return s.accounts[m.account].life != alive })
+	return slices.DeleteFunc(slices.Clone(r.members), func(m member) bool {
+		return s.accounts[m.account].life != alive
+	})
 }
 
 // isLive says that a room is not archived, as a private one is by losing its last member, and a group by losing any.
@@ -159,8 +162,8 @@ func (r *room) shows(s *state, m *message, row *Row, body uint32) bool {
 	return !row.Edited && m.op.said(body)
 }
 
-// said says whether o made a message with that text. The server words notices, but a new topic stands at the end of its notice,
-// and so do a new name, and the name of somebody or a webhook that was added.
+// said says whether o made a message with that text. The server words notices, but a new topic stands at the end of its
+// notice, and so do a new name, and the name of somebody or a webhook that was added.
 func (o *operation) said(body uint32) bool {
 	if o.says != nil {
 		return o.says(o.in.words.at(body))
@@ -177,7 +180,8 @@ func (o *operation) said(body uint32) bool {
 	return o.body == body || o.creates() || (o.makesNotice() && strings.HasSuffix(o.in.words.at(body), o.text()))
 }
 
-// signer is the account that a message shows as its author. An own reminder shows none, although it goes when its account is erased.
+// signer is the account that a message shows as its author. An own reminder shows none, although it goes when its
+// account is erased.
 func (m *message) signer() int32 {
 	if m.op.unsigned {
 		return nobody
@@ -190,7 +194,8 @@ func (m *message) isNotice() bool {
 }
 
 func (m member) hash() key {
-	return salt.with(uint64(m.account)<<3 | uint64(bit(m.counted)<<2|bit(m.owner)<<1|bit(m.blocks))).with(m.joined).with(m.mark).with(m.marked).
+	return salt.with(uint64(m.account)<<3 | uint64(bit(m.counted)<<2|bit(m.owner)<<1|bit(m.blocks))).with(m.joined).
+		with(m.mark).with(m.marked).
 		with(m.passedKept).with(m.passedCounted).with(m.first).
 		with(uint64(m.inviter)<<3 | uint64(bit(m.doubted)<<2|bit(m.vague)<<1|bit(m.invited)))
 }
@@ -202,8 +207,12 @@ func (r *room) hash() key {
 	if r == nil {
 		return key{}
 	}
-	return cellKey(roomCell, r.no).with(r.id).with(uint64(bit(r.importing != nil)<<4 | bit(r.deleted)<<3 | bit(r.shared)<<2 | bit(r.announces)<<1 | bit(r.archived))).
-		with(uint64(bit(r.ownersOnly)<<1 | bit(r.autoJoin))).with(r.retention).with(r.erased).with(r.overdue).withKey(r.details.xor(r.naming)).withKey(r.last.chain())
+	return cellKey(roomCell, r.no).with(r.id).with(
+		uint64(bit(r.importing != nil)<<4 | bit(r.deleted)<<3 | bit(r.shared)<<2 | bit(r.announces)<<1 |
+			bit(r.archived)),
+	).
+		with(uint64(bit(r.ownersOnly)<<1 | bit(r.autoJoin))).with(r.retention).with(r.erased).with(r.overdue).
+		withKey(r.details.xor(r.naming)).withKey(r.last.chain())
 }
 
 func (s *state) room(no int32) *room {
@@ -232,7 +241,8 @@ func (s *state) replaceRoom(no int32, r *room) {
 	s.rooms[no] = r
 }
 
-// A roomKey tells rooms apart in all states of a specification: by the call that creates them, or by their two accounts.
+// A roomKey tells rooms apart in all states of a specification: by the call that creates them, or by
+// their two accounts.
 type roomKey struct {
 	direct bool
 	call   uint64
@@ -276,8 +286,8 @@ func (s *state) roomNamed(name string) *room {
 	return nil
 }
 
-// byID finds the conversation that a step names by id. If none is known to have it, it may be one whose id no answer has shown.
-// A deleted room comes with ok false.
+// byID finds the conversation that a step names by id. If none is known to have it, it may be one whose id no answer
+// has shown. A deleted room comes with ok false.
 func (sp *spec) byID(s *state, st *step) (found room, ok bool) {
 	if st.roomID == 0 { // no conversation has it, but those whose id is unknown seem to
 		return room{}, false

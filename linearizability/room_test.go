@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// roomFields reads the fields of a line about rooms: "#ops", "13#2" (id and seq), "seq=2", and rows "2:11:m1". A text that ends
-// in * is edited. A reply's row ends in its root, "3:11:r1:2", and in + if it is shown in the conversation too.
+// roomFields reads the fields of a line about rooms: "#ops", "13#2" (id and seq), "seq=2", and rows "2:11:m1". A text
+// that ends in * is edited. A reply's row ends in its root, "3:11:r1:2", and in + if it is shown in the conversation
+// too.
 func roomFields(e *Event, words []string) {
 	for _, w := range words {
 		name, value, named := strings.Cut(w, "=")
@@ -32,7 +33,8 @@ func roomFields(e *Event, words []string) {
 		case len(part) >= 3:
 			body, edited := strings.CutSuffix(part[2], "*")
 			root, both := strings.CutSuffix(append(part, "0")[3], "+")
-			e.Rows = append(e.Rows, Row{Seq: num(part[0]), From: num(part[1]), Body: body, Edited: edited, Root: num(root), Both: both})
+			e.Rows = append(e.Rows,
+				Row{Seq: num(part[0]), From: num(part[1]), Body: body, Edited: edited, Root: num(root), Both: both})
 		default:
 			id, seq := message1(w)
 			e.Room = id[0]
@@ -98,38 +100,50 @@ func TestRoomAnswers(t *testing.T) {
 		{publicRoom + "d1 room invite #ops name=cat", "! E_NO_SUCH_USER", "! E_ROOM_FULL"},
 		{bothInRoom + "d2 room send #ops body=x", "= 13#4", "= 13#3"},
 		{bothInRoom + "d2 room send #ops body=x", "= 13#4", "= 14#4"},
-		{bothInRoom + "d2 room messages #ops after=1 limit=9", "= room=13 3:11:m2 last=3", "= room=13 2:11:m1 3:11:m2 last=3"},
-		{bothInRoom + "d1 room messages #ops after=1 limit=9", "= room=13 2:11:m1 3:11:m2 last=3", "= room=13 2:11:m2 3:11:m1 last=3"},
+		{bothInRoom + "d2 room messages #ops after=1 limit=9", "= room=13 3:11:m2 last=3",
+			"= room=13 2:11:m1 3:11:m2 last=3"},
+		{bothInRoom + "d1 room messages #ops after=1 limit=9", "= room=13 2:11:m1 3:11:m2 last=3",
+			"= room=13 2:11:m2 3:11:m1 last=3"},
 		{bothInRoom + bobRemoved + "d2 room messages room=13 limit=9", "= room=13", "= room=13 3:11:m2 last=3"},
 		{bothInRoom + "d2 room remove #ops name=ann", "! E_NOT_ALLOWED", "= 13#3 uid=11"},
-		{bothInRoom + "d1 room promote #ops name=bob = 13#3 uid=12 @17; d2 room topic #ops body=t", "= 13#4", "! E_NOT_ALLOWED"},
+		{bothInRoom + "d1 room promote #ops name=bob = 13#3 uid=12 @17; d2 room topic #ops body=t",
+			"= 13#4", "! E_NOT_ALLOWED"},
 		{bothInRoom + "d2 room members #ops", "= room=13 names=@ann,Bob", "= room=13 names=ann,Bob"},
 		{bothInRoom + "d1 delete = @17; d2 room members #ops", "= room=13 names=Bob", "= room=13 names=@ann,Bob"},
-		{bothInRoom + "d1 delete = @17; d2 room topic #ops ! E_NOT_ALLOWED @18; d2 room archive #ops", "= 13#4", "! E_NOT_MEMBER"},
+		{bothInRoom + "d1 delete = @17; d2 room topic #ops ! E_NOT_ALLOWED @18; d2 room archive #ops",
+			"= 13#4", "! E_NOT_MEMBER"},
 		{privateRoom + "d1 delete = @17; d2 room create #ops", "= 99#1", "! E_NAME_TAKEN"},
 		{publicRoom + "d1 room archive #ops = 13#3 @15; d2 room join room=13", "! E_NO_SUCH_ROOM", "= 13#3 uid=12"},
-		{privateRoom + "d2 block ann = 11 @15; d1 room invite #ops name=bob = 13#2 uid=12 @16; d2 room leave #ops", "! E_NO_SUCH_ROOM", "= 13#2 uid=12"},
+		{privateRoom + "d2 block ann = 11 @15; d1 room invite #ops name=bob = 13#2 uid=12 @16; d2 room leave #ops",
+			"! E_NO_SUCH_ROOM", "= 13#2 uid=12"},
 		{"d1 room mark-read 2#0 = 2#0 @13; d2 room send #general body=x", "= 2#1", "= 3#1"},
 		{"d1 room members #general", "= room=2 names=ann,Bob", "= room=2 names=ann"},
-		{"a: d1 room create #ops; a info; d2 room join room=13 = 13#1 uid=12 @14; d2 room send #ops body=x", "= 13#2", "= 13#1"},
+		{"a: d1 room create #ops; a info; d2 room join room=13 = 13#1 uid=12 @14; d2 room send #ops body=x",
+			"= 13#2", "= 13#1"},
 		{publicRoom + "a: d1 room send #ops body=x; a info; d2 room join #ops", "= 13#3 uid=12", "= 13#4 uid=12"},
 
 		{bothInRoom + "d2 room edit 13#3 body=x", "! E_NOT_ALLOWED", "= 13#3"},
 		{bothInRoom + "d2 room edit 13#2 body=x", "! E_NO_SUCH_MESSAGE", "! E_NOT_ALLOWED"},
-		{publicRoom + "d1 room archive #ops = 13#3 @15; d2 room edit 13#2 body=x ! E_NOT_MEMBER @16; d1 room edit 13#2 body=x", "! E_NO_SUCH_ROOM", "= 13#2"},
+		{publicRoom +
+			"d1 room archive #ops = 13#3 @15; d2 room edit 13#2 body=x ! E_NOT_MEMBER @16; d1 room edit 13#2 body=x",
+			"! E_NO_SUCH_ROOM", "= 13#2"},
 		{bothInRoom + "d1 room unsend 13#1", "! E_NOT_ALLOWED", "= 13#1"},
 		{bothInRoom + "d1 room unsend 13#3 = 13#3 @17; d1 room edit 13#3 body=x", "! E_UNSENT", "= 13#3"},
-		{bothInRoom + "d1 room unsend 13#3 = 13#3 @17; d2 room messages #ops limit=9", "= room=13 3:11:* last=3", "= room=13 3:11:m2 last=3"},
-		{direct + "d1 room edit to=bob seq=1 body=x = 15#1 @16; d2 history 11,12 0 9", "= 1:11:x* last 1", "= 1:11:m5 last 1"},
+		{bothInRoom + "d1 room unsend 13#3 = 13#3 @17; d2 room messages #ops limit=9", "= room=13 3:11:* last=3",
+			"= room=13 3:11:m2 last=3"},
+		{direct + "d1 room edit to=bob seq=1 body=x = 15#1 @16; d2 history 11,12 0 9", "= 1:11:x* last 1",
+			"= 1:11:m5 last 1"},
 		{direct + "d2 history 11,12 0 9", "= 1:11:m5 last 1", "= 1:11:x* last 1"},
 
 		{bothInRoom + "d2 room summary #ops", "= 13#2 last=3 unread=1", "= 13#2 last=3 unread=3"},
 		{bothInRoom + "d1 room summary #ops", "= 13#0 last=3", "= 13#0 last=3 unread=3"},
-		{bothInRoom + "d2 room mark-read 13#9 = 13#3 @17; d3 login! bob = 12 2 0 @18; d3 room summary #ops", "= 13#3 last=3", "= 13#2 last=3 unread=1"},
+		{bothInRoom + "d2 room mark-read 13#9 = 13#3 @17; d3 login! bob = 12 2 0 @18; d3 room summary #ops",
+			"= 13#3 last=3", "= 13#2 last=3 unread=1"},
 		{bothInRoom + "d2 room mark-read 13#9 = 13#3 @17; d2 room mark-read 13#2", "= 13#3", "= 13#2"},
 		{bothInRoom + "d2 room mark-read 13#9 = 13#3 @17; d2 room mark-unread 13#0", "= 13#2", "= 13#0"},
 		{many + "d2 room summary #ops", "= 13#4 last=36", "= 13#2 last=36 unread=1"},
-		{many + "d2 room mark-unread 13#2 = 13#2 @90; d2 room summary #ops", "= 13#2 last=36 unread=2", "= 13#4 last=36"},
+		{many + "d2 room mark-unread 13#2 = 13#2 @90; d2 room summary #ops", "= 13#2 last=36 unread=2",
+			"= 13#4 last=36"},
 		{direct + "d2 room summary to=ann", "= 15#0 last=1 unread=1", "= 15#1 last=1"},
 		{"d1 send bob m5 = 11,12#1 @15; d2 room summary to=ann", "= 15#1 last=1", "= 15#1 last=1 unread=1"},
 	})
@@ -144,7 +158,8 @@ func TestRoomFeeds(t *testing.T) {
 		edited = "d1 room edit 13#3 body=x = 13#3 @18;"
 		direct = "d1 send bob m1 = 11,12#1 @13; d1 room edit to=bob seq=1 body=x = 13#1 @14;"
 		toAll  = "d1 room send #general body=m1 = 2#1 @13; d1 room send #general body=m2 = 2#2 @14;"
-		unsure = gotM2 + "a: d1 room send #ops body=x; b: d2 room send #ops body=y; a info; b info; push 1 3 @17 room-message 13#4 11:x;"
+		unsure = gotM2 +
+			"a: d1 room send #ops body=x; b: d2 room send #ops body=y; a info; b info; push 1 3 @17 room-message 13#4 11:x;"
 	)
 	judgeFeeds(t, [][2]string{
 		{gotM2 + bobRemoved + saidM3 + "push 1 3 @17 left 13#3; phase drained", ""},
@@ -231,7 +246,8 @@ func fuzzFile(f *testing.F, text string, step int) {
 		changed[at%uint(len(changed))] = c
 		if h, err := Read(bytes.NewReader(changed)); err == nil {
 			r := Check(h, Options{Certificate: true, Search: true})
-			if strings.Contains(r.String(), "a bug in the judge") || (bytes.Equal(changed, file.Bytes()) && r.Verdict != Pass) {
+			if strings.Contains(r.String(), "a bug in the judge") ||
+				(bytes.Equal(changed, file.Bytes()) && r.Verdict != Pass) {
 				t.Errorf("%v%s", r, changed)
 			}
 		}

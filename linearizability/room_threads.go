@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// The specification of threads, written from core/chat/rules/conversations.md. A reply is a message of its conversation that names a root.
-// Of reactions, pins, following and the marks of threads it knows only who may give them for which message.
+// The specification of threads, written from core/chat/rules/conversations.md. A reply is a message of its conversation
+// that names a root. Of reactions, pins, following and the marks of threads it knows only who may give them for which
+// message.
 
 const (
 	codeIsReply          = "E_IS_REPLY"
@@ -101,8 +102,8 @@ func (x *roomStep) attach() string {
 	return ""
 }
 
-// pageWithGaps gives up to most messages of a read that hasGaps, in order, and says whether there are more in its direction.
-// The root of a thread is not among them.
+// pageWithGaps gives up to most messages of a read that hasGaps, in order, and says whether there are more in its
+// direction. The root of a thread is not among them.
 func (x *roomStep) pageWithGaps(most int) (page []*message, more bool) {
 	st := x.st
 	last := x.room.last
@@ -152,7 +153,8 @@ func (x *roomStep) gapsFit() bool {
 	case st.ans.Last != x.room.last.count(), len(page) != len(st.ans.Rows), st.Limit > 0 && uint64(n) > st.Limit,
 		more && (n == 0 || !fullPage(uint64(n), st.Limit, st.in.rowsPerPage())):
 		return false
-	case more != st.ans.More && (st.ans.More || !x.sp.mayBeOlder(st)): // a server without threads never says that a page goes on
+	case more != st.ans.More && (st.ans.More || !x.sp.mayBeOlder(st)):
+		// a server without threads never says that a page goes on
 		return false
 	}
 	for i, m := range page {

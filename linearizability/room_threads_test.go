@@ -3,7 +3,8 @@ package linearizability
 import "testing"
 
 const (
-	// Ann answers her m1 before Bob comes into the private room, and twice after. Her second reply is shown in the room too.
+	// Ann answers her m1 before Bob comes into the private room, and twice after. Her second reply is
+	// shown in the room too.
 	repliedToM1 = privateRoom + `d1 room send #ops body=r1 root=2 = 13#3 @15; d1 room invite #ops name=bob = 13#3 uid=12 @16
 		d1 room send #ops body=r2 root=2 both = 13#4 @17; d1 room send #ops body=r3 root=2 = 13#5 @18; d1 room send #ops body=m2 = 13#6 @19;`
 	rowM1 = " 2:11:m1"
@@ -62,16 +63,21 @@ func TestPagesWithGaps(t *testing.T) {
 		{annsRoom + " after=1", ofSix + rowM1 + rowR2 + rowM2, ofSix + rowM1 + rowR1 + rowR2 + rowM2},
 		{annsRoom + " before=6 limit=2", ofSix + rowM1 + rowR2 + " more", ofSix + rowM1 + rowR2},
 		{repliedToM1 + "d2 room without-replies #ops before=99", ofSix + rowR2 + rowM2, ofSix + rowM1 + rowR2 + rowM2},
-		{repliedToM1 + "d1 room edit 13#4 body=x = 13#4 @20; d2 room without-replies #ops", ofSix + " 4:11:x*:2+" + rowM2, ofSix + rowR2 + rowM2},
-		{publicRoom + "d1 room without-replies #ops before=99 limit=1", "= room=13 last=2" + rowM1, "= room=13 last=2"}, // an older server
+		{repliedToM1 + "d1 room edit 13#4 body=x = 13#4 @20; d2 room without-replies #ops",
+			ofSix + " 4:11:x*:2+" + rowM2, ofSix + rowR2 + rowM2},
+		// an older server
+		{publicRoom + "d1 room without-replies #ops before=99 limit=1", "= room=13 last=2" + rowM1, "= room=13 last=2"},
 
 		{repliedToM1 + "d2 room messages #ops after=4 limit=1", ofSix + rowR3, ofSix + " 5:11:r3:4"},
-		{repliedToM1 + "d2 room messages #ops after=4 limit=1", ofSix + " 5:11:r3", ofSix + rowR3 + "+"}, // an older client
-		{publicRoom + "a: d1 room send #ops body=x root=2; a info; d2 room without-replies #ops after=2", "= room=13 last=3", "= room=13 last=3 3:11:x"},
+		// an older client
+		{repliedToM1 + "d2 room messages #ops after=4 limit=1", ofSix + " 5:11:r3", ofSix + rowR3 + "+"},
+		{publicRoom + "a: d1 room send #ops body=x root=2; a info; d2 room without-replies #ops after=2",
+			"= room=13 last=3", "= room=13 last=3 3:11:x"},
 	})
 }
 
-// Only a member who may read a message can react to it, pin it or follow it. None of that makes a message, or hides a later fault.
+// Only a member who may read a message can react to it, pin it or follow it. None of that makes a
+// message, or hides a later fault.
 func TestAttachingToMessages(t *testing.T) {
 	const attached = repliedToM1 + `d2 room react 13#6 body=x ! E_BAD_EMOJI @20; d2 room react 13#6 body=👍 ! E_TOO_MANY_REACTIONS @21
 		d2 room react 13#5 body=👍 = 13#5 @22; d2 room unreact 13#5 body=👍 = 13#5 @23; d2 room pin 13#6 = 13#6 @24; d1 room unpin 13#6 = 13#6 @25
@@ -84,7 +90,8 @@ func TestAttachingToMessages(t *testing.T) {
 		{repliedToM1 + "d2 room follow #ops root=2", "! E_NO_SUCH_MESSAGE", "= 13#2"},
 		{repliedToM1 + "d2 room mark-thread #ops root=5", "! E_IS_REPLY seq=2", "= 13#0"},
 		{publicRoom + "d2 room react 13#2 body=x", "! E_NOT_MEMBER", "! E_BAD_EMOJI"},
-		{publicRoom + "d1 room archive #ops = 13#3 @15; d1 room follow room=13 root=2 = 13#2 @16; d1 room pin 13#2", "! E_NO_SUCH_ROOM", "= 13#2"},
+		{publicRoom + "d1 room archive #ops = 13#3 @15; d1 room follow room=13 root=2 = 13#2 @16; d1 room pin 13#2",
+			"! E_NO_SUCH_ROOM", "= 13#2"},
 		{"d1 send bob m1 = 11,12#1 @13; d2 room react to=ann seq=1 body=👍", "= 13#1", "! E_NO_SUCH_MESSAGE"},
 	})
 }

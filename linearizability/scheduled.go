@@ -7,12 +7,14 @@ import (
 	"strings"
 )
 
-// The specification of scheduled messages and reminders. A call leaves an item in the state, and a delivery turns it into a message,
-// by the rules of a send at that moment. The specification has no dates. So it demands no delivery, and an item that has failed or is
-// held looks like one that waits. deliveries.go finds the deliveries that a history does not record.
+// The specification of scheduled messages and reminders. A call leaves an item in the state, and a delivery turns it
+// into a message, by the rules of a send at that moment. The specification has no dates. So it demands no delivery, and
+// an item that has failed or is held looks like one that waits. deliveries.go finds the deliveries that a history does
+// not record.
 
-// The kinds of OpRoom for items: scheduled messages, reminders and the ends of statuses. Each is followed by the fields of its call, and
-// after → by those of its answer. The first four make an item, and are answered with its id in Seq. The others name it in Seq.
+// The kinds of OpRoom for items: scheduled messages, reminders and the ends of statuses. Each is followed by the fields
+// of its call, and after → by those of its answer. The first four make an item, and are answered with its id in Seq.
+// The others name it in Seq.
 const (
 	RoomSchedule  = "schedule"   // To Room Body Root Both, as for a send to anybody
 	RoomRemind    = "remind"     // To Room Body Repeats
@@ -28,8 +30,9 @@ const (
 	RoomSendNow    = "send-now"    // Seq → Room Seq of the message
 
 	// The servers do these two by themselves, under the name Operator. Conv names a direct conversation.
-	RoomDeliver = "deliver" // Seq Conv Body, the message's text, and After, the date at which it was due → Room Seq of the message
-	RoomTell    = "tell"    // Conv Body → the same. It is the notice about an item that was late, has failed or is held
+	// Seq Conv Body, the message's text, and After, the date at which it was due → Room Seq of the message
+	RoomDeliver = "deliver"
+	RoomTell    = "tell" // Conv Body → the same. It is the notice about an item that was late, has failed or is held
 )
 
 const (
@@ -79,7 +82,8 @@ func (c roomCall) isDeliveredAs(message, text string) bool {
 	}
 	about, found := strings.CutPrefix(message, aboutPrefix)
 	about, shown, _ := strings.Cut(about, ": ")
-	namesMessage := strings.HasPrefix(about, fmt.Sprintf("message %d ", c.seq)) || strings.HasPrefix(about, "a message ")
+	namesMessage := strings.HasPrefix(about, fmt.Sprintf("message %d ", c.seq)) ||
+		strings.HasPrefix(about, "a message ")
 	return found && namesMessage && shown == text
 }
 
@@ -117,7 +121,8 @@ func (it *item) hash() key {
 		return key{}
 	}
 	flags := uint64(it.stage)<<3 | uint64(bit(it.repeats)<<2|bit(it.untold)<<1|bit(it.doubted))
-	k := cellKey(itemCell, it.no).with(it.id).with(uint64(it.writer)<<32 | uint64(uint32(it.room))).with(uint64(it.text)<<8 | flags)
+	k := cellKey(itemCell, it.no).with(it.id).with(uint64(it.writer)<<32 | uint64(uint32(it.room))).
+		with(uint64(it.text)<<8 | flags)
 	for _, c := range []byte(it.people) {
 		k = k.with(uint64(c))
 	}
@@ -144,7 +149,8 @@ func (it *item) setTime(st *step) {
 	it.lastDue = 0
 }
 
-// findItem gives a copy of the item that a step names. If none is known to have that id, it may be one whose id no answer has shown.
+// findItem gives a copy of the item that a step names. If none is known to have that id, it may be one whose id no
+// answer has shown.
 func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 	if known := cmp.Or(st.source, st.in.scheduled.byID[st.seq]); known != nil {
 		if stored := sp.stored(s, known); stored != nil {
@@ -350,7 +356,8 @@ func (sp *spec) refuseDelivery(s *state, st *step, it *item) string {
 	return ""
 }
 
-// mayBeDueAgain says whether a repeating item may have come to another occurrence: by its dates, or else by the recorder's clock.
+// mayBeDueAgain says whether a repeating item may have come to another occurrence: by its dates, or else by the
+// recorder's clock.
 func (it *item) mayBeDueAgain(st *step) bool {
 	if st.After != 0 {
 		return st.After > it.lastDue
@@ -419,7 +426,8 @@ func (sp *spec) itemFits(s *state, st *step, out outcome) bool {
 	ans := &st.ans
 	if out.last != nil {
 		isThere := len(st.Conv) == 0 || sp.isConv(s, out.author, out.account, st.Conv)
-		return isThere && ans.Seq == out.last.count() && (ans.Room == 0 || sp.isID(s, sp.direct(s, out.author, out.account), ans.Room))
+		return isThere && ans.Seq == out.last.count() &&
+			(ans.Room == 0 || sp.isID(s, sp.direct(s, out.author, out.account), ans.Room))
 	}
 	return ans.Seq == out.room.seq && (!st.delivers() || sp.isID(s, out.room.room, ans.Room))
 }
@@ -439,11 +447,13 @@ func (o *operation) itemDeed() string {
 		RoomRemindMe: "sets the reminder BODY", RoomEndStatus: "sets a status that ends",
 		RoomChangeText: "changes ITEM to BODY", RoomChangeTime: "gives ITEM another time",
 		RoomChangeBoth: "changes ITEM to BODY, at another time",
-		RoomCancel:     "cancels ITEM", RoomPutOff: "puts off ITEM", RoomDone: "marks ITEM as done", RoomSendNow: "sends ITEM now",
+		RoomCancel:     "cancels ITEM", RoomPutOff: "puts off ITEM", RoomDone: "marks ITEM as done",
+		RoomSendNow: "sends ITEM now",
 		RoomDeliver: "delivers ITEM", RoomTell: "tells the writer of ITEM",
 	}[o.verb]
 	if o.verb == RoomDeliver && o.body != 0 {
 		text += " as BODY"
 	}
-	return strings.NewReplacer("ITEM", fmt.Sprint("scheduled item ", o.seq), "BODY", quoted(o.text()), "TO", quoted(o.where)).Replace(text)
+	return strings.NewReplacer("ITEM", fmt.Sprint("scheduled item ", o.seq), "BODY", quoted(o.text()), "TO",
+		quoted(o.where)).Replace(text)
 }

@@ -36,11 +36,15 @@ func TestScheduledAnswers(t *testing.T) {
 		{forBob + cancelled + bobReads, "= last 0", "= 1:11:s1@25 last 1"},
 		{forBob + changed + bobReads, "= 1:11:s2@25 last 1", "= 1:11:s1@25 last 1"},
 		{forBob + "d1 room change-time seq=20 = seq=20 @21;" + bobReads, "= 1:11:s1@25 last 1", "= 1:11:@25 last 1"},
-		{forBob + "a: d1 room change-text seq=20 body=s2; a info;" + bobReads, "= 1:11:s2@25 last 1", "= 1:11:s1@24 2:11:s2@25 last 2"},
+		{forBob + "a: d1 room change-text seq=20 body=s2; a info;" + bobReads, "= 1:11:s2@25 last 1",
+			"= 1:11:s1@24 2:11:s2@25 last 2"},
 		{forBob + "a: d1 room cancel seq=20; a info;" + sawS1 + "d1 room send-now seq=20", isGone, "= 25#2"},
-		{"a: d1 room schedule to=bob body=s1; a info;" + bobReads, "= 1:11:s1@25 last 1", "= 1:11:s1@25 2:11:s1@26 last 2"},
-		{"a: d1 room schedule to=bob body=s1; a info; d1 room cancel seq=20 = seq=20 @21;" + bobReads, "= last 0", "= 1:11:s1@25 last 1"},
-		{"d1 room schedule to=bob body=s1 ! E_BAD_TIME @20;" + strings.Repeat(bobReads+" = last 0 @20;", 20) + bobReads, "= last 0",
+		{"a: d1 room schedule to=bob body=s1; a info;" + bobReads, "= 1:11:s1@25 last 1",
+			"= 1:11:s1@25 2:11:s1@26 last 2"},
+		{"a: d1 room schedule to=bob body=s1; a info; d1 room cancel seq=20 = seq=20 @21;" + bobReads, "= last 0",
+			"= 1:11:s1@25 last 1"},
+		{"d1 room schedule to=bob body=s1 ! E_BAD_TIME @20;" + strings.Repeat(bobReads+" = last 0 @20;", 20) + bobReads,
+			"= last 0",
 			"= 1:11:s1@25 last 1"},
 
 		{forBob + sawS1 + "d1 room cancel seq=20", isGone, "= seq=20"},
@@ -69,7 +73,8 @@ func TestScheduledTextsMayRepeat(t *testing.T) {
 		{twice + sawS1 + "d1 room cancel seq=20 = seq=20 @26; d1 room cancel seq=21", isGone, "= seq=21"},
 		{forBob + "d1 send bob s1 = 11,12#1 @21;" + bobReads, "= 1:11:s1@21 2:11:s1@25 last 2",
 			"= 1:11:s1@21 2:11:s1@25 3:11:s1@26 last 3"},
-		{forBob + "a: d1 send bob s1; a info;" + sawS1 + "d1 room cancel seq=20 = seq=20 @26;" + bobReads, "= 1:11:s1@25 last 1",
+		{forBob + "a: d1 send bob s1; a info;" + sawS1 + "d1 room cancel seq=20 = seq=20 @26;" + bobReads,
+			"= 1:11:s1@25 last 1",
 			"= 1:11:s1@25 2:11:s1@27 last 2"},
 	})
 }
@@ -90,7 +95,8 @@ func TestSendNow(t *testing.T) {
 	})
 }
 
-// The writer must be allowed to write there both when it schedules and when the message is sent. The target is the one of the first moment.
+// The writer must be allowed to write there both when it schedules and when the message is sent. The target is the one
+// of the first moment.
 func TestScheduledRights(t *testing.T) {
 	const (
 		bobPlans = bothInRoom + "d2 room schedule #ops body=s1 = seq=20 @20;"
@@ -105,16 +111,19 @@ func TestScheduledRights(t *testing.T) {
 		{bothInRoom + "d1 room schedule #ops body=s1 root=3 = seq=20 @20; d2 room thread #ops root=3 limit=9",
 			"= room=13 3:11:m2 4:11:s1:3 last=4", "= room=13 3:11:m2 last=4"},
 		{bobPlans + "d2 room leave #ops = 13#3 uid=12 @21;" + annPage, "= room=13 last=3", byBob},
-		{bobPlans + "d2 room leave #ops = 13#3 uid=12 @21; d1 room invite #ops name=bob = 13#3 uid=12 @22;" + annPage, byBob,
+		{bobPlans + "d2 room leave #ops = 13#3 uid=12 @21; d1 room invite #ops name=bob = 13#3 uid=12 @22;" + annPage,
+			byBob,
 			"= room=13 4:11:s1 last=4"},
 		{bobPlans + "d1 admin suspend bob = @21;" + annPage + nothing + annPage, "= room=13 last=3", byBob},
 		{bobPlans + "d2 delete = @21;" + annPage + nothing + annPage, "= room=13 last=3", byBob},
 		{bobPlans + "d2 logout = @21;" + annPage + nothing + annPage, byBob, "= room=13 4:12:s2 last=4"},
 		{forRoom + "d1 room rename #ops name=#dev = 13#4 @21; d1 room free-name #dev name=#ops = 13#4 @22;" +
 			"d1 room create #ops = 23#1 @23;" +
-			"d1 room messages", "room=13 after=4 limit=9 = room=13 5:11:s1 last=5", "room=23 after=1 limit=9 = room=23 2:11:s1 last=2"},
+			"d1 room messages", "room=13 after=4 limit=9 = room=13 5:11:s1 last=5",
+			"room=23 after=1 limit=9 = room=23 2:11:s1 last=2"},
 		{forBob + "d2 delete = @21; d3 signup bob = 22 @22; d3 history 11,22 0 9", "= last 0", "= 1:11:s1@25 last 1"},
-		{catComes + "d1 room schedule to=bob,cat body=s1 = seq=21 @21; d2 room send to=ann,cat body=m", "= 22#2", "= 22#3"},
+		{catComes + "d1 room schedule to=bob,cat body=s1 = seq=21 @21; d2 room send to=ann,cat body=m",
+			"= 22#2", "= 22#3"},
 		{withBot + "token-b room schedule to=bob body=s1 = seq=21 @21; d2 history 12,20 0 9", "= 1:20:s1@25 last 1",
 			"= 1:20:s1@25 2:20:s1@26 last 2"},
 		{withBot + "token-b room schedule to=bob body=s1 = seq=21 @21; d1 admin bot-token robo = @22; d2 history 12,20 0 9 = last 0 @22;" +
@@ -133,14 +142,18 @@ func TestReminders(t *testing.T) {
 		{forAnn + annReads, "= " + reminder + " last 1", "= " + reminder + again},
 		{forAnn + annReads, "= " + reminder + " last 1", "= 1:0:r1@25 last 1"},
 		{forAnn + "d2 history 12 0 9", "= last 0", "= " + reminder + " last 1"},
-		{forAnn + sawR1 + "d1 room put-off seq=20 = seq=20 @26;" + annReads, "= " + reminder + again, "= " + reminder + " last 3"},
+		{forAnn + sawR1 + "d1 room put-off seq=20 = seq=20 @26;" + annReads, "= " + reminder + again,
+			"= " + reminder + " last 3"},
 		{forAnn + sawR1 + "d1 room done seq=20 = seq=20 @26; d1 room put-off seq=20", isGone, "= seq=20"},
 		{forAnn + sawR1 + "d1 room cancel seq=20", isGone, "= seq=20"},
 		{forAnn + sawR1 + "d1 room edit to=ann seq=1 body=x", "! E_NOT_ALLOWED", "= 25#1"},
-		{"operator admin set max-body=2 = @19;" + forAnn + annReads, "= " + reminder + " last 1", "= 1:0:Reminder^~r2@25 last 1"},
-		{about, "= 1:0:Reminder~about~message~3~in~#ops^~r1@25 last 1", "= 1:0:Reminder~about~message~2~in~#ops^~r1@25 last 1"},
+		{"operator admin set max-body=2 = @19;" + forAnn + annReads, "= " + reminder + " last 1",
+			"= 1:0:Reminder^~r2@25 last 1"},
+		{about, "= 1:0:Reminder~about~message~3~in~#ops^~r1@25 last 1",
+			"= 1:0:Reminder~about~message~2~in~#ops^~r1@25 last 1"},
 		{weekly + roomPage, "= room=13 4:11:Reminder^~r1 5:11:Reminder^~r1 last=5", "= room=13 4:11:r1 last=4"},
-		{weekly + cancelled + roomPage + " = room=13 last=3 @21;" + roomPage, "= room=13 last=3", "= room=13 4:11:Reminder^~r1 last=4"},
+		{weekly + cancelled + roomPage + " = room=13 last=3 @21;" + roomPage, "= room=13 last=3",
+			"= room=13 4:11:Reminder^~r1 last=4"},
 		{weekly + changed + roomPage + " = room=13 last=3 @21;" + roomPage, "= room=13 4:11:Reminder^~s2 last=4",
 			"= room=13 4:11:Reminder^~r1 last=4"},
 
@@ -151,7 +164,8 @@ func TestReminders(t *testing.T) {
 	})
 }
 
-// A reminder that repeats comes once for each occurrence. The recorder's clock tells how many there may have been, or else the log.
+// A reminder that repeats comes once for each occurrence. The recorder's clock tells how many there may have been, or
+// else the log.
 func TestOnceForEachOccurrence(t *testing.T) {
 	const (
 		twice     = roomPage + " = room=13 4:11:Reminder^~r1 5:11:Reminder^~r1 last=5 @30"
@@ -178,12 +192,15 @@ func TestRecordedDeliveries(t *testing.T) {
 	judgeAnswers(t, [][3]string{
 		{forBob + changed + deliver, "body=s2 = 99#1", "body=s1 = 99#1"},
 		{forBob + "operator room deliver seq=20 body=s1", "conv=11,12 = 99#1", "conv=11 = 99#1"},
-		{forBob + other + deliver + " body=s1 = 25#1 @25;" + bobReads, "= 1:11:s1@25 last 1", "= 1:11:s1@25 2:11:s3@26 last 2"},
-		{forBob + "operator room tell conv=11", "body=Scheduled~message~20~failed = 99#1", "body=Scheduled~message~21~failed = 99#1"},
+		{forBob + other + deliver + " body=s1 = 25#1 @25;" + bobReads, "= 1:11:s1@25 last 1",
+			"= 1:11:s1@25 2:11:s3@26 last 2"},
+		{forBob + "operator room tell conv=11", "body=Scheduled~message~20~failed = 99#1",
+			"body=Scheduled~message~21~failed = 99#1"},
 	})
 }
 
-// A token that two bots have had does not say who wrote. So a reader who blocks a bot may lack the delivery, and no other reader may.
+// A token that two bots have had does not say who wrote. So a reader who blocks a bot may lack the delivery, and no
+// other reader may.
 func TestScheduledByATokenOfTwoBots(t *testing.T) {
 	const (
 		plans     = withBot + "token-b room schedule to=bob body=s1 = seq=21 @21;"
@@ -217,7 +234,8 @@ func TestScheduledInFeeds(t *testing.T) {
 		{forBob + "phase drained;" + sawS1, ""},
 		{inRoom + roomS1 + "phase drained", ""},
 		{inRoom + "push 1 3 @26 room-catch-up 13#4 to:seq=4; phase drained", ""},
-		{inRoom + changed + "d1 room send-now seq=20 = 13#4 @25; push 1 3 @25 room-message 13#4 11:s2; phase drained", ""},
+		{inRoom + changed + "d1 room send-now seq=20 = 13#4 @25; push 1 3 @25 room-message 13#4 11:s2; phase drained",
+			""},
 		{ownPush + "phase drained", ""},
 		{ownPush + "operator admin retention - seconds=1 = @26; sub 2 d2 0; push 2 1 @25 erased 12#1", ""},
 
@@ -240,7 +258,8 @@ func TestScheduledInFeeds(t *testing.T) {
 	})
 }
 
-// Items that only wait cost the search nothing, whether the history passes or fails, and also if one was delivered unseen.
+// Items that only wait cost the search nothing, whether the history passes or fails, and also if one was
+// delivered unseen.
 func TestManyWaitingItems(t *testing.T) {
 	var many strings.Builder
 	for id := 100; id < 600; id++ {

@@ -5,8 +5,9 @@ import (
 	"sort"
 )
 
-// The refusals that settings cause, written from docs/reference/limits.md. A history does not say with which values its cluster was
-// founded. So each refusal is in the specification once a command has set its setting, in a history that has all changes.
+// The refusals that settings cause, written from docs/reference/limits.md. A history does not say with which values its
+// cluster was founded. So each refusal is in the specification once a command has set its setting, in a history that
+// has all changes.
 
 const (
 	setRegistration = "registration"
@@ -76,8 +77,8 @@ func (o *operation) followsSet(name string) bool {
 	return known && first < o.call && o.in.hasAllChanges()
 }
 
-// writesText says that o sends or edits a message for a device. That leaves out posts, whose texts the servers cut, and reminders
-// to oneself, whose texts they write.
+// writesText says that o sends or edits a message for a device. That leaves out posts, whose texts the servers cut, and
+// reminders to oneself, whose texts they write.
 func (o *operation) writesText() bool {
 	return !o.posted && !o.unsigned && (o.op == opSend || o.is(RoomSend, RoomEdit))
 }
@@ -95,7 +96,8 @@ func (o *operation) modelsSetting() bool {
 	return false
 }
 
-// refuseSignup is the refusal that the setting registration asks for, or "". No history says whether a signup had an invite.
+// refuseSignup is the refusal that the setting registration asks for, or "". No history says whether a
+// signup had an invite.
 func (s *state) refuseSignup(st *step) string {
 	switch mode := registrations[s.settings.registration]; {
 	case mode == "closed":
@@ -110,8 +112,8 @@ func (s *state) isTooLarge(st *step) bool {
 	return s.settings.maxBody != 0 && st.writesText() && uint64(len(st.text())) > s.settings.maxBody
 }
 
-// reachesDailyLimit says that the step was refused for the daily limit, and that the limit explains it. The specification has no
-// clock, so it takes the whole history for one day. A success needs nothing.
+// reachesDailyLimit says that the step was refused for the daily limit, and that the limit explains it. The
+// specification has no clock, so it takes the whole history for one day. A success needs nothing.
 func (s *state) reachesDailyLimit(st *step) bool {
 	return st.code() == codeDailyLimit && !s.settings.rateIsOff && st.in.mostWritten[st.ID] > s.settings.dailyBytes
 }
@@ -149,8 +151,8 @@ func (o *operation) mostBytes(accounts uint64) uint64 {
 	return 0
 }
 
-// mostItemBytes is mostBytes for a call that concernsItem, where a message with its text counts n. A delivery counts with the call
-// that has made it possible, because most histories do not record it.
+// mostItemBytes is mostBytes for a call that concernsItem, where a message with its text counts n. A delivery counts
+// with the call that has made it possible, because most histories do not record it.
 func (o *operation) mostItemBytes(n uint64) uint64 {
 	switch {
 	case o.repeats: // each delivery counts again
@@ -169,7 +171,8 @@ func (o *operation) mostItemBytes(n uint64) uint64 {
 	return 0
 }
 
-// noteWritten notes for each call that the daily limit has refused how much its account can have written by then, with that call.
+// noteWritten notes for each call that the daily limit has refused how much its account can have written
+// by then, with that call.
 func (r *record) noteWritten() {
 	refused := func(o *operation) bool { return o.code() == codeDailyLimit && o.modelsSetting() }
 	if !slices.ContainsFunc(r.ops, refused) {
@@ -203,8 +206,8 @@ func (r *record) noteWritten() {
 	}
 }
 
-// deviceOwners gives by device the key of its account's name, and counts the accounts. The key is nobody if that name is not
-// certain, or may be a bot's, whose posts count too.
+// deviceOwners gives by device the key of its account's name, and counts the accounts. The key is nobody if that name
+// is not certain, or may be a bot's, whose posts count too.
 func (r *record) deviceOwners() (owners []int32, accounts uint64) {
 	owners = slices.Repeat([]int32{nobody}, len(r.devices))
 	bots := map[int32]bool{}

@@ -34,7 +34,8 @@ func TestRefusalsOfSettings(t *testing.T) {
 	})
 }
 
-// An item counts against the daily limit when it is made or changed, and when it is delivered. Only one that repeats has no bound.
+// An item counts against the daily limit when it is made or changed, and when it is delivered. Only one that repeats
+// has no bound.
 func TestDailyLimitWithItems(t *testing.T) {
 	const (
 		repeats = "d1 room remind-me body=r1 repeats = seq=20 @20;"
@@ -59,7 +60,9 @@ func TestDailyLimitWithItems(t *testing.T) {
 
 // A cluster may be founded with any value, so before its setting is set a refusal is not judged.
 func TestRefusalOfUnknownSettingIsNotJudged(t *testing.T) {
-	for _, text := range []string{"d3 signup cat ! E_REGISTRATION_CLOSED", "d1 send bob x ! E_TOO_LARGE", "d1 send bob x ! E_DAILY_LIMIT"} {
+	for _, text := range []string{
+		"d3 signup cat ! E_REGISTRATION_CLOSED", "d1 send bob x ! E_TOO_LARGE", "d1 send bob x ! E_DAILY_LIMIT",
+	} {
 		judgeBothWays(t, "phase whole;"+text+" @13", Unknown, RuleVacuous)
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// The specification of signing in without a password. It knows no proofs: a sign-in is an OpLogin, and a refusal of its proof is believed.
+// The specification of signing in without a password. It knows no proofs: a sign-in is an OpLogin, and a refusal of its
+// proof is believed.
 
 // More kinds of OpAdmin.
 const (
@@ -27,7 +28,8 @@ func (sp *spec) link(s *state, st *step) outcome {
 	return outcome{}
 }
 
-// nameSignIns fills in the name of a login from the uid in its answer. A terminal that waits for an approval may give no name.
+// nameSignIns fills in the name of a login from the uid in its answer. A terminal that waits for an
+// approval may give no name.
 func (r *record) nameSignIns() {
 	for _, o := range r.ops {
 		if o.op != opLogin || o.userName() != "" || !o.ok() {
@@ -42,8 +44,8 @@ func (r *record) nameSignIns() {
 	}
 }
 
-// missingSignIns names something that no client records, and that may explain an answer. That is the account of a sign-in that has
-// no name and did not succeed, or the end of a device by the provider or a time limit.
+// missingSignIns names something that no client records, and that may explain an answer. That is the account of a
+// sign-in that has no name and did not succeed, or the end of a device by the provider or a time limit.
 func (ev *evidence) missingSignIns() string {
 	opened := make([]*operation, len(ev.devices))
 	lastUsed := make([]uint64, len(ev.devices))
@@ -66,7 +68,8 @@ func (ev *evidence) missingSignIns() string {
 	}
 	for _, o := range ev.ops {
 		login := opened[o.device]
-		if o.code() != codeNoSession || login == nil || lastUsed[o.device] > o.ret { // a device that has ended never works again
+		// a device that has ended never works again
+		if o.code() != codeNoSession || login == nil || lastUsed[o.device] > o.ret {
 			continue
 		}
 		mayEnd := func(cause *operation) bool { return ev.mayEndDevice(cause, login, o) }
@@ -81,7 +84,8 @@ func (ev *evidence) missingSignIns() string {
 	return ""
 }
 
-// mayEndDevice says whether a link, an unlinking or a time limit may have ended a device between its login and a refusal.
+// mayEndDevice says whether a link, an unlinking or a time limit may have ended a device between its
+// login and a refusal.
 func (ev *evidence) mayEndDevice(cause, login, refusal *operation) bool {
 	switch {
 	case before(refusal, cause):

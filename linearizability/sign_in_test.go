@@ -2,7 +2,8 @@ package linearizability
 
 import "testing"
 
-// Unlinking closes the devices of a linked account only. A sign-in without a name is one to the account that answers it.
+// Unlinking closes the devices of a linked account only. A sign-in without a name is one to the account
+// that answers it.
 func TestSignInAnswers(t *testing.T) {
 	const linked = "d2 admin link - = @13;"
 	judgeAnswers(t, [][3]string{
@@ -13,7 +14,8 @@ func TestSignInAnswers(t *testing.T) {
 	})
 }
 
-// No client records that the provider or a time limit has ended a device. That excuses only the refusals that it can explain.
+// No client records that the provider or a time limit has ended a device. That excuses only the refusals
+// that it can explain.
 func TestDeviceEndedWithoutACall(t *testing.T) {
 	const (
 		linked  = "d2 admin link - = @13;"

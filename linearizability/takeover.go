@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Under multi, a takeover at the limit of devices ends the one that was idle longest. That depends on times that no history has.
-// The simulator names the device in the call. For other recordings, the judge infers it from what the devices do afterwards.
-// Either way exactly one device ends, so a wrong choice cannot make an illegal history pass.
+// Under multi, a takeover at the limit of devices ends the one that was idle longest. That depends on times that no
+// history has. The simulator names the device in the call. For other recordings, the judge infers it from what the
+// devices do afterwards. Either way exactly one device ends, so a wrong choice cannot make an illegal history pass.
 
 // replaces says that o is a login which has closed the device To, because the account had too many.
 func (o *operation) replaces() bool { return o.op == opLogin && o.text() != "" }
@@ -44,7 +44,8 @@ func (sp *spec) replace(s *state, st *step, open []int32) bool {
 	return i >= 0
 }
 
-// inferReplaced chooses a device that is not used after the takeover: the first to be refused, or else the first to fall silent.
+// inferReplaced chooses a device that is not used after the takeover: the first to be refused, or else
+// the first to fall silent.
 func (sp *spec) inferReplaced(st *step, open []int32) int32 {
 	usedLater := func(u deviceUse) bool { return u.call > st.ret || (st.at != 0 && u.pos >= st.at) }
 	return slices.MinFunc(open, func(a, b int32) int {

@@ -10,11 +10,11 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Decoders of JSON and of UTF-16 put U+FFFD in place of what is no character. Two different texts would then be equal, and a
-// history with a changed message would pass. So the reader refuses such a line.
+// Decoders of JSON and of UTF-16 put U+FFFD in place of what is no character. Two different texts would then be equal,
+// and a history with a changed message would pass. So the reader refuses such a line.
 
-// loneSurrogate finds, in valid JSON, the first escape that is half of a surrogate pair without its other half. It gives nil if
-// there is none.
+// loneSurrogate finds, in valid JSON, the first escape that is half of a surrogate pair without its other half. It
+// gives nil if there is none.
 func loneSurrogate(b []byte) []byte {
 	const size = len(`\ud800`)
 	unit := func(b []byte) rune {
@@ -43,8 +43,8 @@ func loneSurrogate(b []byte) []byte {
 // halfAPair is a surrogate in the form of UTF-8, which forbids it.
 const halfAPair = "\xed\xa0\x80"
 
-// fromUTF16 converts to UTF-8. A surrogate without its other half becomes halfAPair, so its line is refused. A character that the
-// end of the file cuts is dropped.
+// fromUTF16 converts to UTF-8. A surrogate without its other half becomes halfAPair, so its line is refused. A
+// character that the end of the file cuts is dropped.
 type fromUTF16 struct {
 	transform.NopResetter
 	order binary.ByteOrder

@@ -62,7 +62,8 @@ func TestReadRefusesWhatIsNotUnicode(t *testing.T) {
 	}
 }
 
-// In UTF-16, half of a surrogate pair is refused with its line. A whole pair is read, also in pieces, and a cut file is a cut history.
+// In UTF-16, half of a surrogate pair is refused with its line. A whole pair is read, also in pieces, and a cut file is
+// a cut history.
 func TestReadRefusesHalfAPairInUTF16(t *testing.T) {
 	whole := utf16.Encode([]rune("\ufeff" + strings.NewReplacer("SENT", "😀", "READ", "😀").Replace(sentAndRead(t))))
 	at := slices.Index(whole, 0xd83d)
@@ -73,11 +74,14 @@ func TestReadRefusesHalfAPairInUTF16(t *testing.T) {
 			}
 			return b
 		}
-		if h, err := Read(iotest.OneByteReader(bytes.NewReader(file(whole)))); err != nil || Check(h, Options{}).Verdict != Pass {
+		if h, err := Read(iotest.OneByteReader(bytes.NewReader(file(whole)))); err != nil ||
+			Check(h, Options{}).Verdict != Pass {
 			t.Errorf("%v: whole pairs: %v", order, err)
 		}
 		for half := at; half < at+2; half++ {
-			if _, err := Read(bytes.NewReader(file(slices.Delete(slices.Clone(whole), half, half+1)))); refusedAt(err) != 6 {
+			if _, err := Read(
+				bytes.NewReader(file(slices.Delete(slices.Clone(whole), half, half+1))),
+			); refusedAt(err) != 6 {
 				t.Errorf("%v: without unit %d: %v, want line 6", order, half, err)
 			}
 		}

@@ -26,7 +26,9 @@ func unwrap(r io.Reader) (*bufio.Reader, error) {
 	if bytes.HasSuffix(head, []byte("\x00ustar")) {
 		return nil, &FormatError{1, "", "it is packed with tar: unpack it first"}
 	}
-	for magic, name := range map[string]string{"\x28\xb5\x2f\xfd": "zstd", "\xfd7zX": "xz", "BZh": "bzip2", "PK\x03\x04": "zip", "\x1f\x8b": "gzip"} {
+	for magic, name := range map[string]string{
+		"\x28\xb5\x2f\xfd": "zstd", "\xfd7zX": "xz", "BZh": "bzip2", "PK\x03\x04": "zip", "\x1f\x8b": "gzip",
+	} {
 		if bytes.HasPrefix(head, []byte(magic)) {
 			return nil, &FormatError{1, "", "it is packed with " + name + ": unpack it first"}
 		}

@@ -55,7 +55,8 @@ func TestReadFilesAsPeopleHaveThem(t *testing.T) {
 			t.Errorf("%s: want line %d\n%v", test.name, test.line, r)
 		}
 	}
-	if _, err := Read(strings.NewReader(packed.String()[:packed.Len()/2])); err == nil || !strings.Contains(err.Error(), "gzip") {
+	if _, err := Read(strings.NewReader(packed.String()[:packed.Len()/2])); err == nil ||
+		!strings.Contains(err.Error(), "gzip") {
 		t.Errorf("half of a packed file: %v", err)
 	}
 }

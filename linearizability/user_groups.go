@@ -7,7 +7,8 @@ import (
 
 // The specification of user groups. It knows only their names, which no account can have meanwhile.
 
-// More kinds of OpAdmin. All but the first name their group by its id, Room, or else by To. Their answers have the id in Room.
+// More kinds of OpAdmin. All but the first name their group by its id, Room, or else by To. Their answers
+// have the id in Room.
 const (
 	AdminCreateUserGroup = "create-user-group" // Name
 	AdminRenameUserGroup = "rename-user-group" // Name, the new one
@@ -51,7 +52,8 @@ func (s *state) isTaken(key int32) bool {
 	return s.names[key] != nobody || slices.ContainsFunc(s.userGroups, func(g userGroup) bool { return g.key == key })
 }
 
-// findUserGroup gives the place of the group that a step names, or -1. By id it may be one whose id no answer has shown.
+// findUserGroup gives the place of the group that a step names, or -1. By id it may be one whose id no
+// answer has shown.
 func (sp *spec) findUserGroup(s *state, st *step) int {
 	if st.roomID == 0 {
 		return slices.IndexFunc(s.userGroups, func(g userGroup) bool { return g.name == fold(st.text()) })

@@ -29,12 +29,15 @@ func TestUserGroupNames(t *testing.T) {
 		{renamed + "d1 admin change-user-group - to=oncall", missing, "= room=20"},
 		{renamed + "d1 admin change-user-group - to=sre", "= room=20", "= room=21"},
 		{renamed + "d1 admin delete-user-group - room=20 = room=20 @22; d3 signup sre", "= 99", taken},
-		{oncall + "d1 admin delete-user-group - to=oncall = room=20 @21; d1 admin delete-user-group - room=20", missing, "= room=20"},
+		{oncall + "d1 admin delete-user-group - to=oncall = room=20 @21; d1 admin delete-user-group - room=20",
+			missing, "= room=20"},
 		{"a: d1 admin create-user-group sre; a info; d3 signup sre " + taken + " @21; d4 signup sre", taken, "= 99"},
-		{"a: d1 admin create-user-group sre; a info; d1 admin delete-user-group - room=20 = room=20 @21; d3 signup sre", "= 99", taken},
+		{"a: d1 admin create-user-group sre; a info; d1 admin delete-user-group - room=20 = room=20 @21; d3 signup sre",
+			"= 99", taken},
 		{oncall + "a: d1 admin delete-user-group - to=oncall; a info; d3 signup oncall = 22 @22; d1 admin change-user-group - room=20",
 			missing, "= room=20"},
-		{withBot + "d1 admin create-user-group sre = room=21 @21; token-b admin change-user-group - to=sre", "= room=21", missing},
+		{withBot + "d1 admin create-user-group sre = room=21 @21; token-b admin change-user-group - to=sre",
+			"= room=21", missing},
 	})
 }
 

@@ -96,18 +96,20 @@ var everyCall = map[string]struct {
 	"change_scheduled": {command: chat.ChangeScheduled{ID: 1, Parts: chat.ScheduledText, Body: "x"}},
 	"manage_scheduled": {command: chat.ManageScheduled{ID: 1, Op: chat.CancelScheduled}},
 	"list_scheduled":   {query: replica.ListScheduled{}},
-	"set_room_option":  {command: chat.SetRoomOption{Room: chat.Where{Name: chat.General}, Option: chat.AutoJoin, On: true}},
-	"ask_push_key":     {command: chat.AskPushKey{}},
-	"subscribe":        {command: chat.Subscribe{Endpoint: "http://127.0.0.1:1/push"}},
-	"unsubscribe":      {command: chat.Unsubscribe{}},
-	"show_notify":      {query: replica.ShowNotify{}},
-	"try_notify":       {query: replica.TryNotify{}},
+	"set_room_option": {command: chat.SetRoomOption{Room: chat.Where{Name: chat.General},
+		Option: chat.AutoJoin, On: true}},
+	"ask_push_key": {command: chat.AskPushKey{}},
+	"subscribe":    {command: chat.Subscribe{Endpoint: "http://127.0.0.1:1/push"}},
+	"unsubscribe":  {command: chat.Unsubscribe{}},
+	"show_notify":  {query: replica.ShowNotify{}},
+	"try_notify":   {query: replica.TryNotify{}},
 
-	"remove_message":  {command: chat.RemoveMessage{In: chat.Where{Name: chat.General}, Seq: 1}},
-	"report_message":  {command: chat.ReportMessage{In: chat.Where{Name: chat.General}, Seq: 1}},
-	"erase_account":   {command: chat.DeleteAccount{Erase: true}},
-	"list_erased":     {query: replica.ListErased{}},
-	"dismiss_report":  {command: chat.DismissReport{In: chat.Where{ID: 1}, Seq: 1}, admin: true, code: "E_NO_SUCH_REPORT"},
+	"remove_message": {command: chat.RemoveMessage{In: chat.Where{Name: chat.General}, Seq: 1}},
+	"report_message": {command: chat.ReportMessage{In: chat.Where{Name: chat.General}, Seq: 1}},
+	"erase_account":  {command: chat.DeleteAccount{Erase: true}},
+	"list_erased":    {query: replica.ListErased{}},
+	"dismiss_report": {command: chat.DismissReport{In: chat.Where{ID: 1}, Seq: 1}, admin: true,
+		code: "E_NO_SUCH_REPORT"},
 	"delete_room":     {command: chat.DeleteRoom{Room: 1, Name: "#none"}, admin: true, code: "E_NO_SUCH_ROOM"},
 	"erase_user":      {command: chat.EraseUser{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
 	"set_retention":   {command: chat.SetRetention{Cluster: true, Seconds: 86400}, admin: true},
@@ -124,15 +126,19 @@ var everyCall = map[string]struct {
 	"hold_scheduled":  {command: chat.HoldScheduled{}},
 	"list_belongings": {query: replica.ListBelongings{Name: "root"}, admin: true},
 
-	"create_hook":    {command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts", Hash: chat.InviteHash{3}}},
-	"revoke_hook":    {command: chat.RevokeHook{ID: 1}},
-	"list_hooks":     {query: replica.ListHooks{}, admin: true},
-	"create_bot":     {command: chat.CreateBot{Name: "robot", Hash: chat.InviteHash{4}}, admin: true},
-	"set_bot_option": {command: chat.SetBotOption{Name: "victim", Option: chat.BotEditEvents}, admin: true, code: "E_NOT_A_BOT"},
-	"set_bot_token":  {command: chat.SetBotToken{Name: "victim", Hash: chat.InviteHash{5}}, admin: true, code: "E_NOT_A_BOT"},
+	"create_hook": {command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts",
+		Hash: chat.InviteHash{3}}},
+	"revoke_hook": {command: chat.RevokeHook{ID: 1}},
+	"list_hooks":  {query: replica.ListHooks{}, admin: true},
+	"create_bot":  {command: chat.CreateBot{Name: "robot", Hash: chat.InviteHash{4}}, admin: true},
+	"set_bot_option": {command: chat.SetBotOption{Name: "victim", Option: chat.BotEditEvents}, admin: true,
+		code: "E_NOT_A_BOT"},
+	"set_bot_token": {command: chat.SetBotToken{Name: "victim", Hash: chat.InviteHash{5}}, admin: true,
+		code: "E_NOT_A_BOT"},
 }
 
-// A new kind of call, part of a frame or method of the service needs a place in these tests. Hello is public, and so is Status without its details.
+// A new kind of call, part of a frame or method of the service needs a place in these tests. Hello is public, and so is
+// Status without its details.
 func TestAccessTestsKnowEveryCall(t *testing.T) {
 	kinds := new(wire.Call).ProtoReflect().Descriptor().Oneofs().ByName("what")
 	for i := range kinds.Fields().Len() {
@@ -152,8 +158,8 @@ func TestAccessTestsKnowEveryCall(t *testing.T) {
 	}
 }
 
-// guarded is one server with the administrator root and the member victim. All have the same password, so a refusal is never
-// due to that.
+// guarded is one server with the administrator root and the member victim. All have the same password, so a refusal is
+// never due to that.
 type guarded struct {
 	*realnettest.Cluster
 	t            *testing.T
@@ -163,7 +169,8 @@ type guarded struct {
 
 func startGuarded(t *testing.T) *guarded {
 	t.Parallel()
-	g := &guarded{Cluster: realnettest.Start(t, memory(byInvite(realnettest.Options{Size: 1, Tuning: replica.Config{Share: 100}}))), t: t}
+	g := &guarded{Cluster: realnettest.Start(t,
+		memory(byInvite(realnettest.Options{Size: 1, Tuning: replica.Config{Share: 100}}))), t: t}
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	t.Cleanup(cancel)
 	g.ctx = ctx
@@ -207,7 +214,11 @@ func (g *guarded) attach(p *realnettest.Person) (stream *realnettest.Puppet, gra
 		g.t.Fatal(err)
 	}
 	g.t.Cleanup(stream.Close)
-	if err := stream.Send(&wire.ClientFrame{Attaches: []*wire.Attach{wire.EncodeAttach(&replica.Attach{Sub: 1, Device: p.Device}, p.Secrets.Device)}}); err != nil {
+	if err := stream.Send(
+		&wire.ClientFrame{
+			Attaches: []*wire.Attach{wire.EncodeAttach(&replica.Attach{Sub: 1, Device: p.Device}, p.Secrets.Device)},
+		},
+	); err != nil {
 		g.t.Fatal(err)
 	}
 	if err := stream.Await(g.ctx, func(a []replica.Attached, _ []replica.Push, c []replica.Closing) bool {
@@ -262,12 +273,14 @@ func hasAdminList(r replica.Reply) bool {
 func (g *guarded) wantList(p *realnettest.Person, q replica.Query, code string) {
 	g.t.Helper()
 	stream, _ := g.attach(p)
-	if r, _, err := stream.Ask(g.ctx, replica.Call{Device: p.Device, Query: q}, p.Secrets); err != nil || r.Code != code || hasAdminList(r) != (code == "") {
+	if r, _, err := stream.Ask(g.ctx, replica.Call{Device: p.Device, Query: q}, p.Secrets); err != nil ||
+		r.Code != code || hasAdminList(r) != (code == "") {
 		g.t.Fatalf("%s: %T: %+v, %v; want %q", p.Name, q, r, err, code)
 	}
 }
 
-// A device that never logged in can only sign up, log in or use a reset link, and only with its first number and the right password.
+// A device that never logged in can only sign up, log in or use a reset link, and only with its first number and the
+// right password.
 func TestCallsWithoutASession(t *testing.T) {
 	g := startGuarded(t)
 	p := g.device("stranger")
@@ -293,7 +306,8 @@ func TestCallsWithAnothersDevice(t *testing.T) {
 	}
 }
 
-// The token of a device that another has taken over from is good for logging in and out and for ending its subscription, and for nothing else.
+// The token of a device that another has taken over from is good for logging in and out and for ending its
+// subscription, and for nothing else.
 func TestCallsWithAnOldToken(t *testing.T) {
 	g := startGuarded(t)
 	g.want(g.device("root"), chat.Login{Name: "root", Takeover: true}, "")
@@ -321,7 +335,9 @@ func TestCallsOfAClosedDevice(t *testing.T) {
 		feed, granted := g.attach(p)
 		end(p)
 		g.refusesAll(p, "E_NO_SESSION")
-		if err := feed.Await(g.ctx, func(_ []replica.Attached, _ []replica.Push, c []replica.Closing) bool { return len(c) > 0 }); err != nil || !granted {
+		if err := feed.Await(
+			g.ctx, func(_ []replica.Attached, _ []replica.Push, c []replica.Closing) bool { return len(c) > 0 },
+		); err != nil || !granted {
 			t.Fatalf("%s: feed granted: %t, ended: %v", name, granted, err)
 		}
 	}
@@ -353,10 +369,13 @@ func TestCallsAboutAnothersMessages(t *testing.T) {
 	sent := g.root.Say(t, "victim", "one")
 	eve := g.member("eve")
 	other, _ := g.attach(g.device("stranger"))
-	if err := other.Send(&wire.ClientFrame{Acks: []*wire.Ack{{Sub: 1, N: 1, Now: true}}, Detaches: []*wire.Detach{{Sub: 1}}}); err != nil {
+	if err := other.Send(
+		&wire.ClientFrame{Acks: []*wire.Ack{{Sub: 1, N: 1, Now: true}}, Detaches: []*wire.Detach{{Sub: 1}}},
+	); err != nil {
 		t.Fatal(err)
 	}
-	r, _, err := other.Ask(g.ctx, replica.Call{Device: eve.Device, Query: replica.History{Members: sent.Result.Members}}, eve.Secrets)
+	r, _, err := other.Ask(g.ctx,
+		replica.Call{Device: eve.Device, Query: replica.History{Members: sent.Result.Members}}, eve.Secrets)
 	if err != nil || r.Code != string(chat.NotMember) {
 		t.Fatalf("eve reads: %+v, %v", r, err)
 	}
@@ -364,7 +383,9 @@ func TestCallsAboutAnothersMessages(t *testing.T) {
 	if r, err := g.victim.Query(g.ctx, replica.Whoami{}); err != nil || r.Identity.Queued != 2 {
 		t.Fatalf("%+v, %v; want both messages queued", r.Identity, err)
 	}
-	if err := feed.Await(g.ctx, func(_ []replica.Attached, p []replica.Push, _ []replica.Closing) bool { return len(p) == 2 }); err != nil {
+	if err := feed.Await(
+		g.ctx, func(_ []replica.Attached, p []replica.Push, _ []replica.Closing) bool { return len(p) == 2 },
+	); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -13,8 +13,8 @@ import (
 
 // Where a server listens, and whether the others reach it there.
 
-// MissingAddressError says that this machine does not have the address at which a server is to listen, or that its name does not
-// resolve. Soon after a boot, that may change.
+// MissingAddressError says that this machine does not have the address at which a server is to listen, or that its name
+// does not resolve. Soon after a boot, that may change.
 type MissingAddressError struct {
 	Address string // host:port
 	Err     error
@@ -52,7 +52,8 @@ func TryListen(ctx context.Context, address string) (loopback bool, err error) {
 	return hostport.IsLoopback(l.Addr().String()), l.Close()
 }
 
-// MeansLoopback says that an address is written as one that never leaves the machine, such as localhost:2056. No name is looked up.
+// MeansLoopback says that an address is written as one that never leaves the machine, such as localhost:2056. No name
+// is looked up.
 func MeansLoopback(address string) bool { return hostport.MeansLoopback(address) }
 
 const (
@@ -63,8 +64,8 @@ const (
 	linkAgainWithin = 12 * time.Second
 )
 
-// oneWay says that this server reaches the peer, and the peer does not reach this server. Answers travel on links of their own,
-// so nothing is heard of it.
+// oneWay says that this server reaches the peer, and the peer does not reach this server. Answers travel on links of
+// their own, so nothing is heard of it.
 func (p *peer) oneWay() bool { return p.main.linked.Load() != nil && p.linked.Load() == 0 }
 
 // watchLinks warns while the others cannot reach this server, until ctx ends.
@@ -111,8 +112,8 @@ func (s *Server) noteLinks(before map[*peer]time.Duration, now time.Duration) ma
 // ownAddress is what the others are told, where the server was told to listen, and what that came to.
 type ownAddress struct{ advertised, listen, bound string }
 
-// hiddenLoopback says that the server listens on loopback only because its name means that here. Debian and Ubuntu give a machine's
-// own name the address 127.0.1.1.
+// hiddenLoopback says that the server listens on loopback only because its name means that here. Debian and Ubuntu give
+// a machine's own name the address 127.0.1.1.
 func (a ownAddress) hiddenLoopback() bool {
 	return a.listen == a.advertised && hostport.IsLoopback(a.bound) && !hostport.MeansLoopback(a.listen)
 }
@@ -124,7 +125,8 @@ func (a ownAddress) loopbackWarning(reached bool) string {
 	}
 	name, port, _ := net.SplitHostPort(a.advertised)
 	return fmt.Sprintf("other machines cannot reach this server: %s is a loopback address here (see /etc/hosts), so it listens at %s only. "+
-		"Start it once with  --advertise %s --listen :%s  or, if that is meant, with  --advertise %[3]s --listen %[2]s", name, a.bound, a.advertised, port)
+		"Start it once with  --advertise %s --listen :%s  or, if that is meant, with  --advertise %[3]s --listen %[2]s",
+		name, a.bound, a.advertised, port)
 }
 
 func (a ownAddress) reachWarning(cutOff []string) string {
@@ -132,12 +134,17 @@ func (a ownAddress) reachWarning(cutOff []string) string {
 		return ""
 	}
 	_, port, _ := net.SplitHostPort(a.advertised)
-	remedy := fmt.Sprintf("It listens at %s. Open or forward port %s (firewall, NAT), or start it once with the right --advertise HOST:PORT", a.bound, port)
+	remedy := fmt.Sprintf(
+		"It listens at %s. Open or forward port %s (firewall, NAT), or start it once with the right --advertise HOST:PORT",
+		a.bound, port,
+	)
 	switch {
 	case hostport.MeansLoopback(a.advertised):
 		remedy += ". Other machines cannot reach a loopback address"
 	case hostport.IsLoopback(a.bound):
-		remedy = fmt.Sprintf("It listens on loopback only, at %s: start it once with  --advertise %s --listen :%s", a.bound, a.advertised, port)
+		remedy = fmt.Sprintf("It listens on loopback only, at %s: start it once with  --advertise %s --listen :%s",
+			a.bound, a.advertised, port)
 	}
-	return fmt.Sprintf("%s cannot reach me at %s, though this server has a link there. %s", strings.Join(cutOff, ", "), a.advertised, remedy)
+	return fmt.Sprintf("%s cannot reach me at %s, though this server has a link there. %s",
+		strings.Join(cutOff, ", "), a.advertised, remedy)
 }

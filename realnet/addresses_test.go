@@ -16,7 +16,8 @@ import (
 // A server that reaches a peer, and has no link from it, says so after a while and until there is one.
 func TestOneWayLinkIsAWarning(t *testing.T) {
 	t.Parallel()
-	birth := must(NewBirth("test", []Member{{1, "192.0.2.1:2056"}, {2, "192.0.2.2:2056"}, {3, "192.0.2.3:2056"}}, chat.DefaultSettings()))
+	birth := must(NewBirth("test", []Member{{1, "192.0.2.1:2056"}, {2, "192.0.2.2:2056"}, {3, "192.0.2.3:2056"}},
+		chat.DefaultSettings()))
 	s := newServer(ServerConfig{Logger: slog.New(slog.DiscardHandler)}, &Home{Birth: birth, ID: 1})
 	s.listener = testport.Listen(t)
 	n2 := s.roster.peer(2)
@@ -58,7 +59,8 @@ func TestOwnNameIsLoopback(t *testing.T) {
 		{ownAddress{"LocalHost.:2056", "LocalHost.:2056", "127.0.0.1:2056"}, false, false},
 		{ownAddress{"127.0.0.1:2056", "127.0.0.1:2056", "127.0.0.1:2056"}, false, false},
 	} {
-		if got := c.own.loopbackWarning(c.reached); strings.Contains(got, "--advertise chat-a:2056 --listen :2056") != c.warns ||
+		if got := c.own.loopbackWarning(c.reached); strings.Contains(got,
+			"--advertise chat-a:2056 --listen :2056") != c.warns ||
 			(!c.warns && got != "") {
 			t.Errorf("%+v: %q", c, got)
 		}

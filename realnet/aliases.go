@@ -11,8 +11,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// Released programs find the names of packages client and trust here. Their documentation is in those packages. New names
-// are not added to this file.
+// Released programs find the names of packages client and trust here. Their documentation is in those packages. New
+// names are not added to this file.
 
 // Types of package client.
 type (

@@ -10,7 +10,8 @@ import (
 	"parley/core/session"
 )
 
-// A server that repairs its data refuses a barrier at once. Whoever waits for one then pauses, and does not keep the loop busy.
+// A server that repairs its data refuses a barrier at once. Whoever waits for one then pauses, and does
+// not keep the loop busy.
 func TestBarrierPausesBetweenQuestions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{home: &Home{ID: 1}, inbox: make(chan happening)}

@@ -72,11 +72,13 @@ func (*firewall) Lookup(context.Context, string) ([]netip.Addr, error) {
 }
 func (*firewall) RouteTo(context.Context, string) (string, error) { return "127.0.0.1", nil }
 
-// A follower without a link to the leader keeps serving, reports the broken link, and returns to the link when it is repaired.
+// A follower without a link to the leader keeps serving, reports the broken link, and returns to the link
+// when it is repaired.
 func TestDetourAroundABrokenLink(t *testing.T) {
 	t.Parallel()
 	var walls [3]firewall
-	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient, Network: func(i int) client.Network { return &walls[i] }})
+	c := realnettest.Start(t,
+		realnettest.Options{Tuning: realnettest.Patient, Network: func(i int) client.Network { return &walls[i] }})
 	addresses := c.Addresses()
 	ada := realnettest.NewPerson("ada", "password", addresses)
 	defer ada.Close()
@@ -110,7 +112,8 @@ func TestDetourAroundABrokenLink(t *testing.T) {
 }
 
 func plainConn(t *testing.T, address string) *grpc.ClientConn {
-	cc, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
+	cc, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithNoProxy())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,17 +148,19 @@ func clientBehind(t *testing.T, wall *firewall, servers []string) *client.Client
 
 func startCommand(c *client.Client, cmd chat.Command, password string) <-chan client.Outcome {
 	done := make(chan client.Outcome, 1)
-	c.Start(client.Request{Command: cmd, Password: password, Timeout: realnettest.Patience, Done: func(o client.Outcome) { done <- o }})
+	c.Start(client.Request{Command: cmd, Password: password, Timeout: realnettest.Patience,
+		Done: func(o client.Outcome) { done <- o }})
 	return done
 }
 
-// Pipelined commands of a client that cannot reach the leader are applied once and in order, even if the followers' connections to
-// the leader break meanwhile. The client connects to the leader again when it can.
+// Pipelined commands of a client that cannot reach the leader are applied once and in order, even if the followers'
+// connections to the leader break meanwhile. The client connects to the leader again when it can.
 func TestFollowerForwardsCommands(t *testing.T) {
 	t.Parallel()
 	var walls [3]firewall
-	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient, Network: func(i int) client.Network { return &walls[i] },
-		Limits: realnet.Limits{Buffers: 1 << 20}}) // so that a full pipeline exceeds the forwarding quota
+	c := realnettest.Start(t,
+		realnettest.Options{Tuning: realnettest.Patient, Network: func(i int) client.Network { return &walls[i] },
+			Limits: realnet.Limits{Buffers: 1 << 20}}) // so that a full pipeline exceeds the forwarding quota
 	leader := c.Leader()
 	addresses := c.Addresses()
 	bob := realnettest.NewPerson("bob", "password", addresses)
@@ -187,7 +192,9 @@ func TestFollowerForwardsCommands(t *testing.T) {
 		<-startCommand(sender, chat.Void{}, "")
 		wall.mu.Lock()
 		defer wall.mu.Unlock()
-		return slices.ContainsFunc(wall.conns, func(conn net.Conn) bool { return conn.RemoteAddr().String() == addresses[c.Leader()] })
+		return slices.ContainsFunc(wall.conns, func(conn net.Conn) bool {
+			return conn.RemoteAddr().String() == addresses[c.Leader()]
+		})
 	})
 }
 
@@ -201,7 +208,8 @@ func TestForwardedGuessesCountForTheClient(t *testing.T) {
 	defer ada.Close()
 	ada.Signup(t)
 	signIn := func(host byte, password string) string {
-		device := clientBehind(t, &firewall{source: net.IPv4(127, 0, 0, host), blocked: c.Addresses()[c.Leader()]}, c.Addresses())
+		device := clientBehind(t, &firewall{source: net.IPv4(127, 0, 0, host), blocked: c.Addresses()[c.Leader()]},
+			c.Addresses())
 		return (<-startCommand(device, chat.Login{Name: "ada", Takeover: true}, password)).Reply.Code
 	}
 	c.Until("the limit", func() bool { return signIn(2, "wrong") == string(replica.Guesses) })
@@ -234,7 +242,8 @@ func TestWhatAFollowerForwards(t *testing.T) {
 		call.ForwardTo = row.forwardTo
 		stream, err := wire.NewChatClient(cc).Session(metadata.AppendToOutgoingContext(patient(t), row.header...))
 		if err == nil {
-			err = stream.Send(&wire.ClientFrame{Hello: &wire.ClientHello{Protocol: wire.Protocol}, Calls: []*wire.Call{call}})
+			err = stream.Send(&wire.ClientFrame{Hello: &wire.ClientHello{Protocol: wire.Protocol},
+				Calls: []*wire.Call{call}})
 		}
 		var f *wire.ServerFrame
 		for err == nil && len(f.GetReplies()) == 0 {

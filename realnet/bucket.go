@@ -16,12 +16,12 @@ import (
 	"parley/realnet/wire"
 )
 
-// Bucket is a folder in an object store, such as S3. Package realnet has no client for one, so that programs which need none
-// do not contain it: parleyd supplies its own. Calls may be concurrent. Each ends by itself if the store hangs, and its error is
-// shown to people, so it must hold no credentials.
+// Bucket is a folder in an object store, such as S3. Package realnet has no client for one, so that programs which need
+// none do not contain it: parleyd supplies its own. Calls may be concurrent. Each ends by itself if the store hangs,
+// and its error is shown to people, so it must hold no credentials.
 type Bucket interface {
-	// Put stores the size bytes of r under a name. It returns nil only when the store has verified and acknowledged all of them.
-	// An error of r is wrapped.
+	// Put stores the size bytes of r under a name. It returns nil only when the store has verified and acknowledged all
+	// of them. An error of r is wrapped.
 	Put(ctx context.Context, name string, size int64, r io.Reader) error
 
 	// Get reads an object. The error is fs.ErrNotExist only if the store works and lacks the object.
@@ -34,7 +34,8 @@ type Bucket interface {
 	List(ctx context.Context, prefix string) (map[string]int64, error)
 }
 
-// Outside is what a cluster uses outside its servers. A restored cluster shares it with its ancestor: see chat.ConfirmRestore.
+// Outside is what a cluster uses outside its servers. A restored cluster shares it with its ancestor: see
+// chat.ConfirmRestore.
 type Outside struct {
 	Bucket chat.Bucket // without Since
 	Domain string      // empty: there is none
@@ -43,8 +44,9 @@ type Outside struct {
 	BucketInherited, DomainInherited bool
 
 	PushInherited bool // it sends no notifications: its key and its subscriptions may be the ancestor's
-	// KeysInherited says that the restore is not confirmed, with or without a domain. The cluster then revokes no keys, which may be
-	// the ancestor's even under another name, and deletes none of the ancestor's backups. It is false below level Teams.
+	// KeysInherited says that the restore is not confirmed, with or without a domain. The cluster then revokes no keys,
+	// which may be the ancestor's even under another name, and deletes none of the ancestor's backups. It is false
+	// below level Teams.
 	KeysInherited bool
 
 	ProviderInherited bool // it renews no company sign-ins: that would spend the ancestor's refresh tokens
@@ -61,7 +63,8 @@ func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 	r, err := askPage(ctx, dir, wire.AdminClient.Outside, &wire.OutsideRequest{})
 	b := chat.Bucket{URL: r.GetBucket(), Folder: r.GetBucketFolder(), Epoch: r.GetBucketEpoch()}
 	return Outside{
-		b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(), r.GetKeysInherited(),
+		b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(),
+		r.GetKeysInherited(),
 		r.GetProviderInherited(), r.GetScheduledInherited(),
 	}, err
 }
@@ -88,8 +91,8 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 	return reply, err
 }
 
-// TryBucket has the server that runs in dir list a bucket, with its own credentials. With write it also stores, reads and deletes
-// a small object there. The problem is empty if all of that works.
+// TryBucket has the server that runs in dir list a bucket, with its own credentials. With write it also stores, reads
+// and deletes a small object there. The problem is empty if all of that works.
 func TryBucket(ctx context.Context, dir, url string, write bool) (problem string, err error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -151,8 +154,9 @@ func readProbe(ctx context.Context, b Bucket, name string) error {
 	return err
 }
 
-// bucketWatch keeps a server's status true while it has no jobs in the bucket; only the leader has regular ones. Otherwise a follower
-// without credentials would go unnoticed, and one whose last job has failed would report that for ever.
+// bucketWatch keeps a server's status true while it has no jobs in the bucket; only the leader has regular ones.
+// Otherwise a follower without credentials would go unnoticed, and one whose last job has failed would report that for
+// ever.
 type bucketWatch struct {
 	since   uint64           // of the bucket that was last sent; the loop owns it
 	changed chan chat.Bucket // has one place, for the latest

@@ -14,9 +14,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// gRPC bounds what it keeps for one stream, and a client may open thousands. So the server counts what each connection makes it
-// keep: requests that have arrived in part or are not handled yet, answers that are not written yet, and streams that are no
-// sessions. Above Limits.Buffers it closes the connections that replica.Shed names.
+// gRPC bounds what it keeps for one stream, and a client may open thousands. So the server counts what each connection
+// makes it keep: requests that have arrived in part or are not handled yet, answers that are not written yet, and
+// streams that are no sessions. Above Limits.Buffers it closes the connections that replica.Shed names.
 
 // What things cost beside their bytes, about.
 const (
@@ -71,7 +71,8 @@ func (g *guests) shed() {
 	if g.buffered.Load() > int64(g.limits.Buffers) { // else another goroutine has made room
 		for c := range g.open {
 			c.buffered.mu.Lock()
-			holders = append(holders, replica.Holder[*guestConn]{Of: c, Origin: c.origin, Known: c.known, Bytes: c.buffered.total()})
+			holders = append(holders,
+				replica.Holder[*guestConn]{Of: c, Origin: c.origin, Known: c.known, Bytes: c.buffered.total()})
 			c.buffered.mu.Unlock()
 		}
 	}
@@ -109,8 +110,8 @@ func (c *guestConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// frameScanner finds what DATA frames carry in the bytes of a client (RFC 9113, sections 3.4 and 4.1). gRPC tells of a message only
-// when all of it is there.
+// frameScanner finds what DATA frames carry in the bytes of a client (RFC 9113, sections 3.4 and 4.1). gRPC tells of a
+// message only when all of it is there.
 type frameScanner struct {
 	preface int // bytes of it that have passed
 	head    [9]byte

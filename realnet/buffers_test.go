@@ -37,8 +37,8 @@ func awaitClosed(t *testing.T, r *realnettest.Raw) {
 	})
 }
 
-// In whatever way a connection has the server keep memory, it is closed above the limit. Who talks as usual stays, however much
-// passes through in all.
+// In whatever way a connection has the server keep memory, it is closed above the limit. Who talks as usual stays,
+// however much passes through in all.
 func TestBuffersAreBounded(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -66,7 +66,9 @@ func TestBuffersAreBounded(t *testing.T) {
 			awaitClosed(t, r)
 			for range 500 {
 				long := replica.List{Prefix: strings.Repeat("p", 1000), After: strings.Repeat("a", 1000)}
-				if _, _, err := bystander.Ask(patient(t), replica.Call{Device: ada.Device, Query: long}, ada.Secrets); err != nil {
+				if _, _, err := bystander.Ask(
+					patient(t), replica.Call{Device: ada.Device, Query: long}, ada.Secrets,
+				); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -83,7 +85,9 @@ func TestBuffersAreBounded(t *testing.T) {
 func TestClientThatDoesNotReadIsCut(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	c := realnettest.Start(t, memory(realnettest.Options{Size: 1, Tuning: replica.Config{AnswerBytes: 16 << 20, TakeWithin: 10 * time.Millisecond}}))
+	c := realnettest.Start(t,
+		memory(realnettest.Options{Size: 1,
+			Tuning: replica.Config{AnswerBytes: 16 << 20, TakeWithin: 10 * time.Millisecond}}))
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())
 	defer ada.Close()
 	ada.Signup(t)
@@ -102,7 +106,8 @@ func TestClientThatDoesNotReadIsCut(t *testing.T) {
 // A connection on which somebody failed to pass for a server still counts.
 func TestRefusedLinkStillCounts(t *testing.T) {
 	log := &lines{}
-	c := realnettest.Start(t, memory(realnettest.Options{Size: 1, Limits: realnet.Limits{Connections: 2, OfOne: 2}, Logger: slog.New(slog.NewTextHandler(log, nil))}))
+	c := realnettest.Start(t, memory(realnettest.Options{Size: 1, Limits: realnet.Limits{Connections: 2, OfOne: 2},
+		Logger: slog.New(slog.NewTextHandler(log, nil))}))
 	r := dialedRaw(t, c.Addresses()[0])
 	r.Open(wire.Peers_Link_FullMethodName)
 	r.Message(0, nil)

@@ -20,8 +20,8 @@ type ChangeRefused struct{ Why string }
 
 func (e *ChangeRefused) Error() string { return e.Why }
 
-// ChangeMembers gives a change to the server that runs in dir, leader or not, and gives the members once it is in force.
-// After ErrUndecided it can be given again.
+// ChangeMembers gives a change to the server that runs in dir, leader or not, and gives the members once it is in
+// force. After ErrUndecided it can be given again.
 func ChangeMembers(ctx context.Context, dir string, c replica.Change) (*raft.Members, error) {
 	members, err := askChange(ctx, dir, c)
 	if h, unknown := LoadHome(dir); err != nil && unknown == nil && c.Kind == replica.Remove {

@@ -24,8 +24,8 @@ import (
 
 // The parts of TestEveryCommand about the code that no call to a server runs: the judge, workloads and programs.
 
-// wantPlaces demands that each command, field, event and code is named where the recipe says. That finds a forgotten place. Whether the
-// code there is right is for the tests of that place.
+// wantPlaces demands that each command, field, event and code is named where the recipe says. That finds a forgotten
+// place. Whether the code there is right is for the tests of that place.
 func wantPlaces(t *testing.T) {
 	ofClients := commandsWith(func(i chat.Info) bool { return i.From.Any(chat.FromClients) })
 	ofOperators := commandsWith(func(i chat.Info) bool { return i.From.Any(chat.FromOperators) })
@@ -56,7 +56,8 @@ func wantPlaces(t *testing.T) {
 		{signIns, "cmd/parley/internal/cluster/login.go", "chat.%s{", ``},
 		{signIns, "sim/internal/check/accounts.go", "chat.%s", ``},
 		{fieldsOf[replica.Reply](), "realnet/wire/wire_test.go", "%s:", `Conn Long Check File Survey`},
-		{fieldsOf[replica.Reply](reflect.Pointer), "core/replica/reply_size.go", "r.%s != nil", `Identity Invites Notify File Survey Preview`},
+		{fieldsOf[replica.Reply](reflect.Pointer), "core/replica/reply_size.go", "r.%s != nil",
+			`Identity Invites Notify File Survey Preview`},
 		{fieldsOf[chat.Message](), "realnet/wire/wire_test.go", "%s:", ``},
 		{fieldsOf[chat.Message](), "cmd/parley/internal/event", ".%s", `Index Time Date Chain Program`},
 		{events, "realnet/web/page", "'EVENT_KIND_%s'", `JOINED LEFT OWNER MEMBER`},
@@ -67,7 +68,8 @@ func wantPlaces(t *testing.T) {
 		source = strings.Join(strings.Fields(source), " ") // a formatter may break a line within a form
 		for _, name := range place.names {
 			text := fmt.Sprintf(place.form, name)
-			if !strings.Contains(source, strings.ToLower(text)) && !slices.Contains(strings.Fields(place.leftOut), name) {
+			if !strings.Contains(source, strings.ToLower(text)) &&
+				!slices.Contains(strings.Fields(place.leftOut), name) {
 				t.Errorf("%s has no %q: add it there, or to leftOut in this test", place.paths, text)
 			}
 		}
@@ -124,7 +126,8 @@ var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe 
 	ChangeScheduled.Files ManageScheduled.Due ChangeUserGroup.ID ChangeUserGroup.NewName
 	ChangeUserGroup.Description ChangeUserGroup.People ChangeUserGroup.MembersManage`)
 
-// wantJudged demands that a history has a word for a command and for its fields, and that the judge reads these as they were written.
+// wantJudged demands that a history has a word for a command and for its fields, and that the judge reads these as they
+// were written.
 func wantJudged(t *testing.T, cmd chat.Command) {
 	call := transcribe.Command(cmd)
 	if call.Op == "" {
@@ -136,7 +139,8 @@ func wantJudged(t *testing.T, cmd chat.Command) {
 		name := typeName(cmd) + "." + field.Name
 		less.Set(reflect.ValueOf(cmd))
 		less.FieldByIndex(field.Index).SetZero()
-		excused := call.Kind == lin.AdminOther || slices.Contains(unjudged, name) || slices.Contains(unjudged, typeName(cmd))
+		excused := call.Kind == lin.AdminOther || slices.Contains(unjudged, name) ||
+			slices.Contains(unjudged, typeName(cmd))
 		if !excused && cmp.Equal(call, transcribe.Command(less.Interface().(chat.Command))) {
 			t.Errorf("histories lack %s: add it to linearizability/transcribe, or to unjudged in this test", name)
 		}
@@ -147,7 +151,8 @@ func wantJudged(t *testing.T, cmd chat.Command) {
 	call.T = 1
 	call.Dev = "d1"
 	call.Dseq = 1
-	meta := lin.Meta{Clock: lin.ClockEvent, Positions: lin.PositionsEvery, Rules: lin.Rules{Login: lin.LoginMulti, Expiry: lin.ExpiryNever}}
+	meta := lin.Meta{Clock: lin.ClockEvent, Positions: lin.PositionsEvery,
+		Rules: lin.Rules{Login: lin.LoginMulti, Expiry: lin.ExpiryNever}}
 	written := lin.History{Meta: meta, Events: []lin.Event{call}}
 	file := new(bytes.Buffer)
 	written.End(2)

@@ -35,7 +35,8 @@ var rewrite = flag.Bool("rewrite", false, "rewrite testdata/commands.golden")
 func TestEveryCommand(t *testing.T) {
 	t.Run("is listed", func(t *testing.T) {
 		wantListed(t, "../core/chat", `info\(\) Info`, chat.Commands(), "commands in core/chat/command.go")
-		wantListed(t, "../core/replica", `answer\(\w* ?\*Machine, \w* ?asking\)`, replica.Queries(), "queries in core/replica/query.go")
+		wantListed(t, "../core/replica", `answer\(\w* ?\*Machine, \w* ?asking\)`,
+			replica.Queries(), "queries in core/replica/query.go")
 	})
 	for _, cmd := range examples(chat.Commands()) {
 		t.Run(typeName(cmd), func(t *testing.T) {
@@ -71,7 +72,8 @@ func typeName(v any) string { return reflect.TypeOf(v).Name() }
 // clientQueries gives an example of each query but those that only the server's shell asks.
 func clientQueries() []replica.Query {
 	return slices.DeleteFunc(examples(replica.Queries()), func(q replica.Query) bool {
-		return slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "MayUpload", "Upload", "OpenFile", "SurveyFiles", "PreviewForOperator",
+		return slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "MayUpload", "Upload", "OpenFile",
+			"SurveyFiles", "PreviewForOperator",
 			"Post", "ImportMessages", "FindAttachments"}, typeName(q))
 	})
 }
@@ -109,23 +111,27 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 		t.Errorf("Info.Name is %q, want the name of the type in lower case, or of what it records", info.Name)
 	}
 	if info.Level > chat.NewestLevel || (info.Level <= chat.Rooms && !slices.Contains(released, typeName(cmd))) {
-		t.Errorf("Info.Level is %d: a new command needs a level above %d, which released servers know, and at most NewestLevel", info.Level, chat.Rooms)
+		t.Errorf("Info.Level is %d: a new command needs a level above %d, which released servers know, and at most NewestLevel",
+			info.Level, chat.Rooms)
 	}
 	if info.Kind != 0 && (64 <= info.Kind && info.Kind < 128) != (info.From == chat.FromLeader) {
 		t.Errorf("Info.Kind is %d: kinds from 64 to 127 are the leader's, and only these", info.Kind)
 	}
 	for _, field := range reflect.ValueOf(cmd).Fields() {
-		if where, ok := field.Interface().(chat.Where); ok && info.In != where && typeName(cmd) != "DismissReport" { // that makes no events
+		// that makes no events
+		if where, ok := field.Interface().(chat.Where); ok && info.In != where && typeName(cmd) != "DismissReport" {
 			t.Error("Info.In is not set, so the events that it makes in a room would not be counted")
 		}
 	}
 	if info.NeedsMessage && (info.Seq == 0 || info.In == chat.Where{}) {
 		t.Error("Info.NeedsMessage is set without In and Seq")
 	}
-	ofImport := slices.Contains([]string{"BeginImport", "FinishImport", "UpdateImport", "NoteImport", "SetClaimAddress", "FinishRestore"},
+	ofImport := slices.Contains([]string{"BeginImport", "FinishImport", "UpdateImport", "NoteImport",
+		"SetClaimAddress", "FinishRestore"},
 		typeName(cmd)) // RecordImport tells of them all at once
 	ofServer := typeName(cmd) == "NoteRefusal" || typeName(cmd) == "NoteDelivery"
-	if info.From.Any(chat.FromAdmins|chat.FromOperators) && !ofImport && !ofServer && chat.Audit(cmd, &chat.Outcome{Name: "eve"}) == "" {
+	if info.From.Any(chat.FromAdmins|chat.FromOperators) && !ofImport && !ofServer &&
+		chat.Audit(cmd, &chat.Outcome{Name: "eve"}) == "" {
 		t.Error("it has no method audit, so the server's log would not tell of it")
 	}
 	if info.FirstContact && (info.Token == chat.Token{} || !bytes.HasSuffix(chat.EncodeCommand(cmd), info.Token[:])) {
@@ -218,7 +224,8 @@ func wantDecided(t *testing.T) {
 	for _, cmd := range examples(chat.Commands()) {
 		info := chat.InfoOf(cmd)
 		if info.From.Any(chat.FromOperators) {
-			if _, err := realnet.Operate(ctx, c.Dir(0), cmd); err != nil && !errors.As(err, new(*realnet.RefusedError)) {
+			if _, err := realnet.Operate(ctx, c.Dir(0), cmd); err != nil &&
+				!errors.As(err, new(*realnet.RefusedError)) {
 				t.Errorf("%T of an operator is not decided: %v", cmd, err)
 			}
 		}
@@ -289,7 +296,8 @@ func wantGolden(t *testing.T) {
 	list := examples(chat.Commands())
 	for _, cmd := range append(list, withoutLaterFields(list)...) {
 		info := chat.InfoOf(cmd)
-		lines = append(lines, fmt.Sprintf("%s level %d from %04b rate %d bytes %x\n", info.Name, info.Level, info.From, info.Rate, chat.EncodeCommand(cmd)))
+		lines = append(lines, fmt.Sprintf("%s level %d from %04b rate %d bytes %x\n",
+			info.Name, info.Level, info.From, info.Rate, chat.EncodeCommand(cmd)))
 	}
 	slices.Sort(lines)
 	got := strings.Join(lines, "")
@@ -300,7 +308,8 @@ func wantGolden(t *testing.T) {
 	}
 	want, err := os.ReadFile(path)
 	if diff := cmp.Diff(string(want), got); err != nil || diff != "" {
-		t.Errorf("%s differs (error: %v). If lines are only added, run go test ./realnet -run TestEveryCommand -rewrite\n%s", path, err, diff)
+		t.Errorf("%s differs (error: %v). If lines are only added, run go test ./realnet -run TestEveryCommand -rewrite\n%s",
+			path, err, diff)
 	}
 }
 
@@ -382,7 +391,8 @@ func fill(v reflect.Value, n *int) {
 	case v.Type() == reflect.TypeFor[chat.Placement](): // a counted value would be unknown
 		v.Set(reflect.ValueOf(chat.InBoth))
 	case v.Type() == reflect.TypeFor[chat.Message](): // as evidence, which has no text
-		v.Set(reflect.ValueOf(chat.Message{Index: 1, Conversation: 2, Seq: 3, Author: 4, Time: 5, Date: 6, ReplyTo: 7, Chain: chat.Chain{8}, Placement: chat.InBoth}))
+		v.Set(reflect.ValueOf(chat.Message{Index: 1, Conversation: 2, Seq: 3, Author: 4, Time: 5, Date: 6, ReplyTo: 7,
+			Chain: chat.Chain{8}, Placement: chat.InBoth}))
 	case v.Kind() == reflect.Struct:
 		for _, field := range v.Fields() {
 			fill(field, n)

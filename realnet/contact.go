@@ -9,8 +9,8 @@ import (
 	"parley/realnet/internal/contact"
 )
 
-// The replica ends stale reads some time after its last contact with a majority: see core/replica/stale.go. Its clock begins anew
-// at each start, so the server keeps that time in a file.
+// The replica ends stale reads some time after its last contact with a majority: see core/replica/stale.go. Its clock
+// begins anew at each start, so the server keeps that time in a file.
 
 // defaultStaleFor outlasts an outage that begins before a week's holiday.
 const defaultStaleFor = 10 * 24 * time.Hour
@@ -27,8 +27,8 @@ func (s *Server) recallContact(cfg *replica.Config) {
 
 func (s *Server) staleFor() time.Duration { return cmp.Or(s.cfg.Tuning.StaleFor, defaultStaleFor) }
 
-// watchContact warns while stale reads are refused. It writes the file now and then, and when ctx ends. After a crash the
-// limit therefore comes up to a hundredth too early.
+// watchContact warns while stale reads are refused. It writes the file now and then, and when ctx ends. After a crash
+// the limit therefore comes up to a hundredth too early.
 func (s *Server) watchContact(ctx context.Context) {
 	again := time.NewTicker(time.Second)
 	defer again.Stop()
@@ -42,7 +42,8 @@ func (s *Server) watchContact(ctx context.Context) {
 		s.warn("stale reads", why)
 		if ended || s.now() >= writeAt {
 			writeAt = s.now() + s.staleFor()/100
-			if err := contact.Write(s.cfg.Dir, s.cfg.WallDate(), cutOff); err != nil && s.refusals.IsNews(contact.Name, s.now()) {
+			if err := contact.Write(s.cfg.Dir, s.cfg.WallDate(), cutOff); err != nil &&
+				s.refusals.IsNews(contact.Name, s.now()) {
 				s.log.Warn("cannot save when this server last had contact with a majority", "err", err)
 			}
 		}

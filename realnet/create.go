@@ -27,12 +27,13 @@ const draftName = ".init"
 // hadCopiesName is a mark in the draft that it was made with copies of people's files.
 const hadCopiesName = "had-files"
 
-// fillingName is a mark in a folder of files that the operator has prepared: it was empty, and a draft is filling it. The draft has
-// only a link to such a folder, which may be on another disk.
+// fillingName is a mark in a folder of files that the operator has prepared: it was empty, and a draft is filling it.
+// The draft has only a link to such a folder, which may be on another disk.
 const fillingName = ".init"
 
-// CreateHome makes a server's files in dir: all of them, or none. A directory that is there, a link to one or a mount point
-// stays what it is, and so does an empty folder of files in it. makeStore makes the empty store; nil is the one that OpenServer opens.
+// CreateHome makes a server's files in dir: all of them, or none. A directory that is there, a link to one or a mount
+// point stays what it is, and so does an empty folder of files in it. makeStore makes the empty store; nil is the one
+// that OpenServer opens.
 func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (err error) {
 	if makeStore == nil {
 		makeStore = createStore
@@ -72,7 +73,8 @@ func makeDir(dir string) (made []string, err error) {
 	switch info, err := os.Stat(dir); {
 	case err == nil && !info.IsDir():
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
-	case err == nil || (!errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)): // of which a parent tells more
+	case err == nil || (!errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)):
+		// of which a parent tells more
 		return nil, err
 	}
 	if to, err := os.Readlink(dir); err == nil {
@@ -106,10 +108,12 @@ func clearDraft(dir string) error {
 	return os.RemoveAll(draft)
 }
 
-// emptyPreparedFiles empties a prepared folder of files again, but only if both it and the draft say that the draft was filling it.
+// emptyPreparedFiles empties a prepared folder of files again, but only if both it and the draft say that
+// the draft was filling it.
 func emptyPreparedFiles(dir string) error {
 	folder := datadir.FilesPath(dir)
-	if _, err := os.Readlink(datadir.FilesPath(filepath.Join(dir, draftName))); err != nil || lacks(folder, fillingName) {
+	if _, err := os.Readlink(datadir.FilesPath(filepath.Join(dir, draftName))); err != nil ||
+		lacks(folder, fillingName) {
 		return nil
 	}
 	entries, err := os.ReadDir(folder)
@@ -216,7 +220,9 @@ func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error 
 	if err := writeHome(filepath.Join(draft, homeName), h); err != nil {
 		return err
 	}
-	if err := errors.Join(datadir.GiveToOwner(dir, draft), datadir.GiveToOwner(dir, datadir.FilesPath(dir))); err != nil {
+	if err := errors.Join(
+		datadir.GiveToOwner(dir, draft), datadir.GiveToOwner(dir, datadir.FilesPath(dir)),
+	); err != nil {
 		return err
 	}
 	for _, name := range moved {
@@ -251,6 +257,6 @@ func writeHome(path string, h *Home) error {
 	return durable.SyncDir(filepath.Dir(path))
 }
 
-// NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name of
-// its owner, and ours. Nothing, if there is none.
+// NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name
+// of its owner, and ours. Nothing, if there is none.
 func NotOurs(dir string) (path, owner, us string) { return datadir.NotOurs(dir) }

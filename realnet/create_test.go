@@ -35,12 +35,15 @@ func namesIn(t *testing.T, dir string) (names []string) {
 	return names
 }
 
-// A directory that is there is filled, not replaced: a link stays one, and mode and what a file system keeps there stay.
+// A directory that is there is filled, not replaced: a link stays one, and mode and what a file system
+// keeps there stay.
 func TestCreateHomeFillsADirectory(t *testing.T) {
 	root := t.TempDir()
 	disk := filepath.Join(root, "disk")
 	dir := filepath.Join(root, "n1")
-	if err := errors.Join(os.MkdirAll(filepath.Join(disk, "lost+found"), 0o700), os.Chmod(disk, 0o750), os.Symlink(disk, dir)); err != nil {
+	if err := errors.Join(
+		os.MkdirAll(filepath.Join(disk, "lost+found"), 0o700), os.Chmod(disk, 0o750), os.Symlink(disk, dir),
+	); err != nil {
 		t.Fatal(err)
 	}
 	if err := realnet.CreateHome(dir, newHome(t), nil); err != nil {
@@ -72,7 +75,9 @@ func TestCreateHomeAgain(t *testing.T) {
 		name string
 		do   func() error
 	}{
-		{"node.json is not in its place", func() error { return os.Rename(filepath.Join(dir, "node.json"), filepath.Join(draft, "node.json")) }},
+		{"node.json is not in its place", func() error {
+			return os.Rename(filepath.Join(dir, "node.json"), filepath.Join(draft, "node.json"))
+		}},
 		{"the store is not either", func() error {
 			return errors.Join(
 				os.Rename(filepath.Join(dir, "node.json"), filepath.Join(draft, "node.json")),
@@ -80,7 +85,8 @@ func TestCreateHomeAgain(t *testing.T) {
 		}},
 		{"there is no node.json yet", func() error {
 			return errors.Join(
-				os.Remove(filepath.Join(dir, "node.json")), os.Rename(filepath.Join(dir, "store"), filepath.Join(draft, "store")))
+				os.Remove(filepath.Join(dir, "node.json")),
+				os.Rename(filepath.Join(dir, "store"), filepath.Join(draft, "store")))
 		}},
 	} {
 		if err := errors.Join(os.Mkdir(draft, 0o700), unfinished.do()); err != nil {
@@ -100,7 +106,8 @@ func TestCreateHomeAgain(t *testing.T) {
 	if err := os.Mkdir(draft, 0o700); err != nil { // the last step was missing
 		t.Fatal(err)
 	}
-	if err := realnet.CreateHome(dir, h, nil); !errors.Is(err, realnet.ErrExists) || !slices.Equal(before, namesIn(t, filepath.Join(dir, "store"))) {
+	if err := realnet.CreateHome(dir, h, nil); !errors.Is(err, realnet.ErrExists) ||
+		!slices.Equal(before, namesIn(t, filepath.Join(dir, "store"))) {
 		t.Errorf("made over a server: %v", err)
 	}
 	if err := os.Remove(filepath.Join(dir, "node.json")); err != nil { // somebody's, who has to say what became of it
@@ -116,7 +123,9 @@ func TestCreateHomeElsewhere(t *testing.T) {
 	root := t.TempDir()
 	file := filepath.Join(root, "file")
 	link := filepath.Join(root, "link")
-	if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Symlink(filepath.Join(root, "unmounted"), link)); err != nil {
+	if err := errors.Join(
+		os.WriteFile(file, nil, 0o600), os.Symlink(filepath.Join(root, "unmounted"), link),
+	); err != nil {
 		t.Fatal(err)
 	}
 	for dir, want := range map[string]string{
@@ -135,7 +144,8 @@ func TestCreateHomeElsewhere(t *testing.T) {
 	}
 }
 
-// The files of a restore reach their place with the store. An attempt that did not finish takes away its own files, and no others.
+// The files of a restore reach their place with the store. An attempt that did not finish takes away its
+// own files, and no others.
 func TestCreateHomeWithFiles(t *testing.T) {
 	dir := t.TempDir()
 	h := newHome(t)
@@ -145,25 +155,30 @@ func TestCreateHomeWithFiles(t *testing.T) {
 		return os.MkdirAll(filepath.Join(filepath.Dir(store), "files", "01"), 0o700)
 	}
 	interrupt := func() error {
-		return errors.Join(os.Mkdir(draft, 0o700), os.Rename(filepath.Join(dir, "node.json"), filepath.Join(draft, "node.json")))
+		return errors.Join(os.Mkdir(draft, 0o700),
+			os.Rename(filepath.Join(dir, "node.json"), filepath.Join(draft, "node.json")))
 	}
-	if err := errors.Join(realnet.CreateHome(dir, h, restore), interrupt(), os.WriteFile(filepath.Join(draft, "had-files"), nil, 0o600),
+	if err := errors.Join(realnet.CreateHome(dir, h, restore), interrupt(),
+		os.WriteFile(filepath.Join(draft, "had-files"), nil, 0o600),
 		realnet.CreateHome(dir, h, restore), interrupt()); err != nil {
 		t.Fatal(err)
 	}
-	if err := realnet.CreateHome(dir, h, restore); !errors.Is(err, realnet.ErrExists) || !slices.Equal(namesIn(t, files), []string{"01"}) {
+	if err := realnet.CreateHome(dir, h, restore); !errors.Is(err, realnet.ErrExists) ||
+		!slices.Equal(namesIn(t, files), []string{"01"}) {
 		t.Errorf("files that no draft has brought: %v", err)
 	}
 }
 
-// An empty folder of files may be prepared on another disk. An attempt that fails or is interrupted leaves it empty, and one that has
-// finished makes it this directory's.
+// An empty folder of files may be prepared on another disk. An attempt that fails or is interrupted leaves it empty,
+// and one that has finished makes it this directory's.
 func TestCreateHomeWithPreparedFiles(t *testing.T) {
 	dir := t.TempDir()
 	other := t.TempDir()
 	disk := t.TempDir()
 	h := newHome(t)
-	if err := errors.Join(os.Symlink(disk, filepath.Join(dir, "files")), os.Symlink(disk, filepath.Join(other, "files"))); err != nil {
+	if err := errors.Join(
+		os.Symlink(disk, filepath.Join(dir, "files")), os.Symlink(disk, filepath.Join(other, "files")),
+	); err != nil {
 		tier.Lacks(t, "symbolic links: %v", err)
 	}
 	restore := func(shard string, then func() error) error {
@@ -175,11 +190,15 @@ func TestCreateHomeWithPreparedFiles(t *testing.T) {
 		t.Errorf("a failed attempt leaves %q: %v", namesIn(t, disk), err)
 	}
 	draft := filepath.Join(dir, ".init")
-	err := errors.Join(os.Mkdir(draft, 0o700), os.Symlink("../files", filepath.Join(draft, "files")), os.Mkdir(filepath.Join(disk, "02"), 0o700))
-	if err = errors.Join(err, os.WriteFile(filepath.Join(disk, ".init"), nil, 0o600), restore("03", func() error { return nil })); err != nil {
+	err := errors.Join(os.Mkdir(draft, 0o700), os.Symlink("../files", filepath.Join(draft, "files")),
+		os.Mkdir(filepath.Join(disk, "02"), 0o700))
+	if err = errors.Join(
+		err, os.WriteFile(filepath.Join(disk, ".init"), nil, 0o600), restore("03", func() error { return nil }),
+	); err != nil {
 		t.Fatal(err)
 	}
-	if err := realnet.CreateHome(other, h, nil); !errors.Is(err, realnet.ErrExists) || !slices.Equal(namesIn(t, disk), []string{"03", "owner.json"}) {
+	if err := realnet.CreateHome(other, h, nil); !errors.Is(err, realnet.ErrExists) ||
+		!slices.Equal(namesIn(t, disk), []string{"03", "owner.json"}) {
 		t.Errorf("the folder has %q, and a second directory gets %v", namesIn(t, disk), err)
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// ReadDamaged is ReadWhole for a store that is damaged, and says what is missing. Whatever is sound in it is had, as far as it
-// goes: rows, and the log behind them.
+// ReadDamaged is ReadWhole for a store that is damaged, and says what is missing. Whatever is sound in it is had, as
+// far as it goes: rows, and the log behind them.
 func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, missing []string) error) (err error) {
 	h, err := LoadHome(dir)
 	if err != nil {
@@ -46,7 +46,8 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	defer done()
 	behind, gone := replica.Behind(at, left.Entries, rows)
 	for _, index := range gone {
-		missing = append(missing, fmt.Sprintf("entry %d of the log: a message that was just sent, or another command", index))
+		missing = append(missing,
+			fmt.Sprintf("entry %d of the log: a message that was just sent, or another command", index))
 	}
 	for _, log := range [][]raft.Entry{behind, nil} {
 		store := filepath.Join(made, fmt.Sprint(datadir.StoreName, len(log)))
@@ -59,7 +60,8 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 			return err
 		}
 		if end := lastOf(left, at); LogEnd(w.Found).Index < end {
-			missing = append(missing, fmt.Sprintf("entries %d to %d of the log, or some of them", LogEnd(w.Found).Index+1, end))
+			missing = append(missing, fmt.Sprintf("entries %d to %d of the log, or some of them",
+				LogEnd(w.Found).Index+1, end))
 		}
 		return errors.Join(look(w, missing), w.Store.Close())
 	}
@@ -114,7 +116,9 @@ func missingFrom(left *sqlite.Remains, lost []chat.Lost, at raft.Index, known bo
 }
 
 // writeSnapshot makes a snapshot of rows in a file. Done closes it.
-func writeSnapshot(path string, at raft.Mark, rows []row.Row) (snap replica.Snapshot, load replica.Pieces, done func(), err error) {
+func writeSnapshot(
+	path string, at raft.Mark, rows []row.Row,
+) (snap replica.Snapshot, load replica.Pieces, done func(), err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return snap, nil, nil, err

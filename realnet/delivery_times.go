@@ -10,9 +10,9 @@ import (
 	"parley/core/replica"
 )
 
-// A delivery is timed on one server's monotonic clock. It begins when the message enters this server's log, and ends when the
-// connection of a device has taken it. So it includes the commit, and the waits for the store and for a device that reads slowly.
-// Acknowledgements would be a poor end, because pages delay them on purpose.
+// A delivery is timed on one server's monotonic clock. It begins when the message enters this server's log, and ends
+// when the connection of a device has taken it. So it includes the commit, and the waits for the store and for a device
+// that reads slowly. Acknowledgements would be a poor end, because pages delay them on purpose.
 
 // logArrivals remembers when the latest entries came into this server's log.
 type logArrivals struct {
@@ -63,7 +63,9 @@ func (r arrivalRun) isIn(log markedLog) bool {
 
 // of returns when an entry arrived. For one that is forgotten it returns the earliest time that it knows.
 func (a *logArrivals) of(index raft.Index) (at time.Duration, known bool) {
-	i, _ := slices.BinarySearchFunc(a.runs, index, func(r arrivalRun, index raft.Index) int { return cmp.Compare(r.last, index) })
+	i, _ := slices.BinarySearchFunc(a.runs, index, func(r arrivalRun, index raft.Index) int {
+		return cmp.Compare(r.last, index)
+	})
 	if i == len(a.runs) {
 		return 0, false
 	}

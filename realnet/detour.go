@@ -13,9 +13,9 @@ import (
 	"parley/realnet/internal/socket"
 )
 
-// A server that cannot connect to a peer takes a detour: its connections to that peer use tunnels through a third member (see
-// tunnel.go). The replica only sees a link with a longer round trip, so replication, reads, posts and files work as usual.
-// Each direction of a link takes its own detour.
+// A server that cannot connect to a peer takes a detour: its connections to that peer use tunnels through a third
+// member (see tunnel.go). The replica only sees a link with a longer round trip, so replication, reads, posts and files
+// work as usual. Each direction of a link takes its own detour.
 
 // detour is the route to a peer while direct connections fail.
 type detour struct {
@@ -87,8 +87,8 @@ func (p *peer) watchRoute() {
 	}
 }
 
-// findDetour starts a detour if the peer responds through another member and not directly. It checks the direct route last, so a
-// peer that has just started gets no detour.
+// findDetour starts a detour if the peer responds through another member and not directly. It checks the direct route
+// last, so a peer that has just started gets no detour.
 func (p *peer) findDetour(timeout time.Duration) {
 	for _, m := range p.server.roster.now().Servers {
 		d := &detour{relay: p.server.roster.peer(m.ID)}
@@ -107,7 +107,8 @@ func (p *peer) findDetour(timeout time.Duration) {
 		}
 		d.why = dialTrouble(err)
 		p.detour.Store(d)
-		p.server.log.Warn("routing around a broken link", "peer", NodeName(p.id), "through", NodeName(m.ID), "why", d.why)
+		p.server.log.Warn("routing around a broken link",
+			"peer", NodeName(p.id), "through", NodeName(m.ID), "why", d.why)
 		p.redial()
 		return
 	}
@@ -145,7 +146,8 @@ func (s *sender) directLink() *peerLink {
 // hasDirectLinkToUs is the counterpart of directLink for the other direction.
 func (p *peer) hasDirectLinkToUs() bool { return p.linked.Load() > p.detoured.Load() }
 
-// isLocalLink reports whether an incoming link comes from this machine. A tunnel shows only the relay's address, so it counts as remote.
+// isLocalLink reports whether an incoming link comes from this machine. A tunnel shows only the relay's address, so it
+// counts as remote.
 func isLocalLink(stream context.Context, local, remote net.Addr) bool {
 	return len(metadata.ValueFromIncomingContext(stream, detourHeader)) == 0 && pages.OneMachine(local, remote)
 }

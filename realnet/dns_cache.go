@@ -15,8 +15,9 @@ import (
 	"parley/realnet/internal/socket"
 )
 
-// dnsCacheName is the file with the last known IP addresses of the members' host names. It lets a server listen and reach its peers
-// after a restart during a DNS outage. The server also runs if the file is missing, corrupt or unwritable.
+// dnsCacheName is the file with the last known IP addresses of the members' host names. It lets a server listen and
+// reach its peers after a restart during a DNS outage. The server also runs if the file is missing, corrupt or
+// unwritable.
 const dnsCacheName = "dns-cache.json"
 
 func (s *Server) loadDNSCache() {

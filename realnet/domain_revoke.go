@@ -16,8 +16,9 @@ import (
 // ErrUnconfirmed says that a restored cluster has refused something that would harm the cluster that it was made from.
 var ErrUnconfirmed = errors.New("this cluster was made from another one, which may still use these keys")
 
-// RevokeDomain has the server that runs in dir deactivate the cluster's account at its CA, and revoke all certificates. It returns a
-// sentence for each step that has succeeded, also with an error. The cluster keeps its keys, so the call can be repeated.
+// RevokeDomain has the server that runs in dir deactivate the cluster's account at its CA, and revoke all certificates.
+// It returns a sentence for each step that has succeeded, also with an error. The cluster keeps its keys, so the call
+// can be repeated.
 func RevokeDomain(ctx context.Context, dir string) (done []string, err error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -52,8 +53,9 @@ func (a *admin) RevokeDomain(ctx context.Context, _ *wire.RevokeDomainRequest) (
 	return reply, nil
 }
 
-// restoreIsUnconfirmed says that the cluster was made from another one, and that its record of actions has no ConfirmRestore since.
-// Domain.Inherited cannot tell: a new name ends that, and keeps the ancestor's account and certificates.
+// restoreIsUnconfirmed says that the cluster was made from another one, and that its record of actions has no
+// ConfirmRestore since. Domain.Inherited cannot tell: a new name ends that, and keeps the ancestor's account and
+// certificates.
 func (s *Server) restoreIsUnconfirmed(ctx context.Context) (bool, error) {
 	fork := s.home.fork()
 	if fork == 0 {

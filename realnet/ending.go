@@ -19,8 +19,9 @@ type FatalError struct {
 func (e *FatalError) Error() string { return fmt.Sprintf("%s: %v", e.Doing, e.Err) }
 func (e *FatalError) Unwrap() error { return e.Err }
 
-// ErrHung is in the FatalError of a server that was to end, and could not close its store, because a call to the disk does not
-// come back. The process should exit without touching that disk again. A disk that stalls is itself no reason to end.
+// ErrHung is in the FatalError of a server that was to end, and could not close its store, because a call to the disk
+// does not come back. The process should exit without touching that disk again. A disk that stalls is itself no reason
+// to end.
 var ErrHung = errors.New("the disk hangs")
 
 // fail ends the server; the first failure is the one that counts.
@@ -33,7 +34,8 @@ func (s *Server) fail(doing string, err error) {
 
 func (s *Server) stop(why *replica.Stop) { s.fail(why.Doing, why.Err) }
 
-// closeSteps divides the wait of unlessHung. A pause of the whole process uses up only one step, so it does not look like a hung disk.
+// closeSteps divides the wait of unlessHung. A pause of the whole process uses up only one step, so it does not look
+// like a hung disk.
 const closeSteps = 20
 
 // unlessHung has the server end in order, and waits for that unless the disk has stalled.
@@ -61,5 +63,6 @@ func hungError(cause error) error {
 		overdue := replica.CloseOverdue()
 		first = &FatalError{overdue.Doing, overdue.Err}
 	}
-	return &FatalError{first.Doing, fmt.Errorf("%w: %v", ErrHung, first.Err)} // wrapped, it might ask for a start beside the open store
+	// wrapped, it might ask for a start beside the open store
+	return &FatalError{first.Doing, fmt.Errorf("%w: %v", ErrHung, first.Err)}
 }

@@ -71,14 +71,15 @@ func (b *memoryBucket) List(_ context.Context, prefix string) (map[string]int64,
 	return sizes, nil
 }
 
-// A room with many files is deleted, and the server is killed before any bytes have gone. After its restart they leave the cache and
-// the bucket, and a file of another room stays.
+// A room with many files is deleted, and the server is killed before any bytes have gone. After its restart they leave
+// the cache and the bucket, and a file of another room stays.
 func TestErasedFilesLeaveCacheAndBucket(t *testing.T) {
 	tier.Nightly(t, "servers")
 	bucket := &memoryBucket{objects: map[string][]byte{}}
 	tuning := soonPurged
 	tuning.FileGrace = 100 * time.Millisecond // the bucket is listed every 72 times that
-	c := startForFiles(t, realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: func(string) (realnet.Bucket, error) { return bucket, nil }})
+	c := startForFiles(t, realnettest.Options{Size: 1, Tuning: tuning,
+		OpenBucket: func(string) (realnet.Bucket, error) { return bucket, nil }})
 	s := &erasureScene{fileCluster: c}
 	s.operate(chat.SetBucket{URL: "https://bucket.invalid/chat", Folder: "parley-test", Epoch: c.Birth.Epoch})
 	room := s.do(c.ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#deleted"}}).Result.Conversation
@@ -108,7 +109,8 @@ func TestErasedFilesLeaveCacheAndBucket(t *testing.T) {
 	begin := time.Now()
 	c.Restart(0)
 	c.Until("the removals", func() bool { return len(objects()) <= 1 && c.onDisk(0) <= 1 })
-	t.Logf("%d files have left cache and bucket %v after the restart", *erasedFiles, time.Since(begin).Round(time.Millisecond))
+	t.Logf("%d files have left cache and bucket %v after the restart",
+		*erasedFiles, time.Since(begin).Round(time.Millisecond))
 	if !slices.Equal(objects(), []string{stays.Key().String()}) {
 		t.Errorf("the bucket has %v", objects())
 	}

@@ -15,7 +15,8 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// erasureFaults halts real stores at the moments at which the test of erasure kills a server. Each field names a server; 0: none.
+// erasureFaults halts real stores at the moments at which the test of erasure kills a server. Each field names a
+// server; 0: none.
 type erasureFaults struct {
 	inStage, inSweep, inPurge atomic.Uint64
 	halted                    atomic.Bool   // the moment has come
@@ -51,7 +52,9 @@ func (s *haltingStore) Stage(snap replica.Snapshot, offset uint64, piece []byte)
 // Save holds up the other servers once a step of a sweep is stored, so that no further one is committed.
 func (s *haltingStore) Save(save replica.Save) (replica.Saved, error) {
 	if victim := s.inSweep.Load(); victim != 0 {
-		if slices.ContainsFunc(save.Effects, func(e row.Effect) bool { return e.Op == row.Delete && e.Row.Table.Name == "message" }) {
+		if slices.ContainsFunc(save.Effects, func(e row.Effect) bool {
+			return e.Op == row.Delete && e.Row.Table.Name == "message"
+		}) {
 			s.halted.Store(true)
 		}
 		if s.halted.Load() && victim != s.id {

@@ -24,7 +24,9 @@ const (
 var places = []string{inDatabase, inLog, inIndex, inStage, inFiles, elsewhere}
 
 func placeOf(path string) string {
-	for prefix, place := range map[string]string{"store/node.db": inDatabase, "store/stage/": inStage, "search/": inIndex, "files/": inFiles} {
+	for prefix, place := range map[string]string{
+		"store/node.db": inDatabase, "store/stage/": inStage, "search/": inIndex, "files/": inFiles,
+	} {
 		if strings.HasPrefix(path, prefix) {
 			return place
 		}
@@ -42,7 +44,8 @@ type mark struct {
 
 func (m *mark) text() string { return strings.ToUpper(m.word) }
 
-// pieces are what is searched for. The end of a page may cut one of them, and FTS5 omits the letters that a term shares with the last.
+// pieces are what is searched for. The end of a page may cut one of them, and FTS5 omits the letters that a term shares
+// with the last.
 func (m *mark) pieces() []string {
 	return []string{m.word[4:14], m.word[14:], m.text()[4:14], m.text()[14:]}
 }
@@ -104,9 +107,12 @@ func (s *erasureScene) search(i int) (found finding, logErr error) {
 	for path, data := range files {
 		found.search(placeOf(path), data, pieces)
 	}
-	maps.DeleteFunc(files, func(path string, _ []byte) bool { return placeOf(path) != inDatabase && placeOf(path) != elsewhere })
+	maps.DeleteFunc(files, func(path string, _ []byte) bool {
+		return placeOf(path) != inDatabase && placeOf(path) != elsewhere
+	})
 	dir := s.t.TempDir()
-	return found, errors.Join(writeTree(dir, files), realnet.LookInto(dir, func(_ *realnet.Home, _ *sqlite.Store, r replica.Recovered) error {
+	return found, errors.Join(writeTree(dir,
+		files), realnet.LookInto(dir, func(_ *realnet.Home, _ *sqlite.Store, r replica.Recovered) error {
 		for _, e := range r.Raft.Entries {
 			found.search(inLog, e.Data, pieces)
 		}

@@ -23,12 +23,15 @@ import (
 	"parley/realnet/wire"
 )
 
-// What is erased is in no answer at once, and soon in no file of a healthy server. Nothing else is ever erased. These tests write
-// marked texts and files, and search every byte of the servers' directories for them. With -v they show what they have found.
+// What is erased is in no answer at once, and soon in no file of a healthy server. Nothing else is ever erased. These
+// tests write marked texts and files, and search every byte of the servers' directories for them. With -v they show
+// what they have found.
 
-var soonPurged = replica.Config{PurgeAfter: 100 * time.Millisecond, FileGrace: time.Millisecond, EffectDelay: 5 * time.Millisecond, Chunk: 16 << 10}
+var soonPurged = replica.Config{PurgeAfter: 100 * time.Millisecond, FileGrace: time.Millisecond,
+	EffectDelay: 5 * time.Millisecond, Chunk: 16 << 10}
 
-// erasureScene is a cluster with marks. Ada is administrator and owns the rooms, bob writes most, and eve's account is erased.
+// erasureScene is a cluster with marks. Ada is administrator and owns the rooms, bob writes most, and
+// eve's account is erased.
 type erasureScene struct {
 	*fileCluster
 	erasureFaults
@@ -51,7 +54,9 @@ type markedMessage struct {
 func newErasureScene(t *testing.T) *erasureScene {
 	s := &erasureScene{rooms: map[string]chat.ConversationID{}, before: map[int]finding{}}
 	s.sweepGoesOn = make(chan struct{})
-	s.fileCluster = &fileCluster{Cluster: realnettest.Start(t, realnettest.Options{Tuning: soonPurged, OpenStore: s.openStore}), t: t}
+	s.fileCluster = &fileCluster{
+		Cluster: realnettest.Start(t, realnettest.Options{Tuning: soonPurged, OpenStore: s.openStore}), t: t,
+	}
 	s.ada = s.person("ada")
 	s.bob = s.person("bob")
 	s.eve = s.person("eve")
@@ -96,7 +101,9 @@ func (s *erasureScene) newMark(what string, erased bool, places ...string) *mark
 }
 
 // uploadMarked uploads a file that is full of a mark.
-func (s *erasureScene) uploadMarked(p *realnettest.Person, name, what string, erased bool) (file chat.File, data []byte) {
+func (s *erasureScene) uploadMarked(
+	p *realnettest.Person, name, what string, erased bool,
+) (file chat.File, data []byte) {
 	s.t.Helper()
 	data = bytes.Repeat([]byte(s.newMark(what, erased, inFiles).text()+"\n"), 3000)
 	var err error
@@ -176,7 +183,8 @@ func (s *erasureScene) write(kinds []string) {
 	in, seq := s.say(s.bob, "ada", shortText, "reported", true)
 	s.do(s.ada, chat.ReportMessage{In: in, Seq: seq, Reason: inRows("a report's reason")})
 	later(s.ada, chat.RemoveMessage{In: in, Seq: seq})
-	s.do(s.ada, chat.ChangeRoom{Op: chat.SetTopic, Room: chat.Where{Name: "#deleted"}, Topic: inRows("a deleted room's topic")})
+	s.do(s.ada, chat.ChangeRoom{Op: chat.SetTopic, Room: chat.Where{Name: "#deleted"},
+		Topic: inRows("a deleted room's topic")})
 	s.do(s.eve, chat.SetProfile{Parts: chat.ProfileStatus, Status: inRows("an erased account's status")})
 	s.uploadMarked(s.eve, inRows("an erased account's upload: name"), "an erased account's upload", true)
 	later(s.eve, chat.DeleteAccount{Erase: true})
@@ -204,7 +212,10 @@ func (s *erasureScene) addLeftovers(i int) {
 			continue
 		}
 		s.awaitCopies(m.file, m.data, i)
-		if err := errors.Join(store.KeepPreview(m.file.Key(), "small", m.data[:100]), os.WriteFile(s.path(i, m.file)+".damaged", m.data[1:], 0o600)); err != nil {
+		if err := errors.Join(
+			store.KeepPreview(m.file.Key(), "small", m.data[:100]),
+			os.WriteFile(s.path(i, m.file)+".damaged", m.data[1:], 0o600),
+		); err != nil {
 			s.t.Fatal(err)
 		}
 	}
@@ -301,7 +312,8 @@ func (s *erasureScene) findNone(servers int) {
 		last = s.Status(i).GetErasure().GetLast()
 		s.Until(fmt.Sprint("the removal of files from n", i+1), func() bool {
 			files := s.Status(i).GetFiles()
-			return files.GetScanned() && files.GetHeld().GetFiles() == files.GetAll().GetFiles() && files.GetLacking().GetFiles() == 0
+			return files.GetScanned() && files.GetHeld().GetFiles() == files.GetAll().GetFiles() &&
+				files.GetLacking().GetFiles() == 0
 		})
 		found, _ := s.search(i)
 		delete(found, inFiles) // the last removals may be under way
@@ -354,8 +366,8 @@ func (s *erasureScene) kill(i int) {
 	s.Abort(i)
 }
 
-// The same with faults. n3 is away throughout. n4 is killed with half a snapshot from before, and n5 joins meanwhile. The leader is
-// killed in the middle of a sweep, and again in the middle of its next purge.
+// The same with faults. n3 is away throughout. n4 is killed with half a snapshot from before, and n5 joins meanwhile.
+// The leader is killed in the middle of a sweep, and again in the middle of its next purge.
 func TestErasedBytesAfterFaults(t *testing.T) {
 	tier.Nightly(t, "servers")
 	t.Parallel()
@@ -385,7 +397,9 @@ func TestErasedBytesAfterFaults(t *testing.T) {
 	s.halted.Store(false)
 	s.inSweep.Store(uint64(leader + 1))
 	s.deleteRoom()
-	s.Until("a sweep under way", func() bool { return s.halted.Load() && s.Status(leader).GetErasure().GetToDelete() > 0 })
+	s.Until("a sweep under way", func() bool {
+		return s.halted.Load() && s.Status(leader).GetErasure().GetToDelete() > 0
+	})
 	s.kill(leader)
 	sweepGoesOn()
 

@@ -23,13 +23,15 @@ import (
 	"parley/realnet/wire"
 )
 
-// Three servers of 0.2 were killed with a text that was edited away, and one that was taken back. The upgrade to level 7 removes both
-// from their files, and changes nothing that can be read.
+// Three servers of 0.2 were killed with a text that was edited away, and one that was taken back. The upgrade to level
+// 7 removes both from their files, and changes nothing that can be read.
 func TestUpgradeErasesReplacedTexts(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzof", "released/testdata/1dd9770/data.tar.gz", "-C", dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command(
+		"tar", "-xzof", "released/testdata/1dd9770/data.tar.gz", "-C", dir,
+	).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v\n%s", err, out)
 	}
 	dirs := []string{filepath.Join(dir, "n1"), filepath.Join(dir, "n2"), filepath.Join(dir, "n4")}
@@ -116,7 +118,8 @@ func serveReleased(t *testing.T, dirs []string, profile string) (p releasedPerso
 	var serving sync.WaitGroup
 	t.Cleanup(func() { stop(); serving.Wait() })
 	for _, dir := range dirs {
-		server, err := realnet.OpenServer(realnet.ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler), Tuning: soonPurged})
+		server, err := realnet.OpenServer(realnet.ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler),
+			Tuning: soonPurged})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,12 +134,15 @@ func serveReleased(t *testing.T, dirs []string, profile string) (p releasedPerso
 	var keys struct{ Clusters []realnet.ClusterKeys }
 	files := readTree(profile)
 	home, err := realnet.LoadHome(dirs[0])
-	if err := errors.Join(err, json.Unmarshal(files["device"], &device), json.Unmarshal(files["keys"], &keys)); err != nil {
+	if err := errors.Join(
+		err, json.Unmarshal(files["device"], &device), json.Unmarshal(files["keys"], &keys),
+	); err != nil {
 		t.Fatal(err)
 	}
 	p.keys = keys.Clusters[0]
 	p.keys.StatusKey = wire.StatusKey(home.Secret)
-	cfg := realnet.ClientConfig{Servers: p.addresses, Keys: realnet.NewKeyring(keys.Clusters[0], nil), Timeout: realnettest.Patience}
+	cfg := realnet.ClientConfig{Servers: p.addresses, Keys: realnet.NewKeyring(keys.Clusters[0], nil),
+		Timeout: realnettest.Patience}
 	_, _ = hex.Decode(cfg.Device[:], []byte(device.Device)) // else it has no session
 	_, _ = hex.Decode(cfg.Secret[:], []byte(device.Secret))
 	if p.Client, err = realnet.NewClient(cfg); err != nil {

@@ -13,8 +13,8 @@ import (
 	"parley/realnet/internal/passkey"
 )
 
-// PasskeyChallenge issues a challenge to a page at origin, for the passkeys of host. It holds the leader's read index, so it needs a
-// majority. Any later leader accepts it, once and for ten minutes.
+// PasskeyChallenge issues a challenge to a page at origin, for the passkeys of host. It holds the leader's read index,
+// so it needs a majority. Any later leader accepts it, once and for ten minutes.
 func (g *Gateway) PasskeyChallenge(ctx context.Context, conn *GatewayConn, origin, host string) ([]byte, error) {
 	ctx, stop := context.WithTimeout(ctx, forwardWithin)
 	defer stop()
@@ -31,8 +31,8 @@ func (s *Server) relyingParty() passkey.Party {
 	return passkey.Party{Secret: s.home.Secret, Cluster: s.home.Cluster[:]}
 }
 
-// factorChecker checks codes and passkeys outside the loop, one at a time. It shares no worker with passwords or the provider, which
-// take far longer.
+// factorChecker checks codes and passkeys outside the loop, one at a time. It shares no worker with passwords or the
+// provider, which take far longer.
 type factorChecker struct {
 	jobs chan factorJob
 	done sync.WaitGroup
@@ -53,7 +53,9 @@ func newFactorChecker(s *Server) *factorChecker {
 			if err != nil {
 				proof = chat.Proof{Refusal: factorRefusal(err)}
 			}
-			if err != nil && proof.Refusal != chat.BadCode && s.refusals.IsNews("second factor "+string(proof.Refusal), s.now()) { // guessLog has the codes
+			// guessLog has the codes
+			if err != nil && proof.Refusal != chat.BadCode &&
+				s.refusals.IsNews("second factor "+string(proof.Refusal), s.now()) {
 				s.log.Info("a second factor is refused", "from", job.from, "why", err)
 			}
 			s.post(happening{input: replica.ProofChecked{ID: job.ID, Proof: proof}})

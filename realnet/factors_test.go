@@ -71,7 +71,8 @@ var (
 	loginAda  = chat.Login{Name: "ada"}
 )
 
-// Of several devices with one code, exactly one gets in, although the leader dies among them. Wrong codes add up across leaders.
+// Of several devices with one code, exactly one gets in, although the leader dies among them. Wrong codes
+// add up across leaders.
 func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {
 	tier.Slow(t)
 	c := startForFactors(t, realnettest.Options{})
@@ -117,7 +118,10 @@ func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {
 func TestPasskeyWhileTheLeaderDies(t *testing.T) {
 	tier.Slow(t)
 	gateways := make(chan *realnet.Gateway, 5)
-	c := startForFactors(t, realnettest.Options{Web: func(ctx context.Context, g *realnet.Gateway) { gateways <- g; <-ctx.Done() }})
+	c := startForFactors(t, realnettest.Options{Web: func(ctx context.Context, g *realnet.Gateway) {
+		gateways <- g
+		<-ctx.Done()
+	}})
 	browser := passkeytest.New("http://localhost:8080", "localhost")
 	challenge := func() []byte { // from another server each time
 		b, err := (<-gateways).PasskeyChallenge(t.Context(), new(realnet.GatewayConn), browser.Origin, browser.Host)
@@ -130,7 +134,8 @@ func TestPasskeyWhileTheLeaderDies(t *testing.T) {
 	c.want(c.device(chat.ByNewFactor, key.Proof("")), signupAda, chat.OK)
 	c.want(c.device(chat.ByPassword, ""), loginAda, chat.CodeNeeded)
 	c.want(c.device(chat.ByPasskey, "{"), chat.SignIn{}, chat.BadProof)
-	c.want(c.device(chat.ByPasskey, string(passkeytest.New(browser.Origin, browser.Host).Get(challenge()))), chat.SignIn{}, chat.BadProof)
+	c.want(c.device(chat.ByPasskey, string(passkeytest.New(browser.Origin, browser.Host).Get(challenge()))),
+		chat.SignIn{}, chat.BadProof)
 	signature := string(browser.Get(challenge()))
 	for _, want := range []chat.Code{chat.OK, chat.ProofSpent} {
 		c.killLeader()

@@ -17,7 +17,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// HoldFiles keeps the server in dir from removing copies of files, until release is called or this process ends. It need not run.
+// HoldFiles keeps the server in dir from removing copies of files, until release is called or this process ends. It
+// need not run.
 func HoldFiles(dir string) (release func(), err error) {
 	store, err := blob.Open(datadir.FilesPath(dir))
 	if err != nil {
@@ -28,8 +29,8 @@ func HoldFiles(dir string) (release func(), err error) {
 
 const filesInPage = 1000
 
-// SurveyFiles asks the server that runs in dir for a page of the files behind after that are lost, or that some member is not known
-// to hold.
+// SurveyFiles asks the server that runs in dir for a page of the files behind after that are lost, or that some member
+// is not known to hold.
 func SurveyFiles(ctx context.Context, dir string, after chat.FileID) (*replica.FileSurvey, error) {
 	page, err := askPage(ctx, dir, wire.AdminClient.SurveyFiles, &wire.SurveyFilesRequest{After: uint64(after)})
 	if err != nil {
@@ -47,19 +48,22 @@ func (a *admin) SurveyFiles(ctx context.Context, w *wire.SurveyFilesRequest) (*w
 	return wire.EncodeFileSurvey(r.Survey), nil
 }
 
-// CheckFiles has the server that runs in dir hash all of its copies of files now, and tells each result. A copy that belongs there and
-// is gone counts as damaged. The server fetches those again, and takes up the copies that were put into its directory since it
-// started. That needs no majority.
+// CheckFiles has the server that runs in dir hash all of its copies of files now, and tells each result. A copy that
+// belongs there and is gone counts as damaged. The server fetches those again, and takes up the copies that were put
+// into its directory since it started. That needs no majority.
 func CheckFiles(ctx context.Context, dir string, each func(key chat.FileKey, size int64, damaged bool)) error {
 	return checkFiles(ctx, dir, &wire.CheckFilesRequest{}, each)
 }
 
-// FindFiles is CheckFiles without the hashing of all copies. The server hashes those that are new to it, after the call.
+// FindFiles is CheckFiles without the hashing of all copies. The server hashes those that are new to it,
+// after the call.
 func FindFiles(ctx context.Context, dir string) error {
 	return checkFiles(ctx, dir, &wire.CheckFilesRequest{ListOnly: true}, func(chat.FileKey, int64, bool) {})
 }
 
-func checkFiles(ctx context.Context, dir string, request *wire.CheckFilesRequest, each func(chat.FileKey, int64, bool)) error {
+func checkFiles(
+	ctx context.Context, dir string, request *wire.CheckFilesRequest, each func(chat.FileKey, int64, bool),
+) error {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return err
@@ -119,8 +123,8 @@ func (a *admin) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamin
 	return nil
 }
 
-// suspectMissing tells the replica of the files that have a row and no copy, because it may still count on one. It gives those of them
-// that belong on every disk.
+// suspectMissing tells the replica of the files that have a row and no copy, because it may still count on one. It
+// gives those of them that belong on every disk.
 func (f *files) suspectMissing(found []blob.Copy) (missing []blob.Copy) {
 	s := f.server
 	here := make(map[chat.FileKey]bool, len(found))

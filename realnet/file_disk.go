@@ -18,7 +18,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// fileDisk is what a server knows of the disk of its files. That disk may be away, fill up or refuse writes while the store's works.
+// fileDisk is what a server knows of the disk of its files. That disk may be away, fill up or refuse writes while the
+// store's works.
 type fileDisk struct {
 	telling sync.Mutex   // keeps FilesDisk.Away and the next FilesFound in order
 	away    atomic.Bool  // the replica was told so. It changes under telling
@@ -39,7 +40,8 @@ const (
 
 func (f *files) folder() string { return datadir.FilesPath(f.server.cfg.Dir) }
 
-// noticeAway looks whether the disk is there. If it is not, the replica has been told by the time that noticeAway returns.
+// noticeAway looks whether the disk is there. If it is not, the replica has been told by the time that
+// noticeAway returns.
 func (f *files) noticeAway() bool {
 	err := f.store.Mounted()
 	if err == nil {
@@ -48,7 +50,8 @@ func (f *files) noticeAway() bool {
 	f.disk.telling.Lock()
 	defer f.disk.telling.Unlock()
 	if !f.disk.away.Swap(true) {
-		f.server.warn(awayTopic, fmt.Sprintf("it stores and serves no files, because %v. %s", err, mountRemedy(f.store)))
+		f.server.warn(awayTopic, fmt.Sprintf("it stores and serves no files, because %v. %s",
+			err, mountRemedy(f.store)))
 		f.server.post(happening{input: replica.FilesDisk{Away: true}})
 	}
 	return true
@@ -65,7 +68,8 @@ func (f *files) scan(ctx context.Context) {
 	}
 	if f.disk.away.Load() {
 		if err := MayUseFiles(f.server.cfg.Dir); err != nil {
-			f.server.warn(awayTopic, fmt.Sprintf("it stores and serves no files: %v. Mount this server's own disk", err))
+			f.server.warn(awayTopic,
+				fmt.Sprintf("it stores and serves no files: %v. Mount this server's own disk", err))
 			return
 		}
 		f.claim()
@@ -79,7 +83,8 @@ func (f *files) scan(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		f.server.warn(filesTopic, fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
+		f.server.warn(filesTopic,
+			fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
 	}
 	if elsewhere {
 		f.disk.elsewhere.Store(true)
@@ -163,12 +168,15 @@ func (f *files) describeDisk(reply *wire.StatusReply, quota int64) {
 	s.Quota = quota
 	if used := s.GetAll().GetBytes(); reply.Role == wire.Role_ROLE_LEADER && quota > 0 && used >= quota-quota/10 {
 		reply.WarningTopics = append(reply.WarningTopics, "cluster file quota")
-		reply.Warnings = append(reply.Warnings, fmt.Sprintf("the files take %s of their quota of %s, and uploads beyond it are refused. "+
-			"Erase old files, or raise it: parleyd set file-quota-cluster SIZE", humanize.IBytes(uint64(used)), humanize.IBytes(uint64(quota))))
+		reply.Warnings = append(reply.Warnings,
+			fmt.Sprintf("the files take %s of their quota of %s, and uploads beyond it are refused. "+
+				"Erase old files, or raise it: parleyd set file-quota-cluster SIZE", humanize.IBytes(uint64(used)),
+				humanize.IBytes(uint64(quota))))
 	}
 }
 
-// lowSpace returns the warning for a disk with less than 1 GiB and less than a fifth free, or nothing. That is before anything is refused.
+// lowSpace returns the warning for a disk with less than 1 GiB and less than a fifth free, or nothing. That is before
+// anything is refused.
 func lowSpace(path string, free, total int64, refused string) string {
 	if free >= min(ampleSpace, total/5) {
 		return ""

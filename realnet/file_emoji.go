@@ -14,7 +14,8 @@ import (
 	"parley/realnet/internal/transfer"
 )
 
-// The server's part of custom emoji. It checks of an upload what Apply cannot, and tells clients when the set has changed.
+// The server's part of custom emoji. It checks of an upload what Apply cannot, and tells clients when the
+// set has changed.
 
 // refuseEmojiUpload checks the name and the size, before any byte is read.
 func refuseEmojiUpload(u *transfer.Upload) error {
@@ -22,9 +23,11 @@ func refuseEmojiUpload(u *transfer.Upload) error {
 	case err != nil:
 		return &transfer.Refusal{Code: string(chat.BadEmojiName), Why: err.Error()}
 	case emoji.IsStandard(u.Name):
-		return &transfer.Refusal{Code: string(chat.EmojiTaken), Label: "standard", Why: "a standard emoji has that name"}
+		return &transfer.Refusal{Code: string(chat.EmojiTaken), Label: "standard",
+			Why: "a standard emoji has that name"}
 	case u.Size > chat.MaxEmojiBytes:
-		return &transfer.Refusal{Code: string(chat.TooLarge), Label: fmt.Sprintf("emoji-file=%dKiB", chat.MaxEmojiBytes>>10)}
+		return &transfer.Refusal{Code: string(chat.TooLarge),
+			Label: fmt.Sprintf("emoji-file=%dKiB", chat.MaxEmojiBytes>>10)}
 	}
 	return nil
 }
@@ -41,8 +44,8 @@ func (f *files) refuseEmojiPicture(draft io.ReaderAt, size int64) error {
 	return nil
 }
 
-// emojiVersion is chat.EmojiSet.Version as the server's hello has it. Each change sends a hello to every client, and makes pages ask
-// again. So it follows the state with a pause, which matters while somebody adds a whole folder.
+// emojiVersion is chat.EmojiSet.Version as the server's hello has it. Each change sends a hello to every client, and
+// makes pages ask again. So it follows the state with a pause, which matters while somebody adds a whole folder.
 type emojiVersion struct {
 	told atomic.Uint64
 	next time.Duration // it does not change before; the loop's

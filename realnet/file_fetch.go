@@ -29,8 +29,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// How a member fetches a file from another. Both show their keys in TLS. Each has learnt the other's in the handshake of a link, or
-// from the configuration, so there is no further proof. The connection carries nothing but files, and Raft never waits behind one.
+// How a member fetches a file from another. Both show their keys in TLS. Each has learnt the other's in the handshake
+// of a link, or from the configuration, so there is no further proof. The connection carries nothing but files, and
+// Raft never waits behind one.
 
 // FetchFile implements the wire's Peers.
 func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreamingServer[wire.FilePart]) error {
@@ -38,7 +39,8 @@ func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreaming
 	member, ok := s.memberShowing(conn.shown())
 	if !ok {
 		conn.keepPace(stream.Context(), 1)
-		return status.Errorf(codes.PermissionDenied, "%s gives files only to the members of its cluster", NodeName(s.home.ID))
+		return status.Errorf(codes.PermissionDenied, "%s gives files only to the members of its cluster",
+			NodeName(s.home.ID))
 	}
 	s.guests.exempt(conn)
 	conn.watchdog.Adapt(&s.files.fetchTimeout)
@@ -59,7 +61,8 @@ func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreaming
 	return nil
 }
 
-// memberShowing finds the member that has a key, which may be this server. The context ends when it is no member any more.
+// memberShowing finds the member that has a key, which may be this server. The context ends when it is no
+// member any more.
 func (s *Server) memberShowing(key trust.Key) (context.Context, bool) {
 	if !fingerprint.Known(key) {
 		return nil, false
@@ -109,7 +112,8 @@ func sendParts(r io.Reader, send func(data []byte) error) error {
 	}
 }
 
-// cutter closes a connection whose other end reads too slowly. Nothing else ends a SendMsg that waits, or frees what gRPC holds for it.
+// cutter closes a connection whose other end reads too slowly. Nothing else ends a SendMsg that waits, or frees what
+// gRPC holds for it.
 type cutter struct{ timer *time.Timer }
 
 func newCutter(conn *guestConn) cutter {
@@ -229,11 +233,12 @@ func (to memberTarget) secure(ctx context.Context, conn net.Conn, own tls.Certif
 
 var (
 	errUnreachable  = errors.New("the server cannot be reached")
-	errFetchStalled = fmt.Errorf("the server sent nothing for %v, or less than %d KiB a second", stallWithin, transfer.SlowestRate>>10)
+	errFetchStalled = fmt.Errorf("the server sent nothing for %v, or less than %d KiB a second",
+		stallWithin, transfer.SlowestRate>>10)
 )
 
-// fetchFile asks a member for a file, and waits for the first bytes. It and its reads fail with fs.ErrNotExist if the member has no
-// good copy, and otherwise if it stalls. The caller verifies the bytes.
+// fetchFile asks a member for a file, and waits for the first bytes. It and its reads fail with fs.ErrNotExist if the
+// member has no good copy, and otherwise if it stalls. The caller verifies the bytes.
 func fetchFile(ctx context.Context, cc *grpc.ClientConn, key chat.FileKey, size int64) (io.ReadCloser, error) {
 	return fetchAdaptively(ctx, cc, key, size, new(atomic.Int32))
 }
@@ -245,14 +250,17 @@ const maxFetchStalls = 4
 func fetchAdaptively(ctx context.Context, cc grpc.ClientConnInterface, key chat.FileKey, size int64,
 	stalls *atomic.Int32) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	r := &fetchedFile{ctx: ctx, cancel: cancel, pace: transfer.Pace{Pause: stallWithin}, stalls: stalls, doublings: stalls.Load()}
+	r := &fetchedFile{ctx: ctx, cancel: cancel, pace: transfer.Pace{Pause: stallWithin}, stalls: stalls,
+		doublings: stalls.Load()}
 	r.part = wire.Part{Frame: &r.frame, Most: wire.MaxFrame}
 	r.stalled = time.AfterFunc(stallWithin<<r.doublings, func() {
 		stalls.CompareAndSwap(r.doublings, min(r.doublings+1, maxFetchStalls))
 		cancel(errFetchStalled)
 	})
 	var err error
-	if r.stream, err = wire.NewPeersClient(cc).FetchFile(ctx, &wire.FetchFileRequest{Key: key.String(), Size: size}); err != nil {
+	if r.stream, err = wire.NewPeersClient(cc).FetchFile(
+		ctx, &wire.FetchFileRequest{Key: key.String(), Size: size},
+	); err != nil {
 		err = r.explain(err)
 	} else {
 		err = r.next()
@@ -272,8 +280,8 @@ type fetchedFile struct {
 	part    wire.Part
 	frame   wire.FilePart // its data is what has not been read yet
 
-	// All fetches from one peer share stalls. A stalled fetch raises it, which doubles the time that later fetches may take.
-	// A fetch that completes without a long wait resets it.
+	// All fetches from one peer share stalls. A stalled fetch raises it, which doubles the time that later fetches may
+	// take. A fetch that completes without a long wait resets it.
 	stalls      *atomic.Int32
 	doublings   int32 // stalls when this fetch began
 	longestWait time.Duration

@@ -24,7 +24,9 @@ type slowSource struct {
 	parts    int
 }
 
-func (s *slowSource) NewStream(ctx context.Context, _ *grpc.StreamDesc, _ string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+func (s *slowSource) NewStream(
+	ctx context.Context, _ *grpc.StreamDesc, _ string, _ ...grpc.CallOption,
+) (grpc.ClientStream, error) {
 	s.ctx = ctx
 	return s, nil
 }

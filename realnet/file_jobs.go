@@ -20,8 +20,8 @@ import (
 	"parley/realnet/internal/transfer"
 )
 
-// files moves the bytes of people's files, as the replica decides (core/replica/internal/files). Nothing here waits in the loop, and no
-// error here stops the server.
+// files moves the bytes of people's files, as the replica decides (core/replica/internal/files). Nothing here waits in
+// the loop, and no error here stops the server.
 //
 //   - file_jobs.go: the replica's jobs.
 //   - file_disk.go: the scan, and a disk that is away, fills up or refuses writes.
@@ -91,8 +91,8 @@ const (
 	filesTopic   = "files"
 )
 
-// run tells the replica which copies are on the disk. Until ctx ends it then watches the disk, and does the removals that a backup has
-// held back.
+// run tells the replica which copies are on the disk. Until ctx ends it then watches the disk, and does the removals
+// that a backup has held back.
 func (f *files) run(ctx context.Context) {
 	var reporter sync.WaitGroup
 	defer reporter.Wait()
@@ -174,7 +174,8 @@ func (f *files) do(ctx context.Context, job *replica.FileJob) (listed []replica.
 	panic(fmt.Sprintf("file job %d is of kind %d", job.ID, job.Kind))
 }
 
-// errNoCopy says that what a job was to read is not there. fs.ErrNotExist would not do: a directory or credentials can be missing too.
+// errNoCopy says that what a job was to read is not there. fs.ErrNotExist would not do: a directory or credentials can
+// be missing too.
 var errNoCopy = errors.New("there is no copy of the file")
 
 func asMissing(err error) error {
@@ -196,7 +197,8 @@ func failureOf(err error) replica.FileFailure {
 	return replica.FileFailed
 }
 
-// plainly is the text of an error for clients, who are told no paths. It is valid UTF-8, or no reply or status could carry it.
+// plainly is the text of an error for clients, who are told no paths. It is valid UTF-8, or no reply or
+// status could carry it.
 func plainly(err error) string {
 	var errno syscall.Errno
 	switch {
@@ -213,8 +215,10 @@ func plainly(err error) string {
 }
 
 var jobNames = map[replica.FileJobKind]string{
-	replica.KeepFile: "keep an upload", replica.PullFile: "fetch a file", replica.CheckFile: "check a file", replica.RemoveFile: "remove a file",
-	replica.PutInBucket: "put a file into the bucket", replica.RemoveFromBucket: "remove a file from the bucket", replica.ListBucket: "list the bucket",
+	replica.KeepFile: "keep an upload", replica.PullFile: "fetch a file", replica.CheckFile: "check a file",
+	replica.RemoveFile:  "remove a file",
+	replica.PutInBucket: "put a file into the bucket", replica.RemoveFromBucket: "remove a file from the bucket",
+	replica.ListBucket: "list the bucket",
 }
 
 // logFailure tells of each bad copy, and once a minute of other failures of one kind.
@@ -224,9 +228,11 @@ func (f *files) logFailure(job *replica.FileJob, failure replica.FileFailure, er
 	case f.ctx.Err() != nil:
 	case job.Kind == replica.CheckFile && failure != replica.FileFailed:
 		if s.refusals.IsNews("bad copy "+job.Key.String(), s.now()) {
-			s.log.Warn("the copy of a file is damaged or gone, and is fetched again. Check the disk", "file", job.Key.String(), "err", err)
+			s.log.Warn("the copy of a file is damaged or gone, and is fetched again. Check the disk",
+				"file", job.Key.String(), "err", err)
 		}
-	case failure != replica.FileMissing && s.refusals.IsNews(fmt.Sprint("file job ", job.Kind, job.From, failure), s.now()):
+	case failure != replica.FileMissing &&
+		s.refusals.IsNews(fmt.Sprint("file job ", job.Kind, job.From, failure), s.now()):
 		s.log.Warn("cannot "+jobNames[job.Kind]+", and will try again", "file", job.Key.ID, "err", err)
 	}
 }
@@ -328,8 +334,8 @@ func (f *files) suspect(key chat.FileKey) {
 	f.server.post(happening{input: replica.FileDamaged{Key: key}})
 }
 
-// hasRoom says whether the disk takes so many bytes, and stays well above what the chat needs. The replica has said so before, but
-// others write to the disk too, and the files may be on another one than the store.
+// hasRoom says whether the disk takes so many bytes, and stays well above what the chat needs. The replica has said so
+// before, but others write to the disk too, and the files may be on another one than the store.
 func (f *files) hasRoom(bytes int64) bool {
 	free, total, err := f.diskSpace()
 	return err != nil || bytes <= free-f.reserve(total)*3/2

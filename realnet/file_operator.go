@@ -17,8 +17,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// An operator uploads and downloads files through the server's socket, for imports and exports. That needs no device. Nor does it
-// have to keep a pace: an import may wait for its own source.
+// An operator uploads and downloads files through the server's socket, for imports and exports. That needs no device.
+// Nor does it have to keep a pace: an import may wait for its own source.
 
 // UploadFile implements the wire's Admin.
 func (a *admin) UploadFile(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
@@ -38,7 +38,10 @@ func (a *admin) UploadFile(stream grpc.BidiStreamingServer[wire.UploadPart, wire
 }
 
 // sendUpload is the operator's end of UploadFile.
-func sendUpload(dir string, stream grpc.BidiStreamingClient[wire.UploadPart, wire.UploadReply], head *wire.UploadHead, body io.Reader) (chat.File, error) {
+func sendUpload(
+	dir string, stream grpc.BidiStreamingClient[wire.UploadPart, wire.UploadReply],
+	head *wire.UploadHead, body io.Reader,
+) (chat.File, error) {
 	_ = stream.Send(&wire.UploadPart{Head: head}) // Recv has the error, here and below
 	answer, err := stream.Recv()
 	if err == nil && answer.GetRefusal() == nil {
@@ -80,15 +83,17 @@ func transferError(ctx context.Context, dir string, r *wire.Reply) error {
 	return err
 }
 
-// DownloadFile reads any file through the server that runs in dir, which fetches it if it has no good copy. A file that is erased or
-// lost gives a *RefusedError. The reader gives io.EOF only after the last byte.
+// DownloadFile reads any file through the server that runs in dir, which fetches it if it has no good copy. A file that
+// is erased or lost gives a *RefusedError. The reader gives io.EOF only after the last byte.
 func DownloadFile(ctx context.Context, dir string, f chat.File) (io.ReadCloser, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	d := &operatorDownload{dir: dir, conn: cc}
-	if d.stream, err = wire.NewAdminClient(cc).DownloadFile(ctx, &wire.DownloadRequest{Key: f.Key().String()}); err != nil {
+	if d.stream, err = wire.NewAdminClient(cc).DownloadFile(
+		ctx, &wire.DownloadRequest{Key: f.Key().String()},
+	); err != nil {
 		err = socketError(ctx, dir, err, errNoMajority)
 	} else {
 		err = d.next() // the file, or a refusal

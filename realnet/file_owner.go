@@ -13,8 +13,9 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// A server deletes the copies that its rows do not name, so two servers must never share a folder of files. They would if DIR/files
-// is a link, and somebody copies DIR. So the folder names the directory that owns it. A lock would not do: the owner may be stopped.
+// A server deletes the copies that its rows do not name, so two servers must never share a folder of files. They would
+// if DIR/files is a link, and somebody copies DIR. So the folder names the directory that owns it. A lock would not do:
+// the owner may be stopped.
 
 // fileOwnerName is a file in the folder of files.
 const fileOwnerName = "owner.json"
@@ -32,10 +33,14 @@ type ForeignFilesError struct {
 }
 
 func (e *ForeignFilesError) Error() string {
-	return fmt.Sprintf("%s belongs to another server's directory, which was at %q. Two servers would delete each other's files", e.Folder, e.Owner)
+	return fmt.Sprintf(
+		"%s belongs to another server's directory, which was at %q. Two servers would delete each other's files",
+		e.Folder, e.Owner,
+	)
 }
 
-// MayUseFiles fails with a ForeignFilesError if the folder of files in dir belongs to another directory. It changes nothing.
+// MayUseFiles fails with a ForeignFilesError if the folder of files in dir belongs to another directory.
+// It changes nothing.
 func MayUseFiles(dir string) error {
 	folder := datadir.FilesPath(dir)
 	if !filesAreElsewhere(dir) { // the record of a copy of the folder says nothing
@@ -49,7 +54,8 @@ func MayUseFiles(dir string) error {
 		return fmt.Errorf("read %s: %w. Delete it, if no other server uses %s", record, err, folder)
 	}
 	// The roots of all disks of a kind have one inode, so the path counts too.
-	if owner.Inode != contact.Inode(dir) || (!sameFile(owner.Dir, dir) && sameFile(datadir.FilesPath(owner.Dir), folder)) {
+	if owner.Inode != contact.Inode(dir) ||
+		(!sameFile(owner.Dir, dir) && sameFile(datadir.FilesPath(owner.Dir), folder)) {
 		return &ForeignFilesError{folder, owner.Dir, record}
 	}
 	return nil
@@ -113,6 +119,7 @@ func isCopy(dir string) bool {
 	return last.Copied(dir)
 }
 
-// keepsBucket is the warning of a server that may be a copy. The original may still run, and has newer files in the same folder.
+// keepsBucket is the warning of a server that may be a copy. The original may still run, and has newer
+// files in the same folder.
 const keepsBucket = "it deletes nothing in the bucket, because its directory is a copy or came from another disk. " +
 	"If the original never runs again, stop this server, delete " + contact.Name + " in its directory, and start it"

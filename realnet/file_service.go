@@ -19,8 +19,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// fileService implements the wire's Files. Until the replica has accepted its login, a stream is a stranger's: what it sends is small,
-// comes soon, and counts against Limits.Buffers. So do the bytes that a client has not read yet.
+// fileService implements the wire's Files. Until the replica has accepted its login, a stream is a stranger's: what it
+// sends is small, comes soon, and counts against Limits.Buffers. So do the bytes that a client has not read yet.
 type fileService struct {
 	wire.UnimplementedFilesServer
 	files *files
@@ -45,7 +45,9 @@ func (fs fileService) Upload(stream grpc.BidiStreamingServer[wire.UploadPart, wi
 	return fs.files.answerUpload(stream, c, body.upload(head))
 }
 
-func (f *files) answerUpload(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply], c fileClient, u transfer.Upload) error {
+func (f *files) answerUpload(
+	stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply], c fileClient, u transfer.Upload,
+) error {
 	file, err := f.upload(stream.Context(), c, u, func() error { return stream.Send(&wire.UploadReply{}) })
 	if err != nil {
 		return stream.Send(&wire.UploadReply{Refusal: encodeRefusal(err)})
@@ -61,7 +63,8 @@ func clientOf(ctx context.Context, device, secret []byte) (c fileClient, err err
 	return c, nil
 }
 
-// encodeRefusal rejects what no other attempt would change. Another server may have room, and another connection may be faster.
+// encodeRefusal rejects what no other attempt would change. Another server may have room, and another
+// connection may be faster.
 func encodeRefusal(err error) *wire.Reply {
 	refusal, ok := errors.AsType[*transfer.Refusal](err)
 	if !ok {
@@ -75,8 +78,8 @@ func encodeRefusal(err error) *wire.Reply {
 	return wire.EncodeReply(&r, "")
 }
 
-// uploadBody reads the parts of an upload. RecvMsg has no deadline and ends only with the handler, so another goroutine calls it.
-// That receives one part while the one before is written.
+// uploadBody reads the parts of an upload. RecvMsg has no deadline and ends only with the handler, so another goroutine
+// calls it. That receives one part while the one before is written.
 type uploadBody struct {
 	stream   grpc.ServerStream
 	free     chan *wire.Part // to receive into; has room for all
@@ -92,7 +95,8 @@ type uploadBody struct {
 const uploadParts = 2
 
 func newUploadBody(s *Server, stream grpc.ServerStream) *uploadBody {
-	b := &uploadBody{stream: stream, free: make(chan *wire.Part, uploadParts), received: make(chan *wire.Part, uploadParts),
+	b := &uploadBody{stream: stream, free: make(chan *wire.Part, uploadParts),
+		received: make(chan *wire.Part, uploadParts),
 		deadline: time.NewTimer(helloWithin)}
 	b.free <- &wire.Part{Frame: &wire.UploadPart{}, Most: mostFileHead}
 	s.streams.Go(func() {
@@ -149,14 +153,16 @@ func (b *uploadBody) head() (*wire.UploadHead, error) {
 	case err != nil:
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	case part.GetHead() == nil || len(part.GetData())+len(part.GetSum()) > 0:
-		return nil, status.Error(codes.InvalidArgument, "the first part of an upload must hold its head, and nothing else")
+		return nil, status.Error(codes.InvalidArgument,
+			"the first part of an upload must hold its head, and nothing else")
 	}
 	return part.GetHead(), nil
 }
 
 func (b *uploadBody) upload(head *wire.UploadHead) transfer.Upload {
-	return transfer.Upload{Key: head.GetKey(), Size: head.GetSize(), Name: head.GetName(), Body: b, SetDeadline: b.setDeadline,
-		Sum: func() []byte { return b.sum }, ForEmoji: head.GetForEmoji()}
+	return transfer.Upload{Key: head.GetKey(), Size: head.GetSize(), Name: head.GetName(), Body: b,
+		SetDeadline: b.setDeadline,
+		Sum:         func() []byte { return b.sum }, ForEmoji: head.GetForEmoji()}
 }
 
 func (b *uploadBody) setDeadline(at time.Time) error {
@@ -217,7 +223,10 @@ func (fs fileService) Download(r *wire.DownloadRequest, stream grpc.ServerStream
 }
 
 // answerDownload sends the file and its bytes, or a refusal. setDeadline is that of a transfer.Download.
-func (f *files) answerDownload(ctx context.Context, c fileClient, r *wire.DownloadRequest, send func(*wire.DownloadPart) error, setDeadline func(time.Time) error) error {
+func (f *files) answerDownload(
+	ctx context.Context, c fileClient, r *wire.DownloadRequest, send func(*wire.DownloadPart) error,
+	setDeadline func(time.Time) error,
+) error {
 	d, err := f.openAt(ctx, c, r)
 	if err != nil {
 		return send(&wire.DownloadPart{Refusal: encodeRefusal(err)})
@@ -245,7 +254,8 @@ func (f *files) openAt(ctx context.Context, c fileClient, r *wire.DownloadReques
 	case d.File.Key() != key:
 		err = &transfer.Refusal{Code: string(chat.NoSuchFile)}
 	case offset < 0 || offset > d.File.Size:
-		err = &transfer.Refusal{Code: string(chat.BadFile), Why: fmt.Sprintf("the file has %d bytes, and no offset %d", d.File.Size, offset)}
+		err = &transfer.Refusal{Code: string(chat.BadFile), Why: fmt.Sprintf("the file has %d bytes, and no offset %d",
+			d.File.Size, offset)}
 	default:
 		_, _ = d.Seek(offset, io.SeekStart) // it is not negative
 		err = d.Open()

@@ -9,8 +9,8 @@ import (
 	"parley/realnet/internal/blob"
 )
 
-// A stalled disk returns no error, so blob.Monitor times each operation. While one is overdue, the server warns and rejects
-// the transfers that need the disk, and clients continue on another server. The replica's jobs keep waiting.
+// A stalled disk returns no error, so blob.Monitor times each operation. While one is overdue, the server warns and
+// rejects the transfers that need the disk, and clients continue on another server. The replica's jobs keep waiting.
 
 const stalledTopic = "files disk stalled"
 
@@ -39,7 +39,9 @@ func (f *files) monitorFor(c fileClient, m *blob.Monitor) *blob.Monitor {
 }
 
 // receiveUnlessStalled is Store.Receive that can fail with blob.ErrStalled. It never reads body after it has returned.
-func (f *files) receiveUnlessStalled(ctx context.Context, c fileClient, size int64, body io.Reader) (*blob.Draft, error) {
+func (f *files) receiveUnlessStalled(
+	ctx context.Context, c fileClient, size int64, body io.Reader,
+) (*blob.Draft, error) {
 	r := &detachableReader{from: body}
 	defer r.detach()
 	receive := func() (*blob.Draft, error) { return f.store.Receive(ctx, size, r) }

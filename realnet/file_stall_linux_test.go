@@ -17,7 +17,8 @@ func (c *fileCluster) awaitStallReport(i int, want bool) {
 	c.t.Helper()
 	c.Until("the state of the disk in the status", func() bool {
 		s := c.Status(i)
-		return s.GetFiles().GetDiskFailing() == want && slices.Contains(s.GetWarningTopics(), "files disk stalled") == want
+		return s.GetFiles().GetDiskFailing() == want &&
+			slices.Contains(s.GetWarningTopics(), "files disk stalled") == want
 	})
 }
 

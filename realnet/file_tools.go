@@ -127,7 +127,8 @@ type toolConn struct {
 	err  error
 }
 
-// DialFilePeers prepares connections to the other members, with the key of the server in dir. Each connects when it is first used.
+// DialFilePeers prepares connections to the other members, with the key of the server in dir. Each
+// connects when it is first used.
 func DialFilePeers(dir string) (peers []FilePeer, err error) {
 	h, err := LoadHome(dir)
 	if err != nil {
@@ -154,7 +155,8 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 	return peers, nil
 }
 
-// Get fetches the member's copy of a file, which the caller checks. It fails with fs.ErrNotExist if the member has none.
+// Get fetches the member's copy of a file, which the caller checks. It fails with fs.ErrNotExist if the
+// member has none.
 func (p FilePeer) Get(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 	c := p.conn
 	c.once.Do(func() { c.cc, c.err = dialMember(host.From(ctx), c.to.address, c.to.key, c.own) })

@@ -25,13 +25,19 @@ func (g *Gateway) MayUpload(ctx context.Context, conn *GatewayConn, who transfer
 }
 
 // Upload takes a file, and returns when it is stored. It checks all that MayUpload does before it reads a byte.
-func (g *Gateway) Upload(ctx context.Context, conn *GatewayConn, who transfer.Caller, u transfer.Upload) (chat.File, error) {
+func (g *Gateway) Upload(
+	ctx context.Context, conn *GatewayConn, who transfer.Caller, u transfer.Upload,
+) (chat.File, error) {
 	return g.server.files.upload(ctx, fileClient{Caller: who, conn: conn.guest}, u, nil)
 }
 
-// OpenFile opens a file that the caller may read. If this server lacks it, the first read fetches it. ctx also bounds the reads.
-func (g *Gateway) OpenFile(ctx context.Context, conn *GatewayConn, who transfer.Caller, id chat.FileID) (*transfer.Download, error) {
-	return g.server.files.openAs(ctx, fileClient{Caller: who, conn: conn.guest}, replica.OpenFile{ID: id, Describe: true})
+// OpenFile opens a file that the caller may read. If this server lacks it, the first read fetches it. ctx
+// also bounds the reads.
+func (g *Gateway) OpenFile(
+	ctx context.Context, conn *GatewayConn, who transfer.Caller, id chat.FileID,
+) (*transfer.Download, error) {
+	return g.server.files.openAs(ctx, fileClient{Caller: who, conn: conn.guest},
+		replica.OpenFile{ID: id, Describe: true})
 }
 
 // fileClient is who asks for a transfer, and on which connection.
@@ -41,7 +47,8 @@ type fileClient struct {
 	byOperator bool // there is neither a device nor a connection
 }
 
-// uploadWithin is how long a step of an upload may wait. An operator has no other server to try, and ends the wait itself.
+// uploadWithin is how long a step of an upload may wait. An operator has no other server to try, and ends
+// the wait itself.
 func (c fileClient) uploadWithin(usual time.Duration) time.Duration {
 	if c.byOperator {
 		return operatorWithin
@@ -90,7 +97,8 @@ func (f *files) upload(ctx context.Context, c fileClient, u transfer.Upload, goA
 	}
 	defer f.store.IO.Run(draft.Discard)
 	if u.Sum != nil && !bytes.Equal(u.Sum(), draft.Sum[:]) {
-		return chat.File{}, &transfer.Refusal{Code: string(chat.BadFile), Why: "the bytes that arrived have another SHA-256 than the client has named"}
+		return chat.File{}, &transfer.Refusal{Code: string(chat.BadFile),
+			Why: "the bytes that arrived have another SHA-256 than the client has named"}
 	}
 	return f.awaitStored(ctx, c, &u, draft)
 }
@@ -105,7 +113,8 @@ func (f *files) untilStop(ctx context.Context) (context.Context, func()) {
 // mayUpload takes into account the bytes that other uploads have yet to write.
 func (f *files) mayUpload(ctx context.Context, c fileClient, key uint64, size, others int64) (chat.UID, error) {
 	c.conn.keepPace(ctx, 1)
-	r, err := f.ask(ctx, c, replica.MayUpload{Key: key, Size: size, Receiving: others, ByOperator: c.byOperator}, c.uploadWithin(fileCallWithin))
+	r, err := f.ask(ctx, c, replica.MayUpload{Key: key, Size: size, Receiving: others, ByOperator: c.byOperator},
+		c.uploadWithin(fileCallWithin))
 	if err != nil {
 		return 0, err
 	}
@@ -118,7 +127,9 @@ func (f *files) mayUpload(ctx context.Context, c fileClient, key uint64, size, o
 	return r.Result.UID, nil
 }
 
-func (f *files) takeSlot(ctx context.Context, slots *transfer.Slots, uid chat.UID, within time.Duration, what string) (release func(), err error) {
+func (f *files) takeSlot(
+	ctx context.Context, slots *transfer.Slots, uid chat.UID, within time.Duration, what string,
+) (release func(), err error) {
 	ctx, stop := context.WithTimeout(ctx, within)
 	defer stop()
 	if release, err = slots.Take(ctx, uid); err == nil {
@@ -134,7 +145,9 @@ func (f *files) takeSlot(ctx context.Context, slots *transfer.Slots, uid chat.UI
 }
 
 // receive writes and syncs the bytes of an upload. others is what the replica was told of other uploads.
-func (f *files) receive(ctx context.Context, c fileClient, u *transfer.Upload, others int64, goAhead func() error) (*blob.Draft, error) {
+func (f *files) receive(
+	ctx context.Context, c fileClient, u *transfer.Upload, others int64, goAhead func() error,
+) (*blob.Draft, error) {
 	pause := f.server.guests.limits.Stall
 	body := &roomyReader{files: f, left: u.Size, count: &f.receiving,
 		from: &transfer.Paced{From: u.Body, SetDeadline: u.SetDeadline, Pace: transfer.Pace{Pause: pause}}}
@@ -156,8 +169,9 @@ func (f *files) receive(ctx context.Context, c fileClient, u *transfer.Upload, o
 		}
 		return draft, nil
 	case transfer.TooSlow(err):
-		return nil, &transfer.Refusal{Code: transfer.Stalled, Why: fmt.Sprintf("the upload stalled after %d of %d bytes: it may pause for %v, and must average %d KiB a second",
-			u.Size-body.left, u.Size, pause, transfer.SlowestRate>>10)}
+		return nil, &transfer.Refusal{Code: transfer.Stalled,
+			Why: fmt.Sprintf("the upload stalled after %d of %d bytes: it may pause for %v, and must average %d KiB a second",
+				u.Size-body.left, u.Size, pause, transfer.SlowestRate>>10)}
 	case errors.Is(err, blob.ErrWrong):
 		return nil, &transfer.Refusal{Code: string(chat.BadFile), Why: err.Error()}
 	case f.ctx.Err() != nil:
@@ -166,13 +180,16 @@ func (f *files) receive(ctx context.Context, c fileClient, u *transfer.Upload, o
 		if refusal, ok := errors.AsType[*transfer.Refusal](err); ok {
 			return nil, refusal
 		}
-		return nil, &transfer.Refusal{Code: transfer.Stalled, Why: fmt.Sprintf("the upload broke off after %d of %d bytes", u.Size-body.left, u.Size)}
+		return nil, &transfer.Refusal{Code: transfer.Stalled,
+			Why: fmt.Sprintf("the upload broke off after %d of %d bytes", u.Size-body.left, u.Size)}
 	}
 	return nil, f.refuseDisk(err)
 }
 
 // awaitStored offers a draft to the replica, until the file is stored.
-func (f *files) awaitStored(ctx context.Context, c fileClient, u *transfer.Upload, draft *blob.Draft) (chat.File, error) {
+func (f *files) awaitStored(
+	ctx context.Context, c fileClient, u *transfer.Upload, draft *blob.Draft,
+) (chat.File, error) {
 	f.mu.Lock()
 	f.lastTemp++
 	temp := f.lastTemp
@@ -224,7 +241,8 @@ func (f *files) openAs(ctx context.Context, c fileClient, q replica.OpenFile) (*
 		return fetch()
 	}
 	return transfer.NewDownload(*r.File, transfer.Source{
-		Store: f.store, Pause: f.server.guests.limits.Stall, Fetch: fetch, Repair: repair, Refuse: f.refuseDisk, HasRoom: f.hasRoom, Release: release,
+		Store: f.store, Pause: f.server.guests.limits.Stall, Fetch: fetch, Repair: repair, Refuse: f.refuseDisk,
+		HasRoom: f.hasRoom, Release: release,
 		Reads: f.monitorFor(c, &f.store.Reads),
 	}), nil
 }
@@ -289,7 +307,8 @@ func (s *Server) askFor(ctx context.Context, call replica.Call) (replica.Reply, 
 
 // interrupted is the answer when the server stops. A client that has gone gets the same, and does not read it.
 func (f *files) interrupted() error {
-	return &transfer.Refusal{Code: string(replica.Unavailable), Why: NodeName(f.server.home.ID) + " is stopping", Again: true}
+	return &transfer.Refusal{Code: string(replica.Unavailable),
+		Why: NodeName(f.server.home.ID) + " is stopping", Again: true}
 }
 
 // refuseDisk is the answer when this server's disk fails a transfer.

@@ -76,7 +76,8 @@ func (c *fileCluster) upload(i int, key uint64, data []byte) (file chat.File) {
 func (c *fileCluster) share(i int, to string, data []byte) (chat.File, replica.Reply) {
 	c.t.Helper()
 	file := c.upload(i, uint64(len(data)), data)
-	r, err := c.ada.Command(patient(c.t), chat.Send{To: to, Body: chat.WithFiles("", file.Name), Files: chat.FileIDsOf(file.ID)})
+	r, err := c.ada.Command(patient(c.t),
+		chat.Send{To: to, Body: chat.WithFiles("", file.Name), Files: chat.FileIDsOf(file.ID)})
 	if err != nil || r.Code != "" {
 		c.t.Fatalf("send the file: %s, %v", r.Code, err)
 	}
@@ -90,7 +91,8 @@ func (c *fileCluster) wantFile(p *realnettest.Person, i int, file chat.File, dat
 		got, err := p.Download(patient(c.t), c.Addresses()[i], file.Key(), 0)
 		endsEarly := err == nil && len(got) < len(data)
 		if !bytes.HasPrefix(data, got) || endsEarly || (err != nil && !mayRepeat(err)) {
-			c.t.Fatalf("n%d gives %d bytes of %d, right ones: %v; then %v", i+1, len(got), len(data), bytes.HasPrefix(data, got), err)
+			c.t.Fatalf("n%d gives %d bytes of %d, right ones: %v; then %v",
+				i+1, len(got), len(data), bytes.HasPrefix(data, got), err)
 		}
 		return err == nil
 	})
@@ -108,7 +110,9 @@ func (c *fileCluster) holds(i int, file chat.File, data []byte) bool {
 
 func (c *fileCluster) awaitCopies(file chat.File, data []byte, servers ...int) {
 	c.t.Helper()
-	c.Until("good copies", func() bool { return !slices.ContainsFunc(servers, func(i int) bool { return !c.holds(i, file, data) }) })
+	c.Until("good copies", func() bool {
+		return !slices.ContainsFunc(servers, func(i int) bool { return !c.holds(i, file, data) })
+	})
 }
 
 // onDisk counts all that is in the i-th server's directory of files.
@@ -133,12 +137,14 @@ func (c *fileCluster) damage(i int, file chat.File, data []byte) {
 
 func wantRefusal(t *testing.T, err error, code, text string) {
 	t.Helper()
-	if r, ok := errors.AsType[realnettest.Refused](err); !ok || r.GetCode() != code || !strings.Contains(r.Error(), text) {
+	if r, ok := errors.AsType[realnettest.Refused](err); !ok || r.GetCode() != code ||
+		!strings.Contains(r.Error(), text) {
 		t.Errorf("got %v, want %s with %q", err, code, text)
 	}
 }
 
-// A file that is acknowledged is on a majority, and reaches all servers. A copy that changes is replaced while somebody reads it.
+// A file that is acknowledged is on a majority, and reaches all servers. A copy that changes is replaced
+// while somebody reads it.
 func TestFileIsReplicatedAndHealed(t *testing.T) {
 	c := startForFiles(t, realnettest.Options{})
 	bob := c.person("bob")
@@ -159,7 +165,8 @@ func TestFileIsReplicatedAndHealed(t *testing.T) {
 	}
 	c.wantFile(bob, 2, file, data)
 	c.awaitCopies(file, data, 0, 1, 2)
-	if got, err := bob.Download(patient(t), c.Addresses()[1], file.Key(), 70_001); err != nil || !bytes.Equal(got, data[70_001:]) {
+	if got, err := bob.Download(patient(t), c.Addresses()[1], file.Key(), 70_001); err != nil ||
+		!bytes.Equal(got, data[70_001:]) {
 		t.Errorf("from an offset: %d bytes, %v", len(got), err)
 	}
 	c.Until("one copy each", func() bool { return c.onDisk(0) == 1 && c.onDisk(1) == 1 && c.onDisk(2) == 1 })
@@ -203,15 +210,18 @@ func TestBadUploadsLeaveNothing(t *testing.T) {
 	wantRefusal(t, err, "E_EMPTY", "")
 	_, err = c.ada.BeginUpload(patient(t), address, 1, "large", 100<<20+1)
 	wantRefusal(t, err, "E_TOO_LARGE", "max-file=100MiB")
-	if _, err = c.ada.BeginUpload(patient(t), address, 1, strings.Repeat("n", 20<<10), 1); err == nil || !strings.Contains(err.Error(), "at most 16384") {
+	if _, err = c.ada.BeginUpload(patient(t), address, 1, strings.Repeat("n", 20<<10), 1); err == nil ||
+		!strings.Contains(err.Error(), "at most 16384") {
 		t.Errorf("a long head: %v", err)
 	}
 	for why, send := range map[string]func(*realnettest.Uploading){
-		"another SHA-256":      func(u *realnettest.Uploading) { u.Write(make([]byte, len(data))) },
-		"end after 99999":      func(u *realnettest.Uploading) { u.Write(data[1:]) },
-		"more than 100000":     func(u *realnettest.Uploading) { u.Write(append(data, 0)) },
-		"neither data":         func(u *realnettest.Uploading) { _ = u.Stream.Send(&wire.UploadPart{}) },
-		"a part of":            func(u *realnettest.Uploading) { _ = u.Stream.Send(&wire.UploadPart{Data: make([]byte, 1<<20+100)}) },
+		"another SHA-256":  func(u *realnettest.Uploading) { u.Write(make([]byte, len(data))) },
+		"end after 99999":  func(u *realnettest.Uploading) { u.Write(data[1:]) },
+		"more than 100000": func(u *realnettest.Uploading) { u.Write(append(data, 0)) },
+		"neither data":     func(u *realnettest.Uploading) { _ = u.Stream.Send(&wire.UploadPart{}) },
+		"a part of": func(u *realnettest.Uploading) {
+			_ = u.Stream.Send(&wire.UploadPart{Data: make([]byte, 1<<20+100)})
+		},
 		"ends without its SHA": func(u *realnettest.Uploading) { u.Write(data); _ = u.Stream.CloseSend() },
 	} {
 		u, err := c.ada.BeginUpload(patient(t), address, 1, "bad", len(data))
@@ -242,7 +252,8 @@ func TestBadUploadsLeaveNothing(t *testing.T) {
 	}
 }
 
-// cutWithin is how long a test waits for a server to end a transfer. It is less than Patience, as it passes for each guard that is tried.
+// cutWithin is how long a test waits for a server to end a transfer. It is less than Patience, as it passes for each
+// guard that is tried.
 const cutWithin = 5 * time.Second
 
 // An upload that stalls is told so, and leaves nothing behind.
@@ -289,7 +300,8 @@ func TestUploadsInProgress(t *testing.T) {
 
 // download opens a download on a connection that reads no more than 64 KiB.
 func (c *fileCluster) download(raw *realnettest.Raw, file chat.File) {
-	b, _ := wire.Codec{}.Marshal(&wire.DownloadRequest{Device: c.ada.Device[:], Secret: c.ada.Secrets.Device[:], Key: file.Key().String()})
+	b, _ := wire.Codec{}.Marshal(&wire.DownloadRequest{Device: c.ada.Device[:], Secret: c.ada.Secrets.Device[:],
+		Key: file.Key().String()})
 	raw.Open(wire.Files_Download_FullMethodName)
 	raw.Message(b.Len(), b.Materialize())
 	raw.CloseSend()
@@ -349,7 +361,8 @@ func TestUploadOutlastsStrangers(t *testing.T) {
 	}
 }
 
-// Files stop while the chat still has room. A directory of files that cannot be written refuses uploads, and nothing else.
+// Files stop while the chat still has room. A directory of files that cannot be written refuses uploads,
+// and nothing else.
 func TestDiskTroubleStopsOnlyFiles(t *testing.T) {
 	t.Parallel()
 	t.Run("short", func(t *testing.T) {
@@ -405,7 +418,8 @@ func TestHelloFollowsLargestFile(t *testing.T) {
 	await(2 << 20)
 }
 
-// The leader dies during an upload. The same upload succeeds at another server, and the old leader fetches what it has missed.
+// The leader dies during an upload. The same upload succeeds at another server, and the old leader
+// fetches what it has missed.
 func TestFilesOutliveTheLeader(t *testing.T) {
 	tier.Slow(t)
 	c := startForFiles(t, realnettest.Options{})
@@ -429,7 +443,8 @@ func TestFilesOutliveTheLeader(t *testing.T) {
 	c.awaitCopies(second, during, 0, 1, 2)
 	c.Until("a status without lacking files", func() bool {
 		st := c.Status(leader).GetFiles()
-		return st.GetHeld().GetFiles() == 2 && st.GetAll().GetFiles() == 2 && st.GetLacking().GetFiles() == 0 && c.onDisk(leader) == 2
+		return st.GetHeld().GetFiles() == 2 && st.GetAll().GetFiles() == 2 && st.GetLacking().GetFiles() == 0 &&
+			c.onDisk(leader) == 2
 	})
 }
 
@@ -449,7 +464,9 @@ func TestReplacementWaitsForFiles(t *testing.T) {
 	c.Restart(1)
 	added := c.Join(0, 3)
 	votes := func() bool {
-		return slices.ContainsFunc(c.Status(0).GetMembers(), func(m *wire.MemberStatus) bool { return m.GetId() == 4 && !m.GetLearner() })
+		return slices.ContainsFunc(c.Status(0).GetMembers(), func(m *wire.MemberStatus) bool {
+			return m.GetId() == 4 && !m.GetLearner()
+		})
 	}
 	c.Until("a change that waits", func() bool {
 		if votes() {
@@ -458,10 +475,13 @@ func TestReplacementWaitsForFiles(t *testing.T) {
 		return c.Status(0).GetFiles().GetChangeWaits()+c.Status(1).GetFiles().GetChangeWaits() != ""
 	})
 	survey, err := realnet.SurveyFiles(patient(t), c.Dir(1), 0)
-	if err != nil || len(survey.List) != 1 || survey.List[0].File != file || !slices.Contains(survey.List[0].Lackers, 2) {
+	if err != nil || len(survey.List) != 1 || survey.List[0].File != file ||
+		!slices.Contains(survey.List[0].Lackers, 2) {
 		t.Errorf("the survey is %+v, %v", survey, err)
 	}
-	if err := errors.Join(os.Rename(unreadable+".away", unreadable), realnet.FindFiles(patient(t), c.Dir(0))); err != nil {
+	if err := errors.Join(
+		os.Rename(unreadable+".away", unreadable), realnet.FindFiles(patient(t), c.Dir(0)),
+	); err != nil {
 		t.Fatal(err)
 	}
 	c.Until("the replacement", votes)
@@ -483,7 +503,8 @@ func TestCheckFilesRepairs(t *testing.T) {
 	}
 	c.damage(1, files[0], someBytes(100))
 	damaged := map[chat.FileKey]bool{}
-	err := errors.Join(os.Remove(c.path(1, files[1])), realnet.CheckFiles(patient(t), c.Dir(1), func(key chat.FileKey, _ int64, bad bool) { damaged[key] = bad }))
+	err := errors.Join(os.Remove(c.path(1, files[1])),
+		realnet.CheckFiles(patient(t), c.Dir(1), func(key chat.FileKey, _ int64, bad bool) { damaged[key] = bad }))
 	if bad, checked := damaged[files[2].Key()]; err != nil || bad || !checked || !damaged[files[0].Key()] {
 		t.Errorf("found %v, %v", damaged, err)
 	}

@@ -2,8 +2,8 @@ package realnet
 
 import "sync"
 
-// forwardQuota limits the load on the connection that all forwarders share. The leader allows 4,096 streams on a connection, and
-// may close the whole connection when it exceeds --buffers. The zero value is ready to use.
+// forwardQuota limits the load on the connection that all forwarders share. The leader allows 4,096 streams on a
+// connection, and may close the whole connection when it exceeds --buffers. The zero value is ready to use.
 type forwardQuota struct {
 	mu       sync.Mutex
 	total    forwardLoad

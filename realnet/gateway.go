@@ -23,8 +23,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// Gateway lets package web bring clients to a server that speak no gRPC and cannot follow a redirect. Their connections and
-// sessions count against the same limits as all others. Other programs only pass it on: they set ServerConfig.Web to web.Site.Serve.
+// Gateway lets package web bring clients to a server that speak no gRPC and cannot follow a redirect. Their connections
+// and sessions count against the same limits as all others. Other programs only pass it on: they set ServerConfig.Web
+// to web.Site.Serve.
 type Gateway struct {
 	server  *Server
 	ending  context.Context // ends when the server begins to hang up
@@ -115,8 +116,8 @@ func (g *Gateway) Ready(ctx context.Context) bool {
 	}
 }
 
-// Look has the server's loop call look, with all that was acknowledged before the call. look must be quick, change nothing, and keep
-// no part of the state.
+// Look has the server's loop call look, with all that was acknowledged before the call. look must be quick, change
+// nothing, and keep no part of the state.
 func (g *Gateway) Look(ctx context.Context, look func(*chat.State)) error {
 	_, err := readChat(ctx, g.server, func(s *chat.State) bool {
 		look(s)
@@ -131,8 +132,8 @@ func (g *Gateway) Votes() bool { return g.server.roster.now().Votes(g.server.hom
 // Warn puts a warning about the page into the server's status and log. It lasts until its topic gets an empty text.
 func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text) }
 
-// Limit makes the connections of l count as clients of the server. They are of type *GatewayConn. Those of a proxy do not count
-// for its address; their sessions count for the address given to Open.
+// Limit makes the connections of l count as clients of the server. They are of type *GatewayConn. Those of a proxy do
+// not count for its address; their sessions count for the address given to Open.
 func (g *Gateway) Limit(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
 	return gatewayListener{guestListener{proxyListener{awaitedListener{l}, isProxy}, g.server.guests}, g}
 }

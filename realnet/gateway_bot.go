@@ -13,10 +13,12 @@ import (
 
 // What the Web API needs of a server. Its caller has a bot's token, and no device.
 
-// LookAsBot has the server's loop call look, unless it returns a code: that of chat.State.BotOf, E_OLDER_SERVER or E_UNAVAILABLE.
-// look must be quick, change nothing, and check the bot's rights itself. With current it sees all that was acknowledged before
-// the call. It always waits for that state before it refuses a token, which may be new.
-func (g *Gateway) LookAsBot(ctx context.Context, conn *GatewayConn, hash chat.InviteHash, current bool, look func(*replica.Machine, chat.UID)) string {
+// LookAsBot has the server's loop call look, unless it returns a code: that of chat.State.BotOf, E_OLDER_SERVER or
+// E_UNAVAILABLE. look must be quick, change nothing, and check the bot's rights itself. With current it sees all that
+// was acknowledged before the call. It always waits for that state before it refuses a token, which may be new.
+func (g *Gateway) LookAsBot(
+	ctx context.Context, conn *GatewayConn, hash chat.InviteHash, current bool, look func(*replica.Machine, chat.UID),
+) string {
 	s := g.server
 	try := func(state *chat.State) string {
 		bot, code := state.BotOf(hash)
@@ -53,8 +55,9 @@ func (s *Server) holdsNow(test func(*chat.State) bool) bool {
 	}
 }
 
-// AskAsBot repeats a query while it fails for a passing reason, until ctx ends, and returns the last reply. That has E_RATE only if no
-// attempt can still take effect. All but a Post are answered from this server's state, however old: call LookAsBot first.
+// AskAsBot repeats a query while it fails for a passing reason, until ctx ends, and returns the last reply. That has
+// E_RATE only if no attempt can still take effect. All but a Post are answered from this server's state, however old:
+// call LookAsBot first.
 func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.Query) replica.Reply {
 	// An attempt runs to its end: a post's outcome would be unknown, and a long answer holds memory until it is taken.
 	s := g.server
@@ -81,7 +84,8 @@ func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.
 	}
 }
 
-// awaitRepeat waits until a call that has failed for a passing reason is worth repeating. It returns false if it is not.
+// awaitRepeat waits until a call that has failed for a passing reason is worth repeating. It returns
+// false if it is not.
 func (s *Server) awaitRepeat(ctx context.Context, r *replica.Reply, asked time.Duration) bool {
 	switch replica.Code(r.Code) {
 	case replica.Busy, replica.Rate, replica.Unavailable, replica.NotLeader:

@@ -22,16 +22,17 @@ import (
 	"parley/realnet/wire"
 )
 
-// A page cannot follow a redirect, so a follower forwards its commands to the leader. Opening a stream costs more than a command,
-// so all who are logged in share one. Anybody else gets a stream for each command, because the leader counts guesses and new
-// accounts by the origin of their stream.
+// A page cannot follow a redirect, so a follower forwards its commands to the leader. Opening a stream costs more than
+// a command, so all who are logged in share one. Anybody else gets a stream for each command, because the leader counts
+// guesses and new accounts by the origin of their stream.
 
 const (
 	originHeader  = "parley-origin"  // of a forwarded command: the network of the client that gave it
 	sharedOrigin  = "pages"          // stands there for the shared stream
 	forwardWithin = 15 * time.Second // extended up to longestRequest while this server reaches a majority
 
-	// sharedIdle is how long a stream to the leader stays open without a new command. It exceeds the longest wait for a reply.
+	// sharedIdle is how long a stream to the leader stays open without a new command. It exceeds the
+	// longest wait for a reply.
 	sharedIdle = longestRequest + forwardWithin
 )
 
@@ -90,7 +91,8 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 		}
 	}
 	s := &leaderStream{conn: cc, opened: make(chan struct{}), greeted: make(chan struct{}),
-		sending: make(chan struct{}, 1), ownHello: gatewayHello(g.server.home.Cluster[:]), waiting: map[uint64]chan *wire.Reply{}}
+		sending: make(chan struct{}, 1), ownHello: gatewayHello(g.server.home.Cluster[:]),
+		waiting: map[uint64]chan *wire.Reply{}}
 	s.sending <- struct{}{}
 	s.ctx, s.end = context.WithCancel(metadata.AppendToOutgoingContext(g.ending, originHeader, origin))
 	g.running.Go(s.read)
@@ -117,7 +119,9 @@ func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, 
 	if l.cc != nil && l.dialed == to {
 		return l.cc, nil
 	}
-	cc, err := transport.DialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) { return p.dialLeader(ctx, to) })
+	cc, err := transport.DialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) {
+		return p.dialLeader(ctx, to)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +141,8 @@ func (l *leaderConn) close() {
 	}
 }
 
-// dialLeader shows this server's key, so that the leader believes originHeader. A leader whose key is not known gets clear text.
+// dialLeader shows this server's key, so that the leader believes originHeader. A leader whose key is not
+// known gets clear text.
 func (p *peer) dialLeader(ctx context.Context, to memberTarget) (net.Conn, error) {
 	ctx = p.server.onHost(ctx)
 	if fingerprint.Known(to.key) {
@@ -207,11 +212,14 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 
 // olderLeader is the reply to a call that the leader's version does not know.
 func olderLeader(call *wire.Call, leader uint64) *wire.Reply {
-	why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade", leader)
-	return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer), Why: why}
+	why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade",
+		leader)
+	return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED,
+		Code: string(replica.OlderServer), Why: why}
 }
 
-// send has no error: read notices the end of the stream. If the leader takes nothing for forwardWithin, the stream ends.
+// send has no error: read notices the end of the stream. If the leader takes nothing for forwardWithin,
+// the stream ends.
 func (s *leaderStream) send(ctx context.Context, calls ...*wire.Call) {
 	if _, err := await(ctx, s, s.sending); err != nil {
 		return
@@ -249,8 +257,8 @@ func await[T any](ctx context.Context, s *leaderStream, from <-chan T) (v T, err
 	}
 }
 
-// awaitOtherLeader returns when this server follows another leader than the given one, or when ctx ends. A frozen leader leaves a
-// forwarded command without an answer, long after the others have replaced it.
+// awaitOtherLeader returns when this server follows another leader than the given one, or when ctx ends. A frozen
+// leader leaves a forwarded command without an answer, long after the others have replaced it.
 func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
 	const every = 500 * time.Millisecond
 	again := time.NewTimer(every)
@@ -271,7 +279,8 @@ func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
 	}
 }
 
-// forwardedOrigin is the leader's side: for whom a session counts that comes from origin. Only a member can name somebody else.
+// forwardedOrigin is the leader's side: for whom a session counts that comes from origin. Only a member can name
+// somebody else.
 func (s *Server) forwardedOrigin(ctx context.Context, origin string) string {
 	c := connOf(ctx)
 	named := metadata.ValueFromIncomingContext(ctx, originHeader)

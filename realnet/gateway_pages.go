@@ -47,8 +47,8 @@ func (s *Server) savePages(ctx context.Context) {
 	}
 }
 
-// tellPage keeps a peer told of this server's page, until ctx ends. Older versions skip such frames. The note has a key, so it
-// needs TLS.
+// tellPage keeps a peer told of this server's page, until ctx ends. Older versions skip such frames. The note has a
+// key, so it needs TLS.
 func (s *Server) tellPage(ctx context.Context, link *peerLink) {
 	if acceptor, _ := grpcpeer.FromContext(link.stream.Context()); !fingerprint.Known(transport.ShownKey(acceptor)) {
 		return
@@ -64,7 +64,8 @@ func (s *Server) tellPage(ctx context.Context, link *peerLink) {
 
 // newCerts connects package certs to a server.
 func newCerts(s *Server) *certs.Cluster {
-	c := &certs.Cluster{Self: uint64(s.home.ID), Fork: s.home.fork(), Dir: s.cfg.Dir, Log: s.log, Warn: s.warn, Look: s.situation}
+	c := &certs.Cluster{Self: uint64(s.home.ID), Fork: s.home.fork(), Dir: s.cfg.Dir, Log: s.log,
+		Warn: s.warn, Look: s.situation}
 	c.CatchUp = func(ctx context.Context) { _, _ = s.barrier(ctx) }
 	c.Decide = func(ctx context.Context, cmd chat.Command) (chat.Code, error) {
 		r, err := s.askUntilDecided(ctx, replica.Operate{Command: cmd})
@@ -74,8 +75,8 @@ func newCerts(s *Server) *certs.Cluster {
 	return c
 }
 
-// noteDomain lets the page see the domain in force, and watchBucket the bucket. While the rows are fetched again, the last
-// known certificates stay.
+// noteDomain lets the page see the domain in force, and watchBucket the bucket. While the rows are fetched again, the
+// last known certificates stay.
 func (s *Server) noteDomain() {
 	if s.machine.Settings() != (chat.Settings{}) {
 		s.certs.Publish(s.machine.Chat().Domain())
@@ -98,7 +99,8 @@ func (s *Server) situation(ctx context.Context) (now certs.Situation, ok bool) {
 		p := s.roster.peer(m.ID)
 		note := s.pages.View().Notes[uint64(m.ID)]
 		up := m.ID == s.home.ID || (p != nil && p.linked.Load() > 0)
-		now.Members = append(now.Members, certs.Member{ID: uint64(m.ID), Address: m.Address, Up: up, Shared: note.GetShared()})
+		now.Members = append(now.Members,
+			certs.Member{ID: uint64(m.ID), Address: m.Address, Up: up, Shared: note.GetShared()})
 	}
 	return now, true
 }

@@ -17,16 +17,17 @@ import (
 
 // Post stores the message of a webhook or a bot, which has come from the given address. A zero Key is drawn at random.
 //
-// Without an error the post is decided: the reply has no code, or the one for which it was rejected. Post repeats an attempt that
-// fails for a passing reason, and gives an error when ctx ends or waiting is of no use. The reply then says why, and when to try
-// again. The message may still be stored, but only once for one Key.
+// Without an error the post is decided: the reply has no code, or the one for which it was rejected. Post repeats an
+// attempt that fails for a passing reason, and gives an error when ctx ends or waiting is of no use. The reply then
+// says why, and when to try again. The message may still be stored, but only once for one Key.
 func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, q replica.Post) (replica.Reply, error) {
 	if q.Key == [len(q.Key)]byte{} {
 		rand.Read(q.Key[:]) // never fails
 	}
 	s := g.server
 	conn.guest.keepPace(ctx, 1)
-	r := s.postUntilDecided(ctx, replica.Call{Origin: networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))), Query: q})
+	r := s.postUntilDecided(ctx,
+		replica.Call{Origin: networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))), Query: q})
 	switch {
 	case r.Class == session.Applied && q.CheckOnly:
 	case r.Class == session.Applied && r.Replayed:
@@ -85,5 +86,6 @@ func (s *Server) postUntilDecided(ctx context.Context, call replica.Call) replic
 type postCounts struct{ stored, repeated, refused, failed atomic.Uint64 }
 
 func (c *postCounts) describe() *wire.PostCounts {
-	return &wire.PostCounts{Stored: c.stored.Load(), Repeated: c.repeated.Load(), Refused: c.refused.Load(), Failed: c.failed.Load()}
+	return &wire.PostCounts{Stored: c.stored.Load(), Repeated: c.repeated.Load(), Refused: c.refused.Load(),
+		Failed: c.failed.Load()}
 }

@@ -15,11 +15,13 @@ import (
 
 var errNoProvider = errors.New("company sign-in is off")
 
-// SignInPage returns the origin to which the company's provider sends browsers back. It is empty while company sign-in is off.
+// SignInPage returns the origin to which the company's provider sends browsers back. It is empty while
+// company sign-in is off.
 func (g *Gateway) SignInPage() string { return g.server.provider.page() }
 
-// SignInAddress returns where a browser goes to sign in at the company's provider. challenge is that of its PKCE verifier, by S256.
-// With fresh, the provider is asked not to rely on an earlier sign-in. Only the server's log has the cause of an error.
+// SignInAddress returns where a browser goes to sign in at the company's provider. challenge is that of its PKCE
+// verifier, by S256. With fresh, the provider is asked not to rely on an earlier sign-in. Only the server's log has the
+// cause of an error.
 func (g *Gateway) SignInAddress(ctx context.Context, state, challenge string, fresh bool) (string, error) {
 	w := g.server.provider
 	if w.current().Issuer == "" {
@@ -36,8 +38,8 @@ func (g *Gateway) SignInAddress(ctx context.Context, state, challenge string, fr
 }
 
 // SignOutAddress returns where a browser ends its session at the company's provider. It is empty if the provider
-// names no such page, or does not answer. It stays for older programs: the page uses BeginSignOut, because many providers
-// want an ID token there.
+// names no such page, or does not answer. It stays for older programs: the page uses BeginSignOut, because many
+// providers want an ID token there.
 func (g *Gateway) SignOutAddress(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, signInWithin)
 	defer cancel()
@@ -115,7 +117,8 @@ func (g *Gateway) EndProviderSession(ctx context.Context, conn *GatewayConn, tok
 	return chat.OK
 }
 
-// maxLogouts may be small. A replay that a server does not know costs an entry, but ends no device that is newer than the token.
+// maxLogouts may be small. A replay that a server does not know costs an entry, but ends no device that
+// is newer than the token.
 const maxLogouts = 1024
 
 func (w *providerWorkers) knowsLogout(id string) bool {

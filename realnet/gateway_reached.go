@@ -24,11 +24,11 @@ type reachCheck struct {
 // askWitnessWithin doubles after each failed attempt, up to three times.
 const askWitnessWithin = 2 * time.Second
 
-// Reached returns nil once every running voter has been linked with this server both ways. A server that comes back at a new
-// address is reached by the others at different times, because they cache its name.
+// Reached returns nil once every running voter has been linked with this server both ways. A server that comes back at
+// a new address is reached by the others at different times, because they cache its name.
 //
-// After that it returns nil until the server ends. A link that fails later is the trouble of two servers, and must not take
-// a healthy majority out of service.
+// After that it returns nil until the server ends. A link that fails later is the trouble of two servers, and must not
+// take a healthy majority out of service.
 func (g *Gateway) Reached(ctx context.Context) error {
 	check := &g.server.reach
 	if check.passed.Load() {

@@ -32,7 +32,8 @@ func (g *Gateway) NoteRefusal(hash chat.InviteHash, word, method, channel string
 	}
 	line := func(text string) string { return chat.CleanLine(chat.CutText(text, 1<<10), chat.MaxRefusalText) }
 	if g.server.holdsNow(isBot) { // or strangers could fill the queue
-		refusal := chat.BotRefusal{Error: line(word), Method: line(method), Channel: line(channel), Date: g.server.cfg.WallDate()}
+		refusal := chat.BotRefusal{Error: line(word), Method: line(method), Channel: line(channel),
+			Date: g.server.cfg.WallDate()}
 		g.refusals.add(chat.NoteRefusal{Hash: hash, Refusal: refusal})
 	}
 }

@@ -20,8 +20,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// GatewaySession is a client's session with the server in this process. Reads and feeds are served here. A command that this
-// server refuses with E_NOT_LEADER goes on to the leader. One goroutine may call Send while another calls Receive or Serve.
+// GatewaySession is a client's session with the server in this process. Reads and feeds are served here. A command that
+// this server refuses with E_NOT_LEADER goes on to the leader. One goroutine may call Send while another calls Receive
+// or Serve.
 type GatewaySession struct {
 	gateway *Gateway
 	session *chatSession
@@ -52,7 +53,8 @@ type openCommand struct {
 	forwarded bool
 }
 
-// maxGatewayCommands bounds what a session keeps for forwarding. A page has one command open, and sometimes a repeat of it.
+// maxGatewayCommands bounds what a session keeps for forwarding. A page has one command open, and
+// sometimes a repeat of it.
 const maxGatewayCommands = 16
 
 // Open begins a session for a client at the given address. It must be closed before ServerConfig.Web returns.
@@ -88,8 +90,8 @@ func (s *GatewaySession) unwritten() bool {
 	return s.delivering.Load() || (s.served.Load() && s.conn.Behind())
 }
 
-// Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says why.
-// A Whoami with the id 0 becomes a probe, which counts for no account: see transport.NewProbe.
+// Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says
+// why. A Whoami with the id 0 becomes a probe, which counts for no account: see transport.NewProbe.
 func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	c := s.session
 	size := transport.Size(f)
@@ -146,7 +148,8 @@ func (s *GatewaySession) keepCommands(calls []*wire.Call, frameBytes int) error 
 	return nil
 }
 
-// Receive waits for the next frame and hands it to deliver. Until that returns, the frame counts as not taken by the client.
+// Receive waits for the next frame and hands it to deliver. Until that returns, the frame counts as not
+// taken by the client.
 func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	for len(s.frames) == 0 {
 		if s.ended != nil {
@@ -164,9 +167,10 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	return s.hand(next, func(f *wire.ServerFrame) error { return deliver(transport.Copy(f)) })
 }
 
-// Serve is for a session that lasts, instead of Receive. It hands all frames to deliver, and returns why the session has ended, or the
-// first error of deliver. That is called for one frame at a time, by goroutines that all sessions share, so it must not wait. It may
-// write to the session's connection: meanwhile no write to that waits, and no frame is delivered while the client lags.
+// Serve is for a session that lasts, instead of Receive. It hands all frames to deliver, and returns why the session
+// has ended, or the first error of deliver. That is called for one frame at a time, by goroutines that all sessions
+// share, so it must not wait. It may write to the session's connection: meanwhile no write to that waits, and no frame
+// is delivered while the client lags.
 //
 // Nothing is copied meanwhile: deliver must not change a frame, and Send keeps the one that it is given.
 func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
@@ -248,7 +252,8 @@ func (s *GatewaySession) hand(next outFrame, deliver func(*wire.ServerFrame) err
 	return deliver(f)
 }
 
-// forwards says whether the command that r answers goes on to the leader. Then the leader's answer takes the place of r.
+// forwards says whether the command that r answers goes on to the leader. Then the leader's answer takes
+// the place of r.
 func (s *GatewaySession) forwards(r *wire.Reply) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

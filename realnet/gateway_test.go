@@ -39,9 +39,13 @@ func startGateway(t *testing.T) *Gateway {
 // Only who shows a member's key can make a session count for another address.
 func TestOnlyMembersNameAnOrigin(t *testing.T) {
 	g := startGateway(t)
-	for key, want := range map[trust.Key]string{{}: "own", {1}: "own", fingerprint.From(g.Hello().Members[0].Key): "named"} {
+	for key, want := range map[trust.Key]string{
+		{}: "own", {1}: "own", fingerprint.From(g.Hello().Members[0].Key): "named",
+	} {
 		ctx := grpcpeer.NewContext(t.Context(), &grpcpeer.Peer{AuthInfo: &guestConn{key: key}})
-		if got := g.server.forwardedOrigin(metadata.NewIncomingContext(ctx, metadata.Pairs(originHeader, "named")), "own"); got != want {
+		if got := g.server.forwardedOrigin(
+			metadata.NewIncomingContext(ctx, metadata.Pairs(originHeader, "named")), "own",
+		); got != want {
 			t.Errorf("with key %v: %s, want %s", key, got, want)
 		}
 	}
@@ -51,7 +55,9 @@ func TestOnlyMembersNameAnOrigin(t *testing.T) {
 func TestForwardingChecksTheKey(t *testing.T) {
 	g := startGateway(t)
 	leader := &peer{server: g.server}
-	if _, err := leader.dialLeader(t.Context(), memberTarget{g.Addr(), trust.Key{1}}); !errors.As(err, new(*trust.TLSError)) {
+	if _, err := leader.dialLeader(
+		t.Context(), memberTarget{g.Addr(), trust.Key{1}},
+	); !errors.As(err, new(*trust.TLSError)) {
 		t.Errorf("got %v", err)
 	}
 }

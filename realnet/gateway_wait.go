@@ -12,13 +12,16 @@ const (
 
 type retryDeadlineKey struct{}
 
-// WithClusterTimeout returns a context for a request that waits for a leader or a rate limit for at most timeout. The context lasts
-// longer while this server reaches a majority: failing a write that a slow cluster is about to commit would make its sender retry it.
+// WithClusterTimeout returns a context for a request that waits for a leader or a rate limit for at most timeout. The
+// context lasts longer while this server reaches a majority: failing a write that a slow cluster is about to commit
+// would make its sender retry it.
 func (g *Gateway) WithClusterTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	return extendWhile(ctx, timeout, g.Ready)
 }
 
-func extendWhile(ctx context.Context, timeout time.Duration, ready func(context.Context) bool) (context.Context, context.CancelFunc) {
+func extendWhile(
+	ctx context.Context, timeout time.Duration, ready func(context.Context) bool,
+) (context.Context, context.CancelFunc) {
 	deadline := time.Now().Add(timeout)
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, retryDeadlineKey{}, deadline), longestRequest)
 	check := time.AfterFunc(timeout-readinessRecheck, func() {

@@ -13,10 +13,14 @@ import (
 // A request outlasts its timeout only while the server reaches a majority, and never to wait for a rate limit.
 func TestRequestWaitsForASlowCluster(t *testing.T) {
 	const timeout = 8 * time.Second
-	for readyFor, want := range map[time.Duration]time.Duration{0: timeout, 20 * time.Second: 20 * time.Second, time.Hour: longestRequest} {
+	for readyFor, want := range map[time.Duration]time.Duration{
+		0: timeout, 20 * time.Second: 20 * time.Second, time.Hour: longestRequest,
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			ctx, cancel := extendWhile(t.Context(), timeout, func(context.Context) bool { return time.Since(began) < readyFor })
+			ctx, cancel := extendWhile(t.Context(), timeout, func(context.Context) bool {
+				return time.Since(began) < readyFor
+			})
 			defer cancel()
 			limited := replica.Reply{Class: session.NotApplied, Code: string(replica.Rate), AfterMs: 9000}
 			if (&Server{started: began}).awaitRepeat(ctx, &limited, 0) {

@@ -2,8 +2,9 @@ package realnet
 
 import "sync"
 
-// frameWriters are the few goroutines that write the frames of all pages. If each page's own goroutine did, a message to a large room
-// would put hundreds into Go's run queue. Every step of the next commit would then wait behind them, and so would an election.
+// frameWriters are the few goroutines that write the frames of all pages. If each page's own goroutine did, a message
+// to a large room would put hundreds into Go's run queue. Every step of the next commit would then wait behind them,
+// and so would an election.
 type frameWriters struct {
 	mu     sync.Mutex
 	more   sync.Cond

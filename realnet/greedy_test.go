@@ -20,7 +20,8 @@ func TestMoreThanTheServerKeeps(t *testing.T) {
 		messages = 64
 		size     = 16 << 10
 	)
-	tuning := replica.Config{Raft: realnettest.Patient.Raft, HoldCalls: realnettest.Patience, AnswerBytes: 8 << 20, Share: 100}
+	tuning := replica.Config{Raft: realnettest.Patient.Raft, HoldCalls: realnettest.Patience,
+		AnswerBytes: 8 << 20, Share: 100}
 	c := realnettest.Start(t, memory(realnettest.Options{Tuning: tuning}))
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())
 	bob := realnettest.NewPerson("bob", "word", c.Addresses())

@@ -9,8 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// Strangers decide how many passwords are wrong, so the log gets only so many lines about them in each guessPeriod. The limit for one
-// account keeps guesses at it, or at unknown names, from hiding those at another.
+// Strangers decide how many passwords are wrong, so the log gets only so many lines about them in each guessPeriod. The
+// limit for one account keeps guesses at it, or at unknown names, from hiding those at another.
 const (
 	guessPeriod    = 10 * time.Minute
 	guessLines     = 200

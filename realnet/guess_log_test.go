@@ -34,8 +34,10 @@ func TestGuessLogIsBounded(t *testing.T) {
 func TestGuessLogNamesTheAccountOfACode(t *testing.T) {
 	var text strings.Builder
 	var g guessLog
-	g.note(slog.New(slog.NewTextHandler(&text, nil)), 0, replica.Note{Kind: replica.WrongCode, Name: "ada", Origin: "192.0.2.1"})
-	if line := text.String(); !strings.Contains(line, "code refused") || !strings.Contains(line, "name=ada from=192.0.2.1") || g.wrong != 0 {
+	g.note(slog.New(slog.NewTextHandler(&text, nil)), 0,
+		replica.Note{Kind: replica.WrongCode, Name: "ada", Origin: "192.0.2.1"})
+	if line := text.String(); !strings.Contains(line, "code refused") ||
+		!strings.Contains(line, "name=ada from=192.0.2.1") || g.wrong != 0 {
 		t.Errorf("%q, and %d wrong passwords", line, g.wrong)
 	}
 }

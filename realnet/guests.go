@@ -20,8 +20,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// guests are all who are connected to a server, until they show that they are another server. core/replica/crowd.go decides who
-// of them may stay.
+// guests are all who are connected to a server, until they show that they are another server. core/replica/crowd.go
+// decides who of them may stay.
 type guests struct {
 	server   *Server
 	limits   Limits
@@ -108,7 +108,8 @@ func (l guestListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		c := &guestConn{Conn: socket.Raw(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()), free: make(chan struct{}), closed: make(chan struct{}),
+		c := &guestConn{Conn: socket.Raw(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()),
+			free: make(chan struct{}), closed: make(chan struct{}),
 			pace: replica.Pace{Burst: callsAtOnce, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
 		c.guest.Of = c
 		c.watchdog = socket.NewWatchdog(conn, func() { _ = conn.Close() })
@@ -176,9 +177,11 @@ func (c *guestConn) Close() error {
 
 // excess is what those are told for whom there is no room, and now and then the log.
 func (g *guests) excess(why replica.Excess, origin string) error {
-	text := fmt.Sprintf("%s takes no more than %d connections (--max-connections)", NodeName(g.server.home.ID), g.limits.Connections)
+	text := fmt.Sprintf("%s takes no more than %d connections (--max-connections)",
+		NodeName(g.server.home.ID), g.limits.Connections)
 	if why == replica.TooManyOfOne {
-		text = fmt.Sprintf("%s takes no more than %d connections from one address (--max-per-address)", NodeName(g.server.home.ID), g.limits.OfOne)
+		text = fmt.Sprintf("%s takes no more than %d connections from one address (--max-per-address)",
+			NodeName(g.server.home.ID), g.limits.OfOne)
 	}
 	if g.server.refusals.IsNews(origin+" "+text, g.server.now()) {
 		g.server.log.Warn("closed a connection without a login to make room", "from", origin, "why", text)
@@ -215,7 +218,8 @@ func (g *guests) showOut(c *chatSession) *time.Timer {
 		known := c.guest.IsKnown()
 		g.mu.Unlock()
 		if !known {
-			c.finish(status.Errorf(codes.DeadlineExceeded, "nobody has logged in on this connection to %s for %v (--login-within)",
+			c.finish(status.Errorf(codes.DeadlineExceeded,
+				"nobody has logged in on this connection to %s for %v (--login-within)",
 				NodeName(g.server.home.ID), g.limits.Login))
 		}
 	})
@@ -267,7 +271,8 @@ func (g *guests) knock(l *linkGuest) {
 	}
 }
 
-// admit takes a link for that of another server on conn, or for ended if conn is nil. No limit is for the connections of servers.
+// admit takes a link for that of another server on conn, or for ended if conn is nil. No limit is for the
+// connections of servers.
 func (g *guests) admit(l *linkGuest, conn *guestConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -284,7 +289,8 @@ func (g *guests) exempt(conn *guestConn) {
 	g.forget(conn)
 }
 
-// keepPace waits if more is asked on a connection than may be without a login. It ends with ctx, or when somebody logs in.
+// keepPace waits if more is asked on a connection than may be without a login. It ends with ctx, or when
+// somebody logs in.
 func (c *guestConn) keepPace(ctx context.Context, calls int) {
 	if c == nil {
 		return

@@ -52,12 +52,13 @@ func TestStrangersKeepNobodyOut(t *testing.T) {
 	}
 }
 
-// If all for whom there is room have logged in, the next one is told so, and that nothing was applied. Other servers and
-// parleyd status get in.
+// If all for whom there is room have logged in, the next one is told so, and that nothing was applied. Other servers
+// and parleyd status get in.
 func TestFullServer(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient, Limits: realnet.Limits{Connections: 2, OfOne: 2}})
+	c := realnettest.Start(t,
+		realnettest.Options{Tuning: realnettest.Patient, Limits: realnet.Limits{Connections: 2, OfOne: 2}})
 	leader := c.Leader()
 	address := c.Addresses()[leader]
 	for _, name := range []string{"ada", "bob"} {
@@ -70,7 +71,8 @@ func TestFullServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	signup, err := wire.EncodeCall(&replica.Call{ID: 1, DSeq: 1, Command: chat.Signup{Name: "cy"}}, &wire.Secrets{Password: "pass"})
+	signup, err := wire.EncodeCall(&replica.Call{ID: 1, DSeq: 1, Command: chat.Signup{Name: "cy"}},
+		&wire.Secrets{Password: "pass"})
 	if err == nil {
 		err = p.Send(&wire.ClientFrame{Hello: &wire.ClientHello{Protocol: wire.Protocol}, Calls: []*wire.Call{signup}})
 	}

@@ -66,7 +66,8 @@ func (s *Server) sayHello(stream peerStream, to raft.ID, bulk bool) (*wire.PeerW
 	seen := s.witness.of(to)
 	hello := &wire.PeerHello{
 		Protocol: wire.Protocol, Cluster: s.home.Cluster[:], From: uint64(s.home.ID), To: uint64(to),
-		Boot: s.boot, Life: s.lives.life[:], Nonce: nonce(), Bulk: bulk, Seen: wire.EncodeSeen(&seen), Roster: s.roster.tell(),
+		Boot: s.boot, Life: s.lives.life[:], Nonce: nonce(), Bulk: bulk, Seen: wire.EncodeSeen(&seen),
+		Roster: s.roster.tell(),
 	}
 	if f.GetChallenge().GetLevel() != 0 { // an older version would not cover it with its proof
 		hello.Level = s.tells()

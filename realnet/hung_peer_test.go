@@ -17,7 +17,8 @@ import (
 	"parley/internal/disk"
 )
 
-// A peer links while the disk hangs, and what is seen of it cannot be written down either. The server can be ended all the same.
+// A peer links while the disk hangs, and what is seen of it cannot be written down either. The server can
+// be ended all the same.
 func TestHungDiskWithAPeer(t *testing.T) {
 	var members []Member
 	for i := range 2 {

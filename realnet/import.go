@@ -22,8 +22,9 @@ import (
 
 // Import is a connection to a server's socket, for the many calls of an import. It is safe for concurrent use.
 //
-// Each call waits through elections until its context ends, and one that writes then fails with ErrUndecided. A call fails with
-// ErrNotRunning if the server has ended, and with a *RefusedError if the cluster refuses it. Each can be given again.
+// Each call waits through elections until its context ends, and one that writes then fails with ErrUndecided. A call
+// fails with ErrNotRunning if the server has ended, and with a *RefusedError if the cluster refuses it. Each can be
+// given again.
 type Import struct {
 	dir   string
 	conn  *grpc.ClientConn
@@ -70,8 +71,8 @@ func (im *Import) Operate(ctx context.Context, cmd chat.Command) (chat.Result, e
 	return im.result(ctx, answer, err)
 }
 
-// Messages stores a batch, within the bounds of replica.ImportMessages. After a refusal the result names the message that was refused;
-// those before it are stored. Give one batch at a time.
+// Messages stores a batch, within the bounds of replica.ImportMessages. After a refusal the result names the message
+// that was refused; those before it are stored. Give one batch at a time.
 func (im *Import) Messages(ctx context.Context, list []chat.ImportMessage) (chat.Result, error) {
 	answer, err := im.admin.ImportMessages(ctx, wire.EncodeImportBatch(list))
 	return im.result(ctx, answer, err)
@@ -90,10 +91,14 @@ func (a *admin) ImportMessages(ctx context.Context, w *wire.ImportBatch) (*wire.
 	return wire.EncodeReply(&r, ""), nil
 }
 
-// Read gives the imported messages with some rising ordinals, up to 4,096: see chat.ReadImported. They are at least as new as the
-// last Read of conversation 0, which waits for all that was acknowledged before it. A server of 0.3 gives errors.ErrUnsupported.
-func (im *Import) Read(ctx context.Context, id chat.ConversationID, ordinals []uint64) (list []chat.ImportedMessage, _ error) {
-	answer, err := im.admin.ReadImported(ctx, &wire.ReadImportedRequest{Conversation: uint64(id), Ordinals: ordinals}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+// Read gives the imported messages with some rising ordinals, up to 4,096: see chat.ReadImported. They are at least as
+// new as the last Read of conversation 0, which waits for all that was acknowledged before it. A server of 0.3 gives
+// errors.ErrUnsupported.
+func (im *Import) Read(
+	ctx context.Context, id chat.ConversationID, ordinals []uint64,
+) (list []chat.ImportedMessage, _ error) {
+	answer, err := im.admin.ReadImported(ctx, &wire.ReadImportedRequest{Conversation: uint64(id), Ordinals: ordinals},
+		grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	switch {
 	case status.Code(err) == codes.Unimplemented:
 		return nil, errors.ErrUnsupported
@@ -154,15 +159,17 @@ func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (ch
 	return resultOf(answer)
 }
 
-// Upload stores a file for an imported message, and reads body once. The same key, name and bytes give the same file, until a message
-// names it.
+// Upload stores a file for an imported message, and reads body once. The same key, name and bytes give the same file,
+// until a message names it.
 func (im *Import) Upload(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
 	return im.upload(ctx, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
 }
 
-// UploadEmoji is Upload for the picture of the custom emoji with that name. The emoji exists once Operate has been given a
-// chat.AddEmoji with the file.
-func (im *Import) UploadEmoji(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
+// UploadEmoji is Upload for the picture of the custom emoji with that name. The emoji exists once Operate has been
+// given a chat.AddEmoji with the file.
+func (im *Import) UploadEmoji(
+	ctx context.Context, key uint64, name string, size int64, body io.Reader,
+) (chat.File, error) {
 	return im.upload(ctx, &wire.UploadHead{Key: key, Name: name, Size: size, ForEmoji: true}, body)
 }
 

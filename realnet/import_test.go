@@ -53,7 +53,8 @@ func (im *importing) operate(cmd chat.Command) chat.Result {
 // batch gives n messages, from the number first on.
 func (im *importing) batch(first, n int) (list []chat.ImportMessage) {
 	for seq := first; seq < first+n; seq++ {
-		list = append(list, chat.ImportMessage{Conversation: im.room, Seq: uint64(seq), Mark: fmt.Sprint(seq), Author: im.author, Date: int64(seq),
+		list = append(list, chat.ImportMessage{Conversation: im.room, Seq: uint64(seq), Mark: fmt.Sprint(seq),
+			Author: im.author, Date: int64(seq),
 			Body: fmt.Sprint("this is the text of message ", seq, ", which is about as long as most are")})
 	}
 	return list
@@ -66,8 +67,8 @@ func refusalOf(err error) chat.Code {
 	return ""
 }
 
-// An import at a follower goes on when the leader dies under a batch and an upload. Each message is stored once, and a refusal names
-// its message. An import at the dead server is told that it has ended.
+// An import at a follower goes on when the leader dies under a batch and an upload. Each message is stored once, and a
+// refusal names its message. An import at the dead server is told that it has ended.
 func TestImportOutlastsTheLeader(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -89,7 +90,8 @@ func TestImportOutlastsTheLeader(t *testing.T) {
 	}
 	list := im.batch(91, 20)
 	list[15].Author = 1 << 40
-	if r, err := im.Messages(ctx, list); refusalOf(err) != chat.NoSuchUser || r.Conversation != im.room || r.Seq != 106 {
+	if r, err := im.Messages(ctx, list); refusalOf(err) != chat.NoSuchUser ||
+		r.Conversation != im.room || r.Seq != 106 {
 		t.Errorf("a batch with an unknown author at 106: %+v, %v", r, err)
 	}
 	if site, err := im.Site(ctx); err != nil || len(site.Conversations) != 1 || site.Conversations[0].Messages != 105 {
@@ -112,8 +114,8 @@ func downloadAll(ctx context.Context, dir string, f chat.File) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// An operator's file is nobody's until its imported room is shown. A second upload finds the first, and a bad one says what is wrong.
-// No device makes a client an operator.
+// An operator's file is nobody's until its imported room is shown. A second upload finds the first, and a bad one says
+// what is wrong. No device makes a client an operator.
 func TestImportOfAFile(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
@@ -130,13 +132,17 @@ func TestImportOfAFile(t *testing.T) {
 	if err != nil || errAgain != nil || file.Name != "digits.txt" || again.ID != file.ID {
 		t.Fatalf("%+v, %v; again: %+v, %v", file, err, again, errAgain)
 	}
-	for claimed, want := range map[int64]chat.Code{0: chat.Empty, 1 << 50: chat.TooLarge, size + 1: chat.BadFile, size - 1: chat.BadFile} {
+	for claimed, want := range map[int64]chat.Code{
+		0: chat.Empty, 1 << 50: chat.TooLarge, size + 1: chat.BadFile, size - 1: chat.BadFile,
+	} {
 		if _, err := im.Upload(ctx, 8, "bad", claimed, bytes.NewReader(data)); refusalOf(err) != want ||
 			(want == chat.TooLarge && !strings.Contains(err.Error(), "max-file=")) {
 			t.Errorf("%d bytes given as %d: %v, want %s", size, claimed, err, want)
 		}
 	}
-	if _, err := im.Upload(ctx, 8, "bad", size, iotest.TimeoutReader(bytes.NewReader(data))); !errors.Is(err, iotest.ErrTimeout) {
+	if _, err := im.Upload(
+		ctx, 8, "bad", size, iotest.TimeoutReader(bytes.NewReader(data)),
+	); !errors.Is(err, iotest.ErrTimeout) {
 		t.Errorf("a source that fails: %v", err)
 	}
 
@@ -147,7 +153,8 @@ func TestImportOfAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range []*realnettest.Person{ada, {}} {
-		if got, err := p.Download(ctx, c.Addresses()[0], file.Key(), 0); !errors.As(err, new(realnettest.Refused)) || len(got) > 0 {
+		if got, err := p.Download(ctx, c.Addresses()[0], file.Key(), 0); !errors.As(err, new(realnettest.Refused)) ||
+			len(got) > 0 {
 			t.Errorf("%q gets %d bytes of a hidden room's file, %v", p.Name, len(got), err)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// FirstInvite is the code of the invite that a cluster with InviteOnly is founded with. It is nil for other clusters, and for
-// one made of a backup: that has the invites of the backup.
+// FirstInvite is the code of the invite that a cluster with InviteOnly is founded with. It is nil for other clusters,
+// and for one made of a backup: that has the invites of the backup.
 func (b *Birth) FirstInvite() []byte {
 	if !b.Settings.InviteOnly || b.Backup != "" {
 		return nil

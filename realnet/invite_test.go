@@ -108,16 +108,19 @@ func TestInviteOnlyCluster(t *testing.T) {
 	}
 }
 
-// An older program would overlook InviteOnly. It can neither read the token of such a cluster nor open a new store of it.
+// An older program would overlook InviteOnly. It can neither read the token of such a cluster nor open a
+// new store of it.
 func TestOlderProgramCannotServeInviteOnly(t *testing.T) {
 	t.Parallel()
 	address := realnettest.FreeAddresses(t, 1)[0]
-	birth, err := realnet.NewBirth("test", []realnet.Member{{ID: 1, Address: address}}, *byInvite(realnettest.Options{}).Settings)
+	birth, err := realnet.NewBirth("test", []realnet.Member{{ID: 1, Address: address}},
+		*byInvite(realnettest.Options{}).Settings)
 	if err != nil {
 		t.Fatal(err)
 	}
 	again, err := realnet.ParseToken(birth.Token())
-	if err != nil || !bytes.Equal(again.FirstInvite(), birth.FirstInvite()) || strings.HasPrefix(birth.Token(), "parley1-") {
+	if err != nil || !bytes.Equal(again.FirstInvite(), birth.FirstInvite()) ||
+		strings.HasPrefix(birth.Token(), "parley1-") {
 		t.Fatalf("token %.12s…: %v", birth.Token(), err)
 	}
 	dir := filepath.Join(t.TempDir(), "n1")

@@ -31,8 +31,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// How a server joins, from both sides. It makes its key, and shows it to a member with the code of a token. The cluster gives
-// that key an id, and the same one again if the answer is lost. Only then does the newcomer get the cluster's secret.
+// How a server joins, from both sides. It makes its key, and shows it to a member with the code of a token. The cluster
+// gives that key an id, and the same one again if the answer is lost. Only then does the newcomer get the cluster's
+// secret.
 
 // JoinToken lets new servers join: addresses and keys of the members, and a secret code.
 type JoinToken trust.Invitation
@@ -63,7 +64,8 @@ func ParseJoinToken(text string) (JoinToken, error) {
 }
 
 func newTicket(code []byte, uses uint8, insteadOf raft.ID) raft.Ticket {
-	return raft.Ticket{Hash: sha256.Sum256(code), UntilMs: time.Now().Add(JoinTokenLife).UnixMilli(), Uses: uses, InsteadOf: insteadOf}
+	return raft.Ticket{Hash: sha256.Sum256(code), UntilMs: time.Now().Add(JoinTokenLife).UnixMilli(), Uses: uses,
+		InsteadOf: insteadOf}
 }
 
 func tokenOf(dir string, code []byte) (JoinToken, error) {
@@ -71,11 +73,14 @@ func tokenOf(dir string, code []byte) (JoinToken, error) {
 	return JoinToken(keys.Invitation(code)), err
 }
 
-// InviteServer has the server that runs in dir make a token for one new server, which replaces a member unless insteadOf is 0.
+// InviteServer has the server that runs in dir make a token for one new server, which replaces a member unless
+// insteadOf is 0.
 func InviteServer(ctx context.Context, dir string, insteadOf raft.ID) (JoinToken, error) {
 	code := make([]byte, wire.InviteLen)
 	rand.Read(code) // never fails
-	if _, err := ChangeMembers(ctx, dir, replica.Change{Kind: replica.Invite, Ticket: newTicket(code, 1, insteadOf)}); err != nil {
+	if _, err := ChangeMembers(
+		ctx, dir, replica.Change{Kind: replica.Invite, Ticket: newTicket(code, 1, insteadOf)},
+	); err != nil {
 		return JoinToken{}, err
 	}
 	return tokenOf(dir, code)
@@ -137,13 +142,15 @@ func (h *Home) voucher() []byte {
 	return h.joined.Voucher
 }
 
-// JoinCluster makes the directory of a new member, which others reach at address. After an error it can be called again.
+// JoinCluster makes the directory of a new member, which others reach at address. After an error it can
+// be called again.
 func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, address string) (*Home, error) {
 	cert, err := joinKey(dir)
 	if err != nil {
 		return nil, err
 	}
-	reply, err := token.ask(ctx, cert, &wire.JoinRequest{Code: token.Code, Address: address, Level: uint32(chat.NewestLevel)})
+	reply, err := token.ask(ctx, cert,
+		&wire.JoinRequest{Code: token.Code, Address: address, Level: uint32(chat.NewestLevel)})
 	if err != nil {
 		return nil, err
 	}
@@ -191,8 +198,8 @@ func joinKey(dir string) (tls.Certificate, error) {
 	return certify(private, &Home{})
 }
 
-// ErrNoMember says that none of the servers that a token names has let a newcomer in or refused it. If none was reached, it is
-// joined with the errors of the network.
+// ErrNoMember says that none of the servers that a token names has let a newcomer in or refused it. If none was
+// reached, it is joined with the errors of the network.
 var ErrNoMember = errors.New("no server of the cluster can take a new member")
 
 // ask tries the servers in turn, until one decides or ctx ends.
@@ -224,7 +231,9 @@ func (t JoinToken) ask(ctx context.Context, cert tls.Certificate, request *wire.
 	return nil, errors.Join(ErrNoMember, errors.Join(troubles...))
 }
 
-func askToJoin(ctx context.Context, address string, want trust.Key, cert tls.Certificate, request *wire.JoinRequest) (*wire.JoinReply, error) {
+func askToJoin(
+	ctx context.Context, address string, want trust.Key, cert tls.Certificate, request *wire.JoinRequest,
+) (*wire.JoinReply, error) {
 	cc, hangUp, err := dialOnce(ctx, address, cert, func(certs []*x509.Certificate) error {
 		if fingerprint.Of(certs[0]) != want {
 			return wrongKey(address, certs[0], want, "")
@@ -263,7 +272,8 @@ func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply
 		return nil, status.Errorf(codes.ResourceExhausted, "too many servers ask %s at once", NodeName(s.home.ID))
 	}
 	roster, err := s.change(ctx, replica.Change{Kind: replica.Join, Level: levelOf(r.GetLevel()),
-		Ticket: raft.Ticket{Hash: sha256.Sum256(r.GetCode())}, Server: raft.Server{Address: r.GetAddress(), Key: raft.Key(conn.key)}})
+		Ticket: raft.Ticket{Hash: sha256.Sum256(r.GetCode())},
+		Server: raft.Server{Address: r.GetAddress(), Key: raft.Key(conn.key)}})
 	if err != nil {
 		s.refused(originOf(ctx), errors.New(status.Convert(err).Message()))
 		return nil, err

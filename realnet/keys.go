@@ -62,10 +62,12 @@ func openKeys(dir string, h *Home) (*serverKeys, error) {
 		k.cert, err = certify(private, h)
 	}
 	if err == nil && fingerprint.Known(had) && had != fingerprint.Of(k.cert.Leaf) {
-		err = fmt.Errorf("%s has key %v, and the other servers know this one by %v", path, trust.Key(fingerprint.Of(k.cert.Leaf)), had)
+		err = fmt.Errorf("%s has key %v, and the other servers know this one by %v",
+			path, trust.Key(fingerprint.Of(k.cert.Leaf)), had)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read this server's key: %w (if it is lost: docs/operating/security.md, \"A lost key\")", err)
+		return nil, fmt.Errorf("read this server's key: %w (if it is lost: docs/operating/security.md, \"A lost key\")",
+			err)
 	}
 	return k, k.set(h.ID, fingerprint.Of(k.cert.Leaf))
 }
@@ -110,11 +112,13 @@ func makePrivateKey(path string) (ed25519.PrivateKey, error) {
 	return private, datadir.ReplaceFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 }
 
-// certify wraps a key into the certificate that TLS wants. Nobody checks its dates, and its names serve only error messages.
+// certify wraps a key into the certificate that TLS wants. Nobody checks its dates, and its names serve
+// only error messages.
 func certify(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
 	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: NodeName(h.ID), SerialNumber: hex.EncodeToString(h.Cluster[:])},
-		NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // RFC 5280, 4.1.2.5: no end
+		Subject: pkix.Name{CommonName: NodeName(h.ID), SerialNumber: hex.EncodeToString(h.Cluster[:])},
+		// RFC 5280, 4.1.2.5: no end
+		NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
@@ -139,7 +143,8 @@ func (k *serverKeys) complete() bool {
 	return true
 }
 
-// set takes a member's first key. No key means that it has gone back to a version without TLS, which it may until all have one.
+// set takes a member's first key. No key means that it has gone back to a version without TLS, which it
+// may until all have one.
 func (k *serverKeys) set(id raft.ID, key trust.Key) error {
 	k.writing.Lock()
 	defer k.writing.Unlock()
@@ -182,7 +187,8 @@ func ReadKeys(dir string) (trust.ClusterKeys, error) {
 	if err != nil {
 		return trust.ClusterKeys{}, err
 	}
-	keys := trust.ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]trust.Key{}, Required: k.complete(), Chosen: true}
+	keys := trust.ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]trust.Key{},
+		Required: k.complete(), Chosen: true}
 	keys.StatusKey = wire.StatusKey(h.Secret)
 	for _, m := range h.Servers() {
 		keys.Servers[m.Address] = k.of(m.ID)

@@ -12,7 +12,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// A call of a later version is refused alone: the calls before and behind it in the same frame are decided, and the stream goes on.
+// A call of a later version is refused alone: the calls before and behind it in the same frame are decided, and the
+// stream goes on.
 func TestUnknownCallIsRefusedAlone(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, memory(realnettest.Options{Size: 1}))
@@ -25,7 +26,8 @@ func TestUnknownCallIsRefusedAlone(t *testing.T) {
 	}
 	defer p.Close()
 	call := func(id, dseq uint64, cmd chat.Command) *wire.Call {
-		w, err := wire.EncodeCall(&replica.Call{ID: id, Device: ada.Device, DSeq: dseq, Command: cmd}, &wire.Secrets{Device: ada.Secrets.Device})
+		w, err := wire.EncodeCall(&replica.Call{ID: id, Device: ada.Device, DSeq: dseq, Command: cmd},
+			&wire.Secrets{Device: ada.Secrets.Device})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -33,7 +35,9 @@ func TestUnknownCallIsRefusedAlone(t *testing.T) {
 	}
 	laterKind := call(2, 3, chat.Void{})
 	laterKind.What = nil
-	laterKind.ProtoReflect().SetUnknown(protowire.AppendString(protowire.AppendTag(nil, 999, protowire.BytesType), "later"))
+	laterKind.ProtoReflect().SetUnknown(
+		protowire.AppendString(protowire.AppendTag(nil, 999, protowire.BytesType), "later"),
+	)
 	laterOp := call(3, 3, chat.ChangeRoom{Op: 99, Room: chat.Where{Name: "#ops"}})
 	hi := chat.Send{To: "ada", Body: "hi"}
 	exchange := func(f *wire.ClientFrame) map[uint64]*wire.Reply {
@@ -59,7 +63,8 @@ func TestUnknownCallIsRefusedAlone(t *testing.T) {
 	replies[5] = exchange(&wire.ClientFrame{Calls: []*wire.Call{call(5, 4, hi)}})[5]
 	for _, id := range []uint64{2, 3} {
 		r := replies[id]
-		if r.GetClass() != wire.Class_CLASS_NOT_APPLIED || r.GetCode() != string(replica.OlderServer) || !strings.HasPrefix(r.GetWhy(), "n1 runs an older version") {
+		if r.GetClass() != wire.Class_CLASS_NOT_APPLIED || r.GetCode() != string(replica.OlderServer) ||
+			!strings.HasPrefix(r.GetWhy(), "n1 runs an older version") {
 			t.Errorf("the unknown call %d is answered with %v", id, r)
 		}
 	}

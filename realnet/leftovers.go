@@ -10,8 +10,9 @@ import (
 	"parley/realnet/internal/filelock"
 )
 
-// A recovery leaves copies of the data in a server's directory, and no purge reaches them. The copy that it keeps on purpose may be the
-// only one of some messages, so it is the operator's to delete, and the status names it. What an interrupted one has left is removed.
+// A recovery leaves copies of the data in a server's directory, and no purge reaches them. The copy that it keeps on
+// purpose may be the only one of some messages, so it is the operator's to delete, and the status names it. What an
+// interrupted one has left is removed.
 
 // watchLeftovers ends with ctx.
 func (s *Server) watchLeftovers(ctx context.Context) {
@@ -19,11 +20,14 @@ func (s *Server) watchLeftovers(ctx context.Context) {
 	for {
 		err := removeAbandonedRecovery(s.cfg.Dir)
 		if err != nil && !failed {
-			s.log.Warn("cannot remove what an interrupted recovery has left, which may hold erased messages. Delete that folder", "err", err)
+			s.log.Warn("cannot remove what an interrupted recovery has left, which may hold erased messages. Delete that folder",
+				"err", err)
 		}
 		failed = err != nil
 		if entries, err := os.ReadDir(s.cfg.Dir); err == nil {
-			s.beforeRecover.Store(slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), keptPrefix) }))
+			s.beforeRecover.Store(slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+				return strings.HasPrefix(e.Name(), keptPrefix)
+			}))
 		}
 		if !rest(ctx, lookEvery) {
 			return
@@ -31,7 +35,8 @@ func (s *Server) watchLeftovers(ctx context.Context) {
 	}
 }
 
-// removeAbandonedRecovery removes the work of a ReplaceHome that was killed before it moved a file. The next one would do the same.
+// removeAbandonedRecovery removes the work of a ReplaceHome that was killed before it moved a file. The
+// next one would do the same.
 func removeAbandonedRecovery(dir string) error {
 	if lacks(dir, replacingName) {
 		return nil

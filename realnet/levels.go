@@ -79,7 +79,8 @@ func (a *admin) Upgrade(ctx context.Context, _ *wire.UpgradeRequest) (*wire.Upgr
 	return &wire.UpgradeReply{Level: a.server.level.Load()}, nil
 }
 
-// askUntilDecided repeats a question until it is done, rejected or refused for lack of space, or says what keeps it from that.
+// askUntilDecided repeats a question until it is done, rejected or refused for lack of space, or says
+// what keeps it from that.
 func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	again := time.NewTicker(100 * time.Millisecond)
 	defer again.Stop()
@@ -93,7 +94,8 @@ func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.
 		case r.Code == string(replica.OlderServer):
 			return r, status.Error(codes.FailedPrecondition, r.Why)
 		case r.Code == string(replica.Differ):
-			return r, status.Error(codes.FailedPrecondition, "the servers hold different data, and none is known to be right: parleyd condemn --help")
+			return r, status.Error(codes.FailedPrecondition,
+				"the servers hold different data, and none is known to be right: parleyd condemn --help")
 		}
 		select {
 		case <-again.C:
@@ -112,11 +114,13 @@ func (s *Server) askSelf(ctx context.Context, q replica.Query) (replica.Reply, e
 	case <-s.over:
 		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
 	case <-ctx.Done():
-		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s has no answer in time: is there a majority?", NodeName(s.home.ID))
+		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s has no answer in time: is there a majority?",
+			NodeName(s.home.ID))
 	}
 }
 
-// UpgradeCluster asks the server that runs in dir to put its newest feature level in force, and gives the level that is.
+// UpgradeCluster asks the server that runs in dir to put its newest feature level in force, and gives the
+// level that is.
 func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -125,7 +129,8 @@ func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
 	defer cc.Close()
 	reply, err := wire.NewAdminClient(cc).Upgrade(ctx, &wire.UpgradeRequest{})
 	if err != nil {
-		return 0, adminError(err, errors.New("no answer in time: is there a majority? The new level may still come into force"))
+		return 0, adminError(err,
+			errors.New("no answer in time: is there a majority? The new level may still come into force"))
 	}
 	return reply.GetLevel(), nil
 }

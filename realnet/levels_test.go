@@ -44,21 +44,23 @@ func (l *lines) has(s string) bool {
 }
 
 // A cluster is upgraded server by server. Until the last one is, it refuses its newest level and names who is behind;
-// the word of a server that is down counts. Afterwards the old version is refused by the other servers, and by data that
-// has the level, with the way out.
+// the word of a server that is down counts. Afterwards the old version is refused by the other servers, and by data
+// that has the level, with the way out.
 func TestRollingUpgrade(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	older := []bool{false, true, false}
 	log := &lines{}
-	c := realnettest.Start(t, realnettest.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Tuning: realnettest.Patient,
-		Older: func(i int) bool { return older[i] }})
+	c := realnettest.Start(t,
+		realnettest.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Tuning: realnettest.Patient,
+			Older: func(i int) bool { return older[i] }})
 	c.Leader()
 	behind := func(want ...uint64) {
 		t.Helper()
 		c.Until("all to know who is behind", func() bool {
 			for i := range older {
-				if st := c.Status(i); st != nil && !older[i] && (!slices.Equal(st.GetBehind(), want) || st.GetLevel() == 0) {
+				if st := c.Status(i); st != nil && !older[i] &&
+					(!slices.Equal(st.GetBehind(), want) || st.GetLevel() == 0) {
 					return false
 				}
 			}
@@ -67,7 +69,8 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	behind(2)
 	for _, i := range []int{0, 2} {
-		if _, err := realnet.UpgradeCluster(context.Background(), c.Dir(i)); err == nil || !strings.Contains(err.Error(), "n2 runs an older version: upgrade it first") {
+		if _, err := realnet.UpgradeCluster(context.Background(), c.Dir(i)); err == nil ||
+			!strings.Contains(err.Error(), "n2 runs an older version: upgrade it first") {
 			t.Errorf("n%d raises the level, though n2 does not know it: %v", i+1, err)
 		}
 	}
@@ -84,7 +87,10 @@ func TestRollingUpgrade(t *testing.T) {
 	older[2] = true
 	c.Restart(2)
 	c.Until("n3 to be told what to do", func() bool {
-		return log.has(fmt.Sprintf("feature level %d is in force, and the program on n3 knows only level %d: upgrade it", chat.NewestLevel, chat.NewestLevel-1))
+		return log.has(fmt.Sprintf(
+			"feature level %d is in force, and the program on n3 knows only level %d: upgrade it",
+			chat.NewestLevel, chat.NewestLevel-1,
+		))
 	})
 	if st := c.Status(2); st == nil || st.GetLeader() != 0 {
 		t.Errorf("n3 is of the old version, and its status is %v", st)
@@ -95,7 +101,8 @@ func TestRollingUpgrade(t *testing.T) {
 	c.Level()
 
 	c.Stop(2)
-	_, err = realnet.OpenServer(realnet.ServerConfig{Dir: c.Dir(2), Logger: slog.New(slog.DiscardHandler), Tuning: replica.Config{Older: 1}})
+	_, err = realnet.OpenServer(realnet.ServerConfig{Dir: c.Dir(2), Logger: slog.New(slog.DiscardHandler),
+		Tuning: replica.Config{Older: 1}})
 	var old *replica.OlderProgram
 	if !errors.As(err, &old) {
 		t.Errorf("the old version opens data of the new one: %v", err)
@@ -104,11 +111,12 @@ func TestRollingUpgrade(t *testing.T) {
 	c.Level()
 }
 
-// An older version that is put back is written down together with its new life: the other servers know of it even if they are
-// killed right afterwards.
+// An older version that is put back is written down together with its new life: the other servers know of it even if
+// they are killed right afterwards.
 func TestAnOlderVersionPutBackIsNotForgotten(t *testing.T) {
 	old := false
-	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient, Older: func(i int) bool { return i == 2 && old }})
+	c := realnettest.Start(t,
+		realnettest.Options{Tuning: realnettest.Patient, Older: func(i int) bool { return i == 2 && old }})
 	seen := func() (boot uint64, level uint8) {
 		var file map[string]struct {
 			Boot  uint64
@@ -144,12 +152,16 @@ func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient})
 	c.Leader()
-	c.Until("all to know of each other", func() bool { st := c.Status(0); return st != nil && len(st.GetBehind()) == 0 })
+	c.Until("all to know of each other", func() bool {
+		st := c.Status(0)
+		return st != nil && len(st.GetBehind()) == 0
+	})
 	c.Abort(1)
 	c.Abort(2)
 	ctx, stop := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer stop()
-	if _, err := realnet.UpgradeCluster(ctx, c.Dir(0)); err == nil || !strings.Contains(err.Error(), "may still come into force") {
+	if _, err := realnet.UpgradeCluster(ctx, c.Dir(0)); err == nil ||
+		!strings.Contains(err.Error(), "may still come into force") {
 		t.Errorf("without a majority: %v", err)
 	}
 
@@ -162,7 +174,8 @@ func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
 	wire.RegisterAdminServer(older, wire.UnimplementedAdminServer{})
 	ended := make(chan error)
 	go func() { ended <- older.Serve(l) }()
-	if _, err := realnet.UpgradeCluster(context.Background(), dir); err == nil || !strings.Contains(err.Error(), "still of an older version") {
+	if _, err := realnet.UpgradeCluster(context.Background(), dir); err == nil ||
+		!strings.Contains(err.Error(), "still of an older version") {
 		t.Errorf("of a server that does not know what an upgrade is: %v", err)
 	}
 	older.Stop()

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Limits are what a server takes of people who connect, logged in or not. A zero is the default. docs/reference/limits.md has all.
+// Limits are what a server takes of people who connect, logged in or not. A zero is the default.
+// docs/reference/limits.md has all.
 type Limits struct {
 	Connections int           // with a session each; never more than the file descriptors of the process allow
 	OfOne       int           // of these, from one address
@@ -34,13 +35,13 @@ const (
 	peerFiles = 8
 	// … and for the copies of files that servers fetch from each other, check and remove.
 	jobFiles = 64
-	// Connections may be there beside those that the limit allows: of other servers, and of parleyd status, which show who they
-	// are within a moment.
+	// Connections may be there beside those that the limit allows: of other servers, and of parleyd status, which show
+	// who they are within a moment.
 	mostKnocks = 32
 )
 
-// within fills in the defaults, for a process that may have so many files open (0: nobody knows), in a cluster with so many
-// peers. It says how many may knock.
+// within fills in the defaults, for a process that may have so many files open (0: nobody knows), in a cluster with so
+// many peers. It says how many may knock.
 func (l Limits) within(files, peers int) (_ Limits, knocks int) {
 	room := cmp.Or(l.Connections, mostConnections)
 	knocks = mostKnocks

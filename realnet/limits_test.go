@@ -20,7 +20,8 @@ func TestLimitsFollowDescriptors(t *testing.T) {
 		got, knocks := c.want.within(c.files, 2)
 		// A server at rest has 27 descriptors.
 		leavesTooFew := c.files > 0 && got.Connections+knocks+got.Uploads+got.Downloads > c.files-40
-		if got.Connections != c.conns || got.OfOne != c.ofOne || min(knocks, got.Uploads, got.Downloads) < 1 || leavesTooFew {
+		if got.Connections != c.conns || got.OfOne != c.ofOne ||
+			min(knocks, got.Uploads, got.Downloads) < 1 || leavesTooFew {
 			t.Errorf("%s: %d connections, %d of one address, %d knock", c.name, got.Connections, got.OfOne, knocks)
 		}
 	}

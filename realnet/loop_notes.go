@@ -57,7 +57,8 @@ func (l *loop) note(n replica.Note) {
 		l.warnAt = 0 // it needs a moment to hear the leader
 		l.log.Info("the disk answers again, and the server goes on")
 	case replica.Quarantined:
-		l.log.Error("quarantined: this server's data is wrong, and is fetched again", "index", n.Index, "reason", n.Name)
+		l.log.Error("quarantined: this server's data is wrong, and is fetched again",
+			"index", n.Index, "reason", n.Name)
 	case replica.Refilled:
 		l.log.Info("quarantine over: the data was fetched again", "index", n.Index)
 	case replica.EntriesRotten:

@@ -24,7 +24,8 @@ type moderated struct {
 
 func startModerated(t *testing.T) moderated {
 	t.Parallel()
-	m := moderated{Cluster: realnettest.Start(t, memory(realnettest.Options{Size: 1, NoSearch: true})), t: t, ctx: patient(t)}
+	m := moderated{Cluster: realnettest.Start(t, memory(realnettest.Options{Size: 1, NoSearch: true})),
+		t: t, ctx: patient(t)}
 	m.root = signUpWith(t, m.Cluster, "root", nil, chat.OK)
 	m.ada = signUpWith(t, m.Cluster, "ada", nil, chat.OK)
 	m.eve = signUpWith(t, m.Cluster, "eve", nil, chat.OK)
@@ -111,16 +112,19 @@ func TestReportAndRemoveThroughTheClient(t *testing.T) {
 	m.root.must(chat.DismissReport{In: in, Seq: 2})
 	m.refused(m.root, chat.DismissReport{In: in, Seq: 1}, "E_NO_SUCH_REPORT")
 
-	if p := m.await(feed, func(p replica.Push) bool { return p.Event.Kind == chat.EditEvent }); p.Message.Body != "" || p.Message.RemovedBy != "root" {
+	if p := m.await(feed, func(p replica.Push) bool { return p.Event.Kind == chat.EditEvent }); p.Message.Body != "" ||
+		p.Message.RemovedBy != "root" {
 		t.Errorf("the feed shows %+v", p.Message)
 	}
-	if got := m.ada.ask(replica.History{With: "eve"}).Thread.Messages; !got[0].Unsent() || got[0].RemovedBy != "root" || got[1].Body != "harmless" {
+	if got := m.ada.ask(replica.History{With: "eve"}).Thread.Messages; !got[0].Unsent() || got[0].RemovedBy != "root" ||
+		got[1].Body != "harmless" {
 		t.Errorf("the history is %+v", got)
 	}
 	m.wantActions("root dismissreport", "root removemessage", " setrole")
 }
 
-// A preview gives the id of a room. After its deletion devices are told to ask, and a message that waited arrives as an ErasedEvent.
+// A preview gives the id of a room. After its deletion devices are told to ask, and a message that waited
+// arrives as an ErasedEvent.
 func TestDeleteRoomThroughTheClient(t *testing.T) {
 	m := startModerated(t)
 	m.ada.must(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#ärger"}, Private: true})
@@ -131,14 +135,16 @@ func TestDeleteRoomThroughTheClient(t *testing.T) {
 
 	q := replica.PreviewErasure{Kind: replica.PreviewRoom, Name: "#ÄRGER"}
 	p := m.root.ask(q).Preview
-	if same, err := realnet.PreviewErasure(m.ctx, m.Dir(0), q); err != nil || *same != *p || p.Name != "#ärger" || p.Messages == 0 {
+	if same, err := realnet.PreviewErasure(m.ctx, m.Dir(0), q); err != nil || *same != *p ||
+		p.Name != "#ärger" || p.Messages == 0 {
 		t.Fatalf("an administrator's preview is %+v, and an operator's %+v, %v", p, same, err)
 	}
 	m.refused(m.root, chat.DeleteRoom{Room: p.Room, Name: "#other"}, chat.NotConfirmed)
 	m.root.must(chat.DeleteRoom{Room: p.Room, Name: "#ÄRGER"})
 
 	m.await(feed, func(p replica.Push) bool { return p.Erased })
-	if got := m.ada.ask(replica.ListErased{After: before.Pos.Index}).Erased; len(before.Erased.Rooms) > 0 || !slices.Equal(got.Rooms, []chat.ConversationID{p.Room}) {
+	if got := m.ada.ask(replica.ListErased{After: before.Pos.Index}).Erased; len(before.Erased.Rooms) > 0 ||
+		!slices.Equal(got.Rooms, []chat.ConversationID{p.Room}) {
 		t.Errorf("erased were %+v, and are %+v", before.Erased, got)
 	}
 	last := m.await(m.watch(m.eve), func(push replica.Push) bool {
@@ -148,7 +154,8 @@ func TestDeleteRoomThroughTheClient(t *testing.T) {
 		t.Errorf("eve gets %+v", last)
 	}
 	var refusal *realnet.RefusedError
-	if _, err := realnet.PreviewErasure(m.ctx, m.Dir(0), q); !errors.As(err, &refusal) || refusal.Code != chat.NoSuchRoom {
+	if _, err := realnet.PreviewErasure(m.ctx, m.Dir(0), q); !errors.As(err, &refusal) ||
+		refusal.Code != chat.NoSuchRoom {
 		t.Errorf("a preview of the deleted room: %v", err)
 	}
 }
@@ -161,12 +168,15 @@ func TestEraseAccountsThroughTheClient(t *testing.T) {
 	wantErased := func(want ...bool) {
 		t.Helper()
 		got := m.root.ask(replica.History{With: chat.General}).Thread.Messages
-		if !slices.EqualFunc(got, want, func(msg chat.Message, erased bool) bool { return msg.AuthorErased == erased && msg.Unsent() == erased }) {
+		if !slices.EqualFunc(got, want, func(msg chat.Message, erased bool) bool {
+			return msg.AuthorErased == erased && msg.Unsent() == erased
+		}) {
 			t.Fatalf("the history is %+v, want erased: %v", got, want)
 		}
 	}
 	for _, o := range []client.Outcome{
-		<-m.ada.Submit(chat.DeleteAccount{Erase: true}, "ada-first-password"), <-m.eve.Submit(chat.DeleteAccount{}, "eve-first-password"),
+		<-m.ada.Submit(chat.DeleteAccount{Erase: true}, "ada-first-password"),
+		<-m.eve.Submit(chat.DeleteAccount{}, "eve-first-password"),
 	} {
 		if o.Err != nil || o.Reply.Code != "" {
 			t.Fatalf("%q, %v", o.Reply.Code, o.Err)
@@ -177,7 +187,8 @@ func TestEraseAccountsThroughTheClient(t *testing.T) {
 	p := m.root.ask(replica.PreviewErasure{Kind: replica.PreviewAccount, Name: "eve", Deleted: true}).Preview
 	m.root.must(chat.EraseUser{Name: p.Name, UID: p.UID})
 	wantErased(true, true)
-	if got := m.root.ask(replica.ListErased{}).Erased.Accounts; !p.Deleted || len(got) != 2 || !slices.Contains(got, p.UID) {
+	if got := m.root.ask(replica.ListErased{}).Erased.Accounts; !p.Deleted || len(got) != 2 ||
+		!slices.Contains(got, p.UID) {
 		t.Errorf("the preview was %+v, and erased are %v", p, got)
 	}
 	m.wantActions("root eraseuser")
@@ -191,7 +202,8 @@ func TestRetentionThroughTheClient(t *testing.T) {
 	m.operate(chat.Set{Name: "take-back", Value: "always"})
 	m.operate(chat.SetRetention{Cluster: true, Seconds: 30 * day})
 	m.await(feed, func(p replica.Push) bool { return p.Erased })
-	if got := m.ada.ask(replica.ListErased{}).Erased; got.RetentionSec != 30*day || !got.UnsendAlways || m.Status(0).GetErasure().GetRetentionSec() != 30*day {
+	if got := m.ada.ask(replica.ListErased{}).Erased; got.RetentionSec != 30*day || !got.UnsendAlways ||
+		m.Status(0).GetErasure().GetRetentionSec() != 30*day {
 		t.Errorf("ada is told %+v, and the status is %v", got, m.Status(0).GetErasure())
 	}
 	p := m.root.ask(replica.PreviewErasure{Kind: replica.PreviewRetention, Name: chat.General, Seconds: day}).Preview

@@ -26,8 +26,9 @@ type RefusedError struct{ Code chat.Code }
 
 func (e *RefusedError) Error() string { return "refused: " + string(e.Code) }
 
-// Operate gives a command of an operator (chat.OperatorMay) to the server that runs in dir, leader or not, and waits until it is
-// in force there. It puts the command's feature level in force first, up to chat.Rooms. Later levels wait for UpgradeCluster.
+// Operate gives a command of an operator (chat.OperatorMay) to the server that runs in dir, leader or not, and waits
+// until it is in force there. It puts the command's feature level in force first, up to chat.Rooms. Later levels wait
+// for UpgradeCluster.
 func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, error) {
 	return operate(ctx, dir, cmd, "")
 }
@@ -47,7 +48,8 @@ func operate(ctx context.Context, dir string, cmd chat.Command, password string)
 		return chat.Result{}, err
 	}
 	defer cc.Close()
-	answer, err := wire.NewAdminClient(cc).Operate(ctx, &wire.OperatorCommand{Command: chat.EncodeCommand(cmd), NewPassword: password})
+	answer, err := wire.NewAdminClient(cc).Operate(ctx,
+		&wire.OperatorCommand{Command: chat.EncodeCommand(cmd), NewPassword: password})
 	if _, reset := cmd.(chat.ResetPassword); reset && status.Code(err) == codes.InvalidArgument {
 		return chat.Result{}, fmt.Errorf("%w: %s", ErrBadPassword, status.Convert(err).Message())
 	}

@@ -42,7 +42,8 @@ func (a *admin) Settings(ctx context.Context, _ *wire.SettingsRequest) (*wire.Se
 	return wire.EncodeSettings(&replica.SettingList{Settings: settings}), err
 }
 
-// ReadAccounts asks the server that runs in dir for the accounts by name, from the given one on. An error ends the list.
+// ReadAccounts asks the server that runs in dir for the accounts by name, from the given one on. An error
+// ends the list.
 func ReadAccounts(ctx context.Context, dir, from string) iter.Seq2[chat.Account, error] {
 	return func(yield func(chat.Account, error) bool) {
 		for next, more := from, true; more; more = next != "" {
@@ -70,7 +71,10 @@ func askAccounts(ctx context.Context, dir, from string) (*replica.AccountList, e
 }
 
 // askPage makes one call, which has pageWithin.
-func askPage[Q, A any](ctx context.Context, dir string, call func(wire.AdminClient, context.Context, Q, ...grpc.CallOption) (*A, error), request Q) (*A, error) {
+func askPage[Q, A any](
+	ctx context.Context, dir string, call func(wire.AdminClient, context.Context, Q, ...grpc.CallOption) (*A, error),
+	request Q,
+) (*A, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -87,11 +91,14 @@ func askPage[Q, A any](ctx context.Context, dir string, call func(wire.AdminClie
 
 // Accounts implements the wire's Admin.
 func (a *admin) Accounts(ctx context.Context, w *wire.AccountsRequest) (*wire.AccountsReply, error) {
-	list, err := readChat(ctx, a.server, func(*chat.State) *replica.AccountList { return a.server.machine.Accounts(w.GetFrom()) })
+	list, err := readChat(ctx, a.server, func(*chat.State) *replica.AccountList {
+		return a.server.machine.Accounts(w.GetFrom())
+	})
 	return wire.EncodeAccounts(list), err
 }
 
-// ReadDevices asks the server that runs in dir for the devices of an account. It fails with a *RefusedError if there is no such account.
+// ReadDevices asks the server that runs in dir for the devices of an account. It fails with a *RefusedError if there is
+// no such account.
 func ReadDevices(ctx context.Context, dir, name string) (*replica.DeviceList, error) {
 	answer, err := askPage(ctx, dir, wire.AdminClient.Devices, &wire.ListDevices{Name: name})
 	if err != nil {
@@ -112,8 +119,8 @@ func (a *admin) Devices(ctx context.Context, w *wire.ListDevices) (*wire.Reply, 
 	})
 }
 
-// ReadBelongings asks the server that runs in dir what an account would leave behind. It fails with a *RefusedError if no account has
-// had the name.
+// ReadBelongings asks the server that runs in dir what an account would leave behind. It fails with a *RefusedError if
+// no account has had the name.
 func ReadBelongings(ctx context.Context, dir, name string) (*chat.Belongings, error) {
 	return ReadHandover(ctx, dir, name, "")
 }
@@ -186,7 +193,8 @@ func (a *admin) Invites(ctx context.Context, _ *wire.ListInvites) (*wire.InviteL
 	return wire.EncodeInvites(list), err
 }
 
-// PreviewErasure asks the server that runs in dir what a command would erase now. It fails with a *RefusedError if that command would.
+// PreviewErasure asks the server that runs in dir what a command would erase now. It fails with a *RefusedError if that
+// command would.
 func PreviewErasure(ctx context.Context, dir string, q replica.PreviewErasure) (*chat.Preview, error) {
 	if err := wire.Check(nil, q, &wire.Secrets{}); err != nil {
 		return nil, err

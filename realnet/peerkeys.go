@@ -15,12 +15,12 @@ import (
 	"parley/realnet/wire"
 )
 
-// How servers learn each other's keys. In the handshake of a link both ends name their key, under a second proof made with the
-// cluster's secret. The first key that a member proves is kept, and no other is accepted for it.
+// How servers learn each other's keys. In the handshake of a link both ends name their key, under a second proof made
+// with the cluster's secret. The first key that a member proves is kept, and no other is accepted for it.
 //
-// Over TLS the key that is named must be the one that was shown, so nobody can stand between two founders that meet for the first
-// time. In clear text the link ends after the handshake, and is dialled again with TLS. Only a link with a version that has no key
-// carries messages in clear text.
+// Over TLS the key that is named must be the one that was shown, so nobody can stand between two founders that meet for
+// the first time. In clear text the link ends after the handshake, and is dialled again with TLS. Only a link with a
+// version that has no key carries messages in clear text.
 
 // errUseTLS ends a link in clear text on which keys were exchanged.
 var errUseTLS = errors.New("both servers have keys: the link is made again with TLS")
@@ -52,7 +52,8 @@ func (s *Server) ownKey(proof []byte) *wire.PeerKey {
 	return &wire.PeerKey{Key: key, Proof: wire.ProveKey(s.home.Secret, proof, key)}
 }
 
-// takeKey checks and keeps the key that a peer names in a hello or welcome whose proof is right. shown is its key in TLS.
+// takeKey checks and keeps the key that a peer names in a hello or welcome whose proof is right. shown is
+// its key in TLS.
 func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown trust.Key) error {
 	s := p.server
 	key := fingerprint.From(named.GetKey())
@@ -60,7 +61,8 @@ func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown 
 	case named != nil && !hmac.Equal(named.GetProof(), wire.ProveKey(s.home.Secret, proof, named.GetKey())):
 		return fmt.Errorf("the key of %s was changed on its way here", NodeName(p.id))
 	case encrypted && (!fingerprint.Known(shown) || shown != key):
-		return fmt.Errorf("%s does not show the key that it names: is a proxy between the servers ending TLS?", NodeName(p.id))
+		return fmt.Errorf("%s does not show the key that it names: is a proxy between the servers ending TLS?",
+			NodeName(p.id))
 	}
 	if err := s.keys.set(p.id, key); err != nil {
 		return err

@@ -71,7 +71,8 @@ func TestFeedLeavesHungDisk(t *testing.T) {
 		return s, err
 	}
 	c := realnettest.Start(t, o)
-	cfg := client.Config{Servers: c.Addresses(), Device: session.DeviceID{0, 1}, Timeout: realnettest.Patience} // its feed asks n1 first
+	// its feed asks n1 first
+	cfg := client.Config{Servers: c.Addresses(), Device: session.DeviceID{0, 1}, Timeout: realnettest.Patience}
 	ada, err := client.New(cfg)
 	if err != nil {
 		t.Fatal(err)

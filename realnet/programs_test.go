@@ -111,8 +111,8 @@ func (p *posting) posted() (list []string) {
 	return list
 }
 
-// A post that is repeated at another server after the leader has died is stored once, whether it was answered before or was still on
-// its way. Posts without a key are each stored.
+// A post that is repeated at another server after the leader has died is stored once, whether it was answered before or
+// was still on its way. Posts without a key are each stored.
 func TestPostRepeatedAfterTheLeaderDies(t *testing.T) {
 	tier.Slow(t)
 	p := startPosting(t, realnettest.Options{})
@@ -136,7 +136,8 @@ func TestPostRepeatedAfterTheLeaderDies(t *testing.T) {
 	p.Abort(leader)
 	again, err := atThird(p.ctx, open)
 	senders.Wait()
-	if errors.Join(err, relayErr) != nil || again.Code != "" || relayed.Code != "" || again.Result.Seq != relayed.Result.Seq {
+	if errors.Join(err, relayErr) != nil || again.Code != "" || relayed.Code != "" ||
+		again.Result.Seq != relayed.Result.Seq {
 		t.Errorf("two servers answer with %+v, %v and %+v, %v", relayed, relayErr, again, err)
 	}
 	if again, err := atThird(p.ctx, answered); err != nil || !again.Replayed || again.Result.Seq != first.Result.Seq {
@@ -156,7 +157,8 @@ func TestPostRepeatedAfterTheLeaderDies(t *testing.T) {
 	}
 }
 
-// A bot logs in and posts with its token. The revocation ends its feed, and after it the token opens nothing. The status counts the posts.
+// A bot logs in and posts with its token. The revocation ends its feed, and after it the token opens nothing. The
+// status counts the posts.
 func TestRevokingABotsToken(t *testing.T) {
 	p := startPosting(t, realnettest.Options{Size: 1})
 	token, hash := trust.NewToken()
@@ -165,7 +167,9 @@ func TestRevokingABotsToken(t *testing.T) {
 	post := p.poster(0)
 	posts := func(key byte, code string) {
 		t.Helper()
-		if r, err := post(p.ctx, replica.Post{Hash: hash, Key: [16]byte{key}, To: alertsRoom.Name, Body: "beep"}); err != nil || r.Code != code {
+		if r, err := post(
+			p.ctx, replica.Post{Hash: hash, Key: [16]byte{key}, To: alertsRoom.Name, Body: "beep"},
+		); err != nil || r.Code != code {
 			t.Fatalf("a post: %q, %v; want %q", r.Code, err, code)
 		}
 	}
@@ -181,19 +185,22 @@ func TestRevokingABotsToken(t *testing.T) {
 	feed, granted := (&guarded{Cluster: p.Cluster, t: t, ctx: p.ctx}).attach(robot)
 
 	p.operate(chat.SetBotToken{Name: "robot"})
-	if err := feed.Await(p.ctx, func(_ []replica.Attached, _ []replica.Push, c []replica.Closing) bool { return len(c) > 0 }); err != nil || !granted {
+	if err := feed.Await(
+		p.ctx, func(_ []replica.Attached, _ []replica.Push, c []replica.Closing) bool { return len(c) > 0 },
+	); err != nil || !granted {
 		t.Fatalf("feed granted: %t, ended: %v", granted, err)
 	}
 	p.want(robot, chat.Send{To: "ada", Body: "hi"}, "E_NO_SESSION")
 	p.want(p.person("robot", token), login, "E_BAD_PASSWORD")
 	posts(2, "E_NO_SUCH_HOOK")
-	if n := p.Status(0).GetPosts(); n.GetStored() != 1 || n.GetRepeated() != 1 || n.GetRefused() != 1 || n.GetFailed() != 0 {
+	if n := p.Status(0).GetPosts(); n.GetStored() != 1 || n.GetRepeated() != 1 || n.GetRefused() != 1 ||
+		n.GetFailed() != 0 {
 		t.Errorf("the status counts %v", n)
 	}
 }
 
-// Nobody logs in to an imported account before its personal invite is used, and the answer is that of a wrong password. The same
-// holds for an imported bot, which has no token.
+// Nobody logs in to an imported account before its personal invite is used, and the answer is that of a wrong password.
+// The same holds for an imported bot, which has no token.
 func TestLoginToAnImportedAccount(t *testing.T) {
 	p := startPosting(t, realnettest.Options{Size: 1})
 	p.operate(chat.ImportAccount{Source: "U1", Name: "bob", Role: chat.AsMember})
@@ -201,7 +208,8 @@ func TestLoginToAnImportedAccount(t *testing.T) {
 	wrong := p.want(p.person("ada", "wrong"), chat.Login{Name: "ada"}, "E_BAD_PASSWORD")
 	for _, name := range []string{"bob", "robot"} {
 		for _, password := range []string{"", "wrong"} {
-			if r := p.want(p.person(name, password), chat.Login{Name: name}, wrong.Code); r.Class != wrong.Class || r.Result != wrong.Result || r.Why != wrong.Why {
+			if r := p.want(p.person(name, password), chat.Login{Name: name}, wrong.Code); r.Class != wrong.Class ||
+				r.Result != wrong.Result || r.Why != wrong.Why {
 				t.Errorf("%s with %q: %+v, and a wrong password: %+v", name, password, r, wrong)
 			}
 		}

@@ -19,8 +19,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// providerWorkers ask the company's provider what the replica wants to know (core/replica/proof.go and refresh_host.go).
-// Nothing here waits in the loop, and no error here stops the server.
+// providerWorkers ask the company's provider what the replica wants to know (core/replica/proof.go and
+// refresh_host.go). Nothing here waits in the loop, and no error here stops the server.
 type providerWorkers struct {
 	server *Server
 	client atomic.Pointer[openid.Client] // for the provider in force, even if that is none. Only the loop replaces it
@@ -153,7 +153,8 @@ func (w *providerWorkers) signIn(job replica.CheckProof, secrets wire.Secrets, s
 	return chat.Proof{Claims: person.Claims}
 }
 
-// logRefusal logs why the rules of admission refuse somebody, because only the shell knows what was wrong with the claims. The loop calls it.
+// logRefusal logs why the rules of admission refuse somebody, because only the shell knows what was wrong with the
+// claims. The loop calls it.
 func (w *providerWorkers) logRefusal(person openid.Person) {
 	m := w.server.machine
 	if m.Settings() == (chat.Settings{}) { // its rows were discarded just now
@@ -166,7 +167,8 @@ func (w *providerWorkers) logRefusal(person openid.Person) {
 		w.log("somebody with a company account has the name of a suspended account, or its refused address",
 			"why", v.Why, "subject", person.Subject, "account", v.Account)
 	} else if v.Code == chat.NotAdmitted && len(p.Domains)+len(p.Groups) > 0 {
-		w.log("somebody with a company account is in no allowed domain or group", "subject", person.Subject, "domain", person.Domain, "reason", strings.Join(person.Doubts, "; "))
+		w.log("somebody with a company account is in no allowed domain or group",
+			"subject", person.Subject, "domain", person.Domain, "reason", strings.Join(person.Doubts, "; "))
 	}
 }
 
@@ -190,7 +192,8 @@ func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
 	switch {
 	case person.RefreshToken != "":
 		w.unchecked.Store(&uncheckedRefresh{err, w.server.now()})
-		w.log("a company sign-in was renewed, but its domain and groups were not checked", "subject", job.Subject, "reason", err)
+		w.log("a company sign-in was renewed, but its domain and groups were not checked",
+			"subject", job.Subject, "reason", err)
 		if hasRules := len(job.Provider.Domains)+len(job.Provider.Groups) > 0; !hasRules && !failure.IsRefusal() {
 			return done
 		}
@@ -266,11 +269,15 @@ func (l *loop) describeProvider(reply *wire.StatusReply) {
 	if lost := l.machine.Chat().RuleWarning(); lost != "" {
 		warn(strings.TrimPrefix(chat.RuleWarningTopic, "cluster "), lost)
 	}
-	if p, last := l.provider.current(), l.provider.unchecked.Load(); last != nil && l.now()-last.at < 2*time.Duration(p.RefreshNs()) {
-		warn("provider claims", fmt.Sprintf("a company sign-in was renewed without a check of its domain and groups: %.200v. Try parleyd sso test", last.cause))
+	if p, last := l.provider.current(), l.provider.unchecked.Load(); last != nil &&
+		l.now()-last.at < 2*time.Duration(p.RefreshNs()) {
+		warn("provider claims",
+			fmt.Sprintf("a company sign-in was renewed without a check of its domain and groups: %.200v. Try parleyd sso test",
+				last.cause))
 	}
 	if d := l.machine.Chat().Domain(); d != nil && d.Name != "" && d.Name != pages.Host(page) && reply.Page != page {
 		warn("provider page", fmt.Sprintf("company sign-in returns to %s, but the cluster's domain is %s. "+
-			"Change the redirect URI at the provider, and run parleyd sso set --url %s", page, d.Name, "https://"+d.Name))
+			"Change the redirect URI at the provider, and run parleyd sso set --url %s", page,
+			d.Name, "https://"+d.Name))
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// The server makes the requests of parleyd sso, because its proxy and its root certificates may differ from the operator's.
+// The server makes the requests of parleyd sso, because its proxy and its root certificates may differ
+// from the operator's.
 
 // AskProvider asks the server that runs in dir about company sign-in. It changes nothing in the cluster.
 func AskProvider(ctx context.Context, dir string, request *wire.ProviderRequest) (*wire.ProviderReply, error) {
@@ -35,7 +36,8 @@ func (a *admin) Provider(ctx context.Context, r *wire.ProviderRequest) (*wire.Pr
 	var p chat.Provider
 	reply, err := readChat(ctx, a.server, func(s *chat.State) *wire.ProviderReply {
 		p = s.Provider()
-		return &wire.ProviderReply{Provider: chat.EncodeCommand(chat.SetProvider{Provider: p}), LockedOut: s.LockedOut()}
+		return &wire.ProviderReply{Provider: chat.EncodeCommand(chat.SetProvider{Provider: p}),
+			LockedOut: s.LockedOut()}
 	})
 	if err != nil {
 		return nil, err
@@ -76,7 +78,9 @@ func checkProvider(ctx context.Context, command []byte, secret string) error {
 }
 
 // trySignIn also refreshes once. Some providers then name fewer claims, which would sign everybody out each hour.
-func (w *providerWorkers) trySignIn(ctx context.Context, client *openid.Client, proof string, reply *wire.ProviderReply) error {
+func (w *providerWorkers) trySignIn(
+	ctx context.Context, client *openid.Client, proof string, reply *wire.ProviderReply,
+) error {
 	secret, err := w.secret()
 	if err != nil {
 		return err
@@ -98,7 +102,9 @@ func (w *providerWorkers) trySignIn(ctx context.Context, client *openid.Client, 
 }
 
 // tryRenewal puts a failure at the provider into the reply, because a trial may hope for one.
-func (w *providerWorkers) tryRenewal(ctx context.Context, client *openid.Client, token string, reply *wire.ProviderReply) error {
+func (w *providerWorkers) tryRenewal(
+	ctx context.Context, client *openid.Client, token string, reply *wire.ProviderReply,
+) error {
 	secret, err := w.secret()
 	if err != nil {
 		return err

@@ -8,8 +8,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Servers may reach each other under names that clients cannot use, as in Kubernetes. Then clients are told other addresses:
-// in a hello, a redirect, a status without details, and an invite.
+// Servers may reach each other under names that clients cannot use, as in Kubernetes. Then clients are told other
+// addresses: in a hello, a redirect, a status without details, and an invite.
 
 func (s *Server) publicAddress(advertised string) string {
 	return cmp.Or(s.cfg.PublicAddresses[advertised], advertised)

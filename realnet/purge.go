@@ -9,7 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// purger removes what was erased from this server's files, whenever the replica asks: see core/replica/purge.go. It has one goroutine.
+// purger removes what was erased from this server's files, whenever the replica asks: see core/replica/purge.go. It has
+// one goroutine.
 type purger struct {
 	server  *Server
 	worker  *storeWorkers
@@ -18,7 +19,8 @@ type purger struct {
 	failure string // the worker's: why the last purge has failed; empty: it has not
 }
 
-// purgeable is a store that can forget. replica.Store has no such method, because programs may have stores of their own.
+// purgeable is a store that can forget. replica.Store has no such method, because programs may have
+// stores of their own.
 type purgeable interface {
 	Purge(ctx context.Context, through raft.Index) error
 }
@@ -38,7 +40,8 @@ func (p *purger) handOut(o *replica.Output) {
 	}
 }
 
-// purge never ends the server. If the database itself has failed, the store is poisoned, and the next save or read does.
+// purge never ends the server. If the database itself has failed, the store is poisoned, and the next
+// save or read does.
 func (p *purger) purge(through raft.Index) replica.Input {
 	err := errCannotPurge
 	if store, ok := p.server.store.(purgeable); ok {

@@ -40,8 +40,8 @@ func (s *scriptedPurge) Purge(ctx context.Context, _ raft.Index) error {
 	return nil
 }
 
-// A purge that fails is in the status, is logged once, and is tried again while the chat goes on. One that is under way does not
-// keep the server from stopping. The input log replays all that.
+// A purge that fails is in the status, is logged once, and is tried again while the chat goes on. One that is under way
+// does not keep the server from stopping. The input log replays all that.
 func TestFailedPurgeIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder // read when the server has ended
@@ -49,7 +49,9 @@ func TestFailedPurgeIsTriedAgain(t *testing.T) {
 	inputs := t.TempDir()
 	store.fails.Store(true)
 	o := memory(realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(&log, nil)),
-		Tuning: replica.Config{PurgeAfter: 8 * time.Millisecond, EffectDelay: 1}, Diary: func(int) realnet.Diary { return diary.New(inputs) }})
+		Tuning: replica.Config{PurgeAfter: 8 * time.Millisecond, EffectDelay: 1}, Diary: func(int) realnet.Diary {
+			return diary.New(inputs)
+		}})
 	open := o.OpenStore
 	if open == nil {
 		tier.Lacks(t, "the stores in memory: leave out -disk")
@@ -65,7 +67,9 @@ func TestFailedPurgeIsTriedAgain(t *testing.T) {
 		ada.must(chat.Unsend{In: chat.Where{Name: "ada"}, Seq: seq})
 	}
 	takeBack(1)
-	c.Until("three failures, and their reason", func() bool { return store.failures.Load() >= 3 && c.Status(0).GetErasure().GetWhy() == "no room" })
+	c.Until("three failures, and their reason", func() bool {
+		return store.failures.Load() >= 3 && c.Status(0).GetErasure().GetWhy() == "no room"
+	})
 	if e := c.Status(0).GetErasure(); e.GetPurged() >= e.GetLast() || !e.GetInputLog() {
 		t.Errorf("after three failures: %v", e)
 	}
@@ -75,7 +79,8 @@ func TestFailedPurgeIsTriedAgain(t *testing.T) {
 	takeBack(2)
 	c.Until("the next purge", store.hung.Load)
 	c.Stop(0)
-	if text := log.String(); strings.Count(text, "no room") != 1 || strings.Count(text, "erased data is removed") != 1 || strings.Contains(text, "secret") {
+	if text := log.String(); strings.Count(text, "no room") != 1 ||
+		strings.Count(text, "erased data is removed") != 1 || strings.Contains(text, "secret") {
 		t.Errorf("the log is\n%s", text)
 	}
 	replayed(t, inputs)

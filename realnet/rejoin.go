@@ -2,8 +2,8 @@ package realnet
 
 import "parley/core/replica"
 
-// dialed tells the replica how far the main connection to the peer got. A restarted replica uses that to decide how long to
-// wait for the peer before it votes: see core/replica/rejoin.go.
+// dialed tells the replica how far the main connection to the peer got. A restarted replica uses that to decide how
+// long to wait for the peer before it votes: see core/replica/rejoin.go.
 func (p *peer) dialed(result replica.DialResult, bulk bool) {
 	if !bulk && replica.DialResult(p.lastDial.Swap(uint32(result))) != result {
 		p.server.post(happening{input: replica.Dialed{Peer: p.id, Result: result}})

@@ -21,7 +21,8 @@ import (
 // A server's directory may be a mount point, so its files are replaced inside it:
 //
 //  1. The new files are made in DIR/.recover/new.
-//  2. The old ones move to DIR/.recover/old, node.json first. From then on no server starts, and the only way is forward.
+//  2. The old ones move to DIR/.recover/old, node.json first. From then on no server starts, and the only
+//     way is forward.
 //  3. That directory becomes DIR/before-recover-EPOCH.
 //  4. The new files move to DIR, node.json last.
 const (
@@ -29,9 +30,10 @@ const (
 	keptPrefix    = "before-recover-"
 )
 
-// ReplaceHome puts another server with the same key in the place of the stopped one in dir. create makes its directory next, and
-// may use scratch. It calls hold once it has read the old store: that keeps the old server from starting. The old files are kept
-// in the directory that is returned. After a crash, the same call finishes the work, or begins anew if nothing was changed.
+// ReplaceHome puts another server with the same key in the place of the stopped one in dir. create makes its directory
+// next, and may use scratch. It calls hold once it has read the old store: that keeps the old server from starting. The
+// old files are kept in the directory that is returned. After a crash, the same call finishes the work, or begins anew
+// if nothing was changed.
 func ReplaceHome(dir string, create func(next, scratch string, hold func() error) error) (kept string, err error) {
 	lock, err := filelock.LockDir(dir)
 	if err != nil {
@@ -68,7 +70,8 @@ func ReplaceHome(dir string, create func(next, scratch string, hold func() error
 
 // halfReplaced tells whether ReplaceHome was interrupted after it began to move files.
 func halfReplaced(dir string) bool {
-	return (lacks(dir, homeName) && !lacks(dir, replacingName, "new", homeName)) || !lacks(dir, replacingName, "old", homeName)
+	return (lacks(dir, homeName) && !lacks(dir, replacingName, "new", homeName)) ||
+		!lacks(dir, replacingName, "old", homeName)
 }
 
 func lacks(path ...string) bool {
@@ -123,7 +126,8 @@ func storeIsElsewhere(dir string) bool {
 		return true
 	}
 	// The system compares the file systems before it looks for the file.
-	return errors.Is(os.Rename(filepath.Join(datadir.StorePath(dir), replacingName), filepath.Join(dir, replacingName, "none")), syscall.EXDEV)
+	return errors.Is(os.Rename(filepath.Join(datadir.StorePath(dir), replacingName),
+		filepath.Join(dir, replacingName, "none")), syscall.EXDEV)
 }
 
 // fileMove is a rename that is made durable.
@@ -152,7 +156,9 @@ func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 		if !lacks(dir, homeName) {
 			moves = append(moves, fileMove{filepath.Join(dir, homeName), filepath.Join(old, homeName)})
 		}
-		if moves, err = appendMoves(moves, dir, old, func(name string) bool { return slices.Contains(serverFiles, name) || !lacks(next, name) }); err != nil {
+		if moves, err = appendMoves(moves, dir, old, func(name string) bool {
+			return slices.Contains(serverFiles, name) || !lacks(next, name)
+		}); err != nil {
 			return "", nil, err
 		}
 		moves = append(moves, fileMove{old, kept})
@@ -161,9 +167,10 @@ func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 	return kept, append(moves, fileMove{filepath.Join(next, homeName), filepath.Join(dir, homeName)}), err
 }
 
-// serverFiles are what a server makes in its directory. All else there is the operator's, and stays. So do the copies of people's
-// files: the new server needs them, and their names hold their hashes.
-var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName, ballastName, witnessName,
+// serverFiles are what a server makes in its directory. All else there is the operator's, and stays. So do the copies
+// of people's files: the new server needs them, and their names hold their hashes.
+var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName,
+	ballastName, witnessName,
 	adminsocket.Name, contact.Name, pages.Name, dnsCacheName, succession.RecordName}
 
 // appendMoves adds the moves of chosen files other than node.json.

@@ -34,20 +34,25 @@ func TestAbandonedRecoveryIsRemoved(t *testing.T) {
 	}
 }
 
-// Wherever ReplaceHome is interrupted, no server starts with half of its files, and the same call finishes the work. People's files stay.
+// Wherever ReplaceHome is interrupted, no server starts with half of its files, and the same call finishes the work.
+// People's files stay.
 func TestReplaceHomeAfterCrash(t *testing.T) {
 	create := func(dir string, epoch uint64) error {
 		birth, err := NewBirth("test", []Member{{1, "127.0.0.1:1"}}, chat.DefaultSettings())
 		birth.Epoch = epoch
 		return errors.Join(err, CreateHome(dir, Home{Birth: birth, ID: 1}, func(store string, h *Home) error {
-			return errors.Join(os.Mkdir(store, 0o700), os.WriteFile(filepath.Join(store, "data"), []byte{byte(h.Epoch)}, 0o600))
+			return errors.Join(os.Mkdir(store, 0o700),
+				os.WriteFile(filepath.Join(store, "data"), []byte{byte(h.Epoch)}, 0o600))
 		}))
 	}
 	for done, all := 0, 1; done < all; done++ {
 		dir := t.TempDir()
-		err := errors.Join(create(dir, 1), MakeKey(dir), os.MkdirAll(filepath.Join(datadir.FilesPath(dir), "01"), 0o700))
+		err := errors.Join(create(dir, 1), MakeKey(dir),
+			os.MkdirAll(filepath.Join(datadir.FilesPath(dir), "01"), 0o700))
 		before, _ := ReadKeys(dir)
-		err = errors.Join(err, prepareHome(dir, filepath.Join(dir, replacingName), func(next string) error { return create(next, 2) }))
+		err = errors.Join(err, prepareHome(dir, filepath.Join(dir, replacingName), func(next string) error {
+			return create(next, 2)
+		}))
 		_, moves, listErr := movesLeft(dir)
 		all = len(moves)
 		for _, m := range moves[:done] {
@@ -62,7 +67,9 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 		} else if err == nil || !strings.Contains(err.Error(), "recover again") {
 			t.Errorf("after %d moves a server is told: %v", done, err)
 		}
-		kept, err := ReplaceHome(dir, func(next, _ string, hold func() error) error { return errors.Join(hold(), create(next, 3)) })
+		kept, err := ReplaceHome(dir, func(next, _ string, hold func() error) error {
+			return errors.Join(hold(), create(next, 3))
+		})
 		if err != nil {
 			t.Fatalf("after %d moves: %v", done, err)
 		}
@@ -73,8 +80,10 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 			h, err := LoadHome(dir)
 			data, _ := os.ReadFile(filepath.Join(datadir.StorePath(dir), "data"))
 			keys, _ := ReadKeys(dir)
-			if err != nil || h.Epoch != epoch || string(data) != string(rune(epoch)) || !keys.Has(before.Servers["127.0.0.1:1"]) {
-				t.Errorf("after %d moves %s has data %v and keys %v, %v; want epoch %d and the old key", done, dir, data, keys, err, epoch)
+			if err != nil || h.Epoch != epoch || string(data) != string(rune(epoch)) ||
+				!keys.Has(before.Servers["127.0.0.1:1"]) {
+				t.Errorf("after %d moves %s has data %v and keys %v, %v; want epoch %d and the old key",
+					done, dir, data, keys, err, epoch)
 			}
 		}
 	}

@@ -63,7 +63,8 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 	if room.Topic != "on call" || !keptMarks || !keptMembers {
 		t.Errorf("listed: %+v", l)
 	}
-	if msg, author, err := bob.Quote(ctx, room.ID, 2); err != nil || msg.Body != "hello @bob" || msg.Edited == 0 || author != "ada" {
+	if msg, author, err := bob.Quote(ctx, room.ID, 2); err != nil || msg.Body != "hello @bob" ||
+		msg.Edited == 0 || author != "ada" {
 		t.Errorf("quote: %+v by %q, %v", msg, author, err)
 	}
 	if msg, _, err := bob.Quote(ctx, room.ID, 1); err != nil || msg != nil {
@@ -89,8 +90,8 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 	}
 }
 
-// The time from sending 256 bytes to 1,000 members until all who are connected have them, 20 times a second. Three servers and all
-// clients are in this process.
+// The time from sending 256 bytes to 1,000 members until all who are connected have them, 20 times a second. Three
+// servers and all clients are in this process.
 func BenchmarkRoomDelivery(b *testing.B) {
 	for _, connected := range []int{200, 1000} {
 		b.Run(fmt.Sprint(connected), func(b *testing.B) { benchmarkRoomDelivery(b, connected) })
@@ -112,7 +113,8 @@ func benchmarkRoomDelivery(b *testing.B, connected int) {
 	var clients []*client.Client
 	var feeds []*client.Feed
 	for i := range chat.MaxMembers {
-		device, err := client.New(client.Config{Servers: c.Addresses(), Device: [16]byte{byte(i), byte(i >> 8), 1}, Pool: pool})
+		device, err := client.New(client.Config{Servers: c.Addresses(),
+			Device: [16]byte{byte(i), byte(i >> 8), 1}, Pool: pool})
 		must(err)
 		defer device.Close()
 		_, err = device.Do(b.Context(), chat.Signup{Name: fmt.Sprint("u", i)})

@@ -17,8 +17,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// roster is whom a server links with: the newest committed configuration that it has heard of, from its replica or in the
-// handshake of a link, with the addresses that members have told since. It is never used for counting votes.
+// roster is whom a server links with: the newest committed configuration that it has heard of, from its replica or in
+// the handshake of a link, with the addresses that members have told since. It is never used for counting votes.
 type roster struct {
 	server  *Server
 	members atomic.Pointer[raft.Members]
@@ -52,7 +52,8 @@ func (r *roster) now() *raft.Members        { return r.members.Load() }
 func (r *roster) peer(id raft.ID) *peer     { return (*r.peers.Load())[id] }
 func (r *roster) address(id raft.ID) string { return r.now().Server(id).Address }
 
-// adopt takes a committed configuration, if it is newer. The address that a member has told on a link that stands is newer still.
+// adopt takes a committed configuration, if it is newer. The address that a member has told on a link
+// that stands is newer still.
 func (r *roster) adopt(c *raft.Members) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -176,7 +177,8 @@ func (r *roster) tell() *wire.Roster {
 	for i := range c.Servers {
 		c.Servers[i].Key = raft.Key(r.server.keys.of(c.Servers[i].ID))
 	}
-	// Founders may have been given different ways to each other, through proxies for example. These hold until something changes.
+	// Founders may have been given different ways to each other, through proxies for example. These hold until
+	// something changes.
 	if h := r.server.home; h.roster == nil && r.server.cfg.Advertise == "" && c.Index == 0 {
 		c.Servers[c.Place(h.ID)].Address = ""
 	}
@@ -196,8 +198,8 @@ func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
 	return err
 }
 
-// hearNewcomer is hear for a server that has joined since this one last heard of the members. The secret alone does not make it
-// one, as removed servers know that, too.
+// hearNewcomer is hear for a server that has joined since this one last heard of the members. The secret alone does not
+// make it one, as removed servers know that, too.
 func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error {
 	s := r.server
 	if s.keys.vouched(w.GetVoucher(), from, key) {
@@ -205,7 +207,8 @@ func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error
 			return err
 		}
 	}
-	return fmt.Errorf("%v is not another member of cluster %s: members are %s", from, s.home.Name, listMembers(serversOf(r.now())))
+	return fmt.Errorf("%v is not another member of cluster %s: members are %s",
+		from, s.home.Name, listMembers(serversOf(r.now())))
 }
 
 // noteMembers passes on what the replica knows of the members, and tells clients of a change.
@@ -221,7 +224,8 @@ func (l *loop) noteMembers() {
 	}
 }
 
-// helloAgain tells a client that wants to hear of changes of new members, of a new feature level, or of another limit on files.
+// helloAgain tells a client that wants to hear of changes of new members, of a new feature level, or of
+// another limit on files.
 func (c *chatSession) helloAgain() {
 	members := c.server.roster.now()
 	level := c.server.level.Load()
@@ -239,7 +243,8 @@ func (r *roster) forClients() (members []*wire.Member, index uint64) {
 	c := r.now()
 	for _, s := range c.Servers {
 		members = slices.DeleteFunc(members, func(m *wire.Member) bool { return m.Address == s.Address })
-		members = append(members, &wire.Member{Id: uint64(s.ID), Address: s.Address, Key: fingerprint.Bytes(r.server.keys.of(s.ID))})
+		members = append(members,
+			&wire.Member{Id: uint64(s.ID), Address: s.Address, Key: fingerprint.Bytes(r.server.keys.of(s.ID))})
 	}
 	return members, uint64(c.Index)
 }

@@ -48,7 +48,8 @@ func rosterFileOf(c *raft.Members) rosterFile {
 func (f *rosterFile) members() *raft.Members {
 	c := &raft.Members{Index: f.Index, Next: f.Next, Voters: f.Voters, Old: f.Old}
 	for _, s := range f.Servers {
-		c.Servers = append(c.Servers, raft.Server{ID: s.ID, Address: s.Address, Key: raft.Key(s.Key), InsteadOf: s.InsteadOf})
+		c.Servers = append(c.Servers,
+			raft.Server{ID: s.ID, Address: s.Address, Key: raft.Key(s.Key), InsteadOf: s.InsteadOf})
 	}
 	return c
 }
@@ -73,7 +74,8 @@ func readRoster(dir string) (c *raft.Members, listen string, err error) {
 		err = f.members().Check()
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("read %s: %w. Remove the file: the server learns the members again, and its own address from --advertise", path, err)
+		return nil, "",
+			fmt.Errorf("read %s: %w. Remove the file: the server learns the members again, and its own address from --advertise", path, err)
 	}
 	return f.members(), f.Listen, nil
 }
@@ -107,7 +109,8 @@ func (h *Home) Address(id raft.ID) string { return h.Configuration().Server(id).
 // Alone says that this server is the only voter.
 func (h *Home) Alone() bool { return h.Configuration().Alone(h.ID) }
 
-// ListenFor is where to listen if nobody says. A server that began to listen at its own address, or on its port, goes on doing so.
+// ListenFor is where to listen if nobody says. A server that began to listen at its own address, or on
+// its port, goes on doing so.
 func (h *Home) ListenFor(address string) string {
 	first := h.firstConfiguration().Server(h.ID).Address
 	host, port, _ := net.SplitHostPort(h.Listen)
@@ -123,7 +126,8 @@ func (h *Home) ListenFor(address string) string {
 	return h.Listen
 }
 
-// mayMoveTo says why this server cannot take an address. If the others have moved too, it may have got one of their old ones.
+// mayMoveTo says why this server cannot take an address. If the others have moved too, it may have got
+// one of their old ones.
 func (h *Home) mayMoveTo(address string, othersMoved bool) error {
 	for _, m := range h.Servers() {
 		if replica.SameAddress(m.Address, address) && !replica.SameAddress(address, h.Address(h.ID)) && !othersMoved {
@@ -146,8 +150,11 @@ func CheckAdvertised(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	switch n, _ := net.LookupPort("tcp", port); {
 	case err != nil && strings.Count(address, ":") > 1 && !strings.ContainsAny(address, "[/"):
-		return fmt.Errorf("%.80q is no address: an IPv6 address stands in brackets, as in [2001:db8::1]:%s", address, hostport.DefaultPort)
-	case err != nil || len(address) > raft.MaxAddress || strings.ContainsFunc(address, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("/,#=", r) }):
+		return fmt.Errorf("%.80q is no address: an IPv6 address stands in brackets, as in [2001:db8::1]:%s",
+			address, hostport.DefaultPort)
+	case err != nil || len(address) > raft.MaxAddress || strings.ContainsFunc(address, func(r rune) bool {
+		return r <= ' ' || r > '~' || strings.ContainsRune("/,#=", r)
+	}):
 		return fmt.Errorf("%.80q is no address: write HOST:PORT, without spaces", address)
 	case host == "" || net.ParseIP(host).IsUnspecified():
 		return fmt.Errorf("%q names no machine: write the address at which the others reach this one", address)

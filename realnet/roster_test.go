@@ -36,7 +36,8 @@ func (p *pair) voucher(by raft.ID, signer tls.Certificate, own []byte, id raft.I
 
 const noMember = "is not another member"
 
-// A server that was away takes a newcomer for a member if a member has vouched for it, also through others that have come and gone.
+// A server that was away takes a newcomer for a member if a member has vouched for it, also through others that have
+// come and gone.
 func TestLinkOfNewcomer(t *testing.T) {
 	p := newPair(t, false)
 	p.link(showing(p.n2), accepted)
@@ -50,7 +51,8 @@ func TestLinkOfNewcomer(t *testing.T) {
 	p.link(showing(p.n2), "no member any more")
 }
 
-// A removed server has its key, its voucher and the cluster's secret. None of them brings it back, under any name, after a restart either.
+// A removed server has its key, its voucher and the cluster's secret. None of them brings it back, under any name,
+// after a restart either.
 func TestLinkOfRemovedServer(t *testing.T) {
 	tier.Slow(t)
 	p := newPair(t, false)
@@ -86,12 +88,15 @@ func TestMembersInClearText(t *testing.T) {
 func TestJoinNeedsKeys(t *testing.T) {
 	p := newPair(t, true)
 	request := &wire.JoinRequest{Address: "127.0.0.1:1"}
-	if _, err := askToJoin(t.Context(), p.n1.Addr(), trust.Key{1}, p.n2, request); !errors.As(err, new(*trust.TLSError)) {
+	if _, err := askToJoin(
+		t.Context(), p.n1.Addr(), trust.Key{1}, p.n2, request,
+	); !errors.As(err, new(*trust.TLSError)) {
 		t.Errorf("with another key in the token: %v", err)
 	}
 	cc := must(dialClear(p.n1.Addr()))
 	defer cc.Close()
-	if _, err := wire.NewPeersClient(cc).Join(t.Context(), request); err == nil || !strings.Contains(err.Error(), "shows its key") {
+	if _, err := wire.NewPeersClient(cc).Join(t.Context(), request); err == nil ||
+		!strings.Contains(err.Error(), "shows its key") {
 		t.Errorf("in clear text: %v", err)
 	}
 }
@@ -144,9 +149,11 @@ func TestTwinLinksWithNobody(t *testing.T) {
 
 // What is read as a token is written and read again as the same.
 func FuzzJoinToken(f *testing.F) {
-	f.Add("'" + JoinToken{Servers: []string{"a:1", "[::1]:2"}, Keys: []trust.Key{{1}}, Code: make([]byte, wire.InviteLen)}.String() + "'\r\n")
+	f.Add("'" + JoinToken{Servers: []string{"a:1", "[::1]:2"}, Keys: []trust.Key{{1}},
+		Code: make([]byte, wire.InviteLen)}.String() + "'\r\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		if token, err := ParseJoinToken(text); err == nil && must(ParseJoinToken(token.String())).String() != token.String() {
+		if token, err := ParseJoinToken(text); err == nil &&
+			must(ParseJoinToken(token.String())).String() != token.String() {
 			t.Errorf("%q changes when it is read again", token)
 		}
 	})

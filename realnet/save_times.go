@@ -11,9 +11,9 @@ import (
 	"parley/internal/latency"
 )
 
-// recentSaves has the times of the last syncs, for the 99th percentile in a server's status. That says how the disk is at present:
-// old times do not count, and a server whose last sync was slow tests its disk until one is quick. Otherwise an idle server could not
-// tell whether its disk is still slow.
+// recentSaves has the times of the last syncs, for the 99th percentile in a server's status. That says how the disk is
+// at present: old times do not count, and a server whose last sync was slow tests its disk until one is quick.
+// Otherwise an idle server could not tell whether its disk is still slow.
 type recentSaves struct {
 	now func() time.Duration
 
@@ -88,8 +88,9 @@ func (l *loop) probeDisk() {
 	}})
 }
 
-// diskTest is the sync that a request for the status can ask for. An idle server saves nothing, so nothing else would tell it that
-// its disk has stalled. Anybody may ask, so callers share a test while it runs, and for diskTestCountsFor after it.
+// diskTest is the sync that a request for the status can ask for. An idle server saves nothing, so nothing else would
+// tell it that its disk has stalled. Anybody may ask, so callers share a test while it runs, and for diskTestCountsFor
+// after it.
 type diskTest struct {
 	mu    sync.Mutex
 	done  chan struct{} // of the newest test, and closed at its end; nil: there was none
@@ -133,7 +134,8 @@ func (t *diskTest) end() {
 	close(t.done)
 }
 
-// isOverdue stays true until a test is quick. Otherwise a caller who asks again and again would find the moment after a slow sync.
+// isOverdue stays true until a test is quick. Otherwise a caller who asks again and again would find the
+// moment after a slow sync.
 func (t *diskTest) isOverdue() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

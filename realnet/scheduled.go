@@ -17,19 +17,22 @@ func describeScheduled(reply *wire.StatusReply, st *replica.ScheduledStatus) {
 		return
 	}
 	reply.Scheduled = &wire.ScheduledStatus{
-		Waiting: int64(st.Waiting), Failed: int64(st.Failed), Held: int64(st.Held), Unconfirmed: st.Unconfirmed, OverdueMs: st.OverdueMs,
+		Waiting: int64(st.Waiting), Failed: int64(st.Failed), Held: int64(st.Held), Unconfirmed: st.Unconfirmed,
+		OverdueMs: st.OverdueMs,
 	}
 	if reply.Role != wire.Role_ROLE_LEADER {
 		return
 	}
 	warn := func(topic, text string) { addClusterWarning(reply, topic, text) }
 	if st.Unconfirmed {
-		warn("scheduled messages unconfirmed", "this cluster was restored, and holds the scheduled messages and reminders of its backup "+
-			"when they are due. If the old cluster never runs again, run parleyd confirm-restore")
+		warn("scheduled messages unconfirmed",
+			"this cluster was restored, and holds the scheduled messages and reminders of its backup "+
+				"when they are due. If the old cluster never runs again, run parleyd confirm-restore")
 	}
 	if st.OverdueMs >= warnOfOverdueAfter.Milliseconds() {
-		warn("scheduled messages overdue", fmt.Sprintf("by the leader's clock, a scheduled message has been due for %d minutes. "+
-			"It waits for the clocks of most servers, for disk space and for its writer's send-rate. parleyd status compares the clocks",
-			st.OverdueMs/time.Minute.Milliseconds()))
+		warn("scheduled messages overdue",
+			fmt.Sprintf("by the leader's clock, a scheduled message has been due for %d minutes. "+
+				"It waits for the clocks of most servers, for disk space and for its writer's send-rate. parleyd status compares the clocks",
+				st.OverdueMs/time.Minute.Milliseconds()))
 	}
 }

@@ -60,7 +60,8 @@ func TestReminderSurvivesItsLeader(t *testing.T) {
 func TestScheduledAfterARestore(t *testing.T) {
 	tier.Slow(t)
 	c := startPush(t, realnettest.Options{Size: 1})
-	c.do(c.ada, chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(), To: "bob", Body: "hi"}, chat.OK)
+	c.do(c.ada, chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(), To: "bob",
+		Body: "hi"}, chat.OK)
 	epoch := c.restore()
 	c.ada.Pos = replica.Pos{}
 	c.Leader()

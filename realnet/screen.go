@@ -10,9 +10,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// screen is what a client has said that its person can see. A frame costs about the same whatever is in it, and most open pages are
-// hidden or show another conversation. So they get no frame for a typist or a reaction. To the machine this is a slower network,
-// which loses typists.
+// screen is what a client has said that its person can see. A frame costs about the same whatever is in it, and most
+// open pages are hidden or show another conversation. So they get no frame for a typist or a reaction. To the machine
+// this is a slower network, which loses typists.
 type screen struct {
 	shows atomic.Pointer[wire.Screen] // nil: the client has not said
 

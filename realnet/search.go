@@ -15,7 +15,8 @@ const searchName = "search"
 
 func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
 	return search.New(search.Config{
-		Dir: filepath.Join(s.cfg.Dir, searchName), History: fmt.Sprintf("%x", s.home.Chain()), Rows: s.store.Rows, Log: s.log,
+		Dir: filepath.Join(s.cfg.Dir, searchName), History: fmt.Sprintf("%x", s.home.Chain()),
+		Rows: s.store.Rows, Log: s.log,
 		Opened: s.giveToOwner, Off: s.cfg.NoSearch,
 		Spare: func() int64 { // the index goes well before messages are refused
 			if free, ok := s.space.free(); ok {
@@ -32,7 +33,8 @@ func (s *Server) keepIndex(ctx context.Context) { s.index.Run(ctx) }
 func (l *loop) handOutMatches() {
 	for _, m := range l.out.Matches {
 		if l.cfg.NoSearch {
-			l.again = append(l.again, replica.Matched{ID: m.ID, Code: replica.NoSearch, Why: "this server runs with --no-search"})
+			l.again = append(l.again,
+				replica.Matched{ID: m.ID, Code: replica.NoSearch, Why: "this server runs with --no-search"})
 			continue
 		}
 		asked := time.Now()

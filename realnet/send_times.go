@@ -10,9 +10,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// sendTimes times each attempt to send a message, from its arrival to its answer. Only the server at which it has arrived counts it.
-// A redirect is not counted, because the client then goes to the leader. The time for which a sender waits between two attempts, as
-// it does for a rate limit, is in neither.
+// sendTimes times each attempt to send a message, from its arrival to its answer. Only the server at which it has
+// arrived counts it. A redirect is not counted, because the client then goes to the leader. The time for which a sender
+// waits between two attempts, as it does for a rate limit, is in neither.
 type sendTimes struct {
 	latencies *latency.Set
 	open      map[sendID]time.Duration // when those arrived that have no answer yet

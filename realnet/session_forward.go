@@ -17,10 +17,10 @@ import (
 
 // forwarder forwards the commands of a gRPC client that cannot reach the leader and has set Call.forward_to.
 //
-// A command keeps its device, secret and number, so the leader authenticates and deduplicates it as usual. Each client session has
-// its own stream to the leader, which keeps pipelined commands in order and counts against the limits of the client's address.
-// Such a stream has no forwarder at its other end, so a command is forwarded at most once. The client times out and retries as it
-// does on a direct connection.
+// A command keeps its device, secret and number, so the leader authenticates and deduplicates it as usual. Each client
+// session has its own stream to the leader, which keeps pipelined commands in order and counts against the limits of
+// the client's address. Such a stream has no forwarder at its other end, so a command is forwarded at most once. The
+// client times out and retries as it does on a direct connection.
 type forwarder struct {
 	session *chatSession
 	running sync.WaitGroup
@@ -61,7 +61,8 @@ func (f *forwarder) keep(call *wire.Call) {
 		return
 	}
 	// The original would keep its whole frame in memory.
-	c := &forwardedCall{call: transport.Copy(call), bytes: forwardedCallBytes + transport.Size(call), arrived: f.session.server.now()}
+	c := &forwardedCall{call: transport.Copy(call), bytes: forwardedCallBytes + transport.Size(call),
+		arrived: f.session.server.now()}
 	f.calls[call.GetId()] = c
 	f.session.socket.hold(c.bytes)
 }
@@ -82,7 +83,8 @@ func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 		return false
 	}
 	if !f.reserve(c, r.Leader) {
-		f.reply(c, &wire.Reply{Id: r.ID, Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.Busy), Forwarded: true,
+		f.reply(c, &wire.Reply{Id: r.ID, Class: wire.Class_CLASS_NOT_APPLIED,
+			Code: string(replica.Busy), Forwarded: true,
 			AfterMs: mostPause.Milliseconds(), Why: "this server is forwarding too many commands to the leader"})
 		f.session.out.signal()
 		return true
@@ -161,7 +163,8 @@ func (f *forwarder) run(ctx context.Context, u *upstream) {
 	}
 }
 
-// sendQueue sends calls in order until the stream ends or is idle. level is the newest feature level that the leader knows.
+// sendQueue sends calls in order until the stream ends or is idle. level is the newest feature level that
+// the leader knows.
 func (f *forwarder) sendQueue(u *upstream, stream wire.Chat_SessionClient, level uint32) {
 	for {
 		select {
@@ -188,7 +191,8 @@ func (f *forwarder) takeQueue(u *upstream, level uint32) (calls []*wire.Call) {
 			f.reply(c, olderLeader(c.call, uint64(u.leader)))
 			f.session.out.signal()
 		default:
-			c.fallback = &wire.Reply{Id: c.call.GetId(), Class: wire.Class_CLASS_UNKNOWN, Code: string(replica.Unavailable)}
+			c.fallback = &wire.Reply{Id: c.call.GetId(), Class: wire.Class_CLASS_UNKNOWN,
+				Code: string(replica.Unavailable)}
 			calls = append(calls, c.call)
 		}
 	}

@@ -17,8 +17,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// streamSession is a session on a gRPC stream. The loop writes to it what gRPC takes at once. The rest, and the end, is left to the
-// handler that gRPC gave us, since a stream ends when its handler returns. The reader is ours.
+// streamSession is a session on a gRPC stream. The loop writes to it what gRPC takes at once. The rest, and the end, is
+// left to the handler that gRPC gave us, since a stream ends when its handler returns. The reader is ours.
 type streamSession struct {
 	*chatSession
 	stream  grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]

@@ -21,7 +21,8 @@ func (s *Server) noteSettings() {
 	s.logExposure()
 	s.hasPasskeys.Store(s.machine.Chat().HasPasskeys())
 	s.emojiVersion.follow(s.machine.Chat().Emoji().Version(), s.now())
-	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(), s.machine.Chat().BackupRecipient()}); now != *s.texts.Load() {
+	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(),
+		s.machine.Chat().BackupRecipient()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}
 	s.provider.use(s.machine.Chat().Provider())
@@ -60,7 +61,8 @@ type liveSettings struct {
 func (s *Server) liveSettings() liveSettings {
 	set := s.settings.Load()
 	return liveSettings{s.largestFile(), s.texts.Load().teamName, set.EditAlways,
-		s.provider.current().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(), s.emojiVersion.told.Load()}
+		s.provider.current().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(),
+		s.emojiVersion.told.Load()}
 }
 
 // noteLiveSettings tells sessions when these change.
@@ -73,19 +75,22 @@ func (l *loop) noteLiveSettings() {
 	}
 }
 
-// minPassword is how many characters a new password has at least. The server's own configuration wins over the cluster's setting.
+// minPassword is how many characters a new password has at least. The server's own configuration wins over the
+// cluster's setting.
 func (s *Server) minPassword() int {
 	return max(0, cmp.Or(s.cfg.Password, s.settings.Load().MinPassword))
 }
 
-// logIgnored says what in node.json has no effect. The server starts all the same: a later version may have written the file.
+// logIgnored says what in node.json has no effect. The server starts all the same: a later version may
+// have written the file.
 func (s *Server) logIgnored() {
 	path := filepath.Join(s.cfg.Dir, homeName)
 	if text, err := os.ReadFile(path); err == nil {
 		strict := json.NewDecoder(bytes.NewReader(text))
 		strict.DisallowUnknownFields()
 		if err := strict.Decode(new(homeFile)); err != nil {
-			s.log.Warn("a field of node.json is ignored: use parleyd set, or the flags that parleyd serve --help lists", "path", path, "reason", err)
+			s.log.Warn("a field of node.json is ignored: use parleyd set, or the flags that parleyd serve --help lists",
+				"path", path, "reason", err)
 		}
 	}
 	inForce := s.settings.Load().Describe()

@@ -37,9 +37,11 @@ func Judged(err error) error {
 func Shortage(err error) (what, remedy string) {
 	switch {
 	case errors.Is(err, syscall.EMFILE):
-		return fmt.Sprintf("file descriptors: this process may have %d", fdlimit.Current()), "raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit"
+		return fmt.Sprintf("file descriptors: this process may have %d", fdlimit.Current()),
+			"raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit"
 	case errors.Is(err, syscall.ENFILE):
-		return "file descriptors of the whole system", "stop programs that have too many files open, or raise the limit: sysctl fs.file-max"
+		return "file descriptors of the whole system",
+			"stop programs that have too many files open, or raise the limit: sysctl fs.file-max"
 	case errors.Is(err, syscall.ENOMEM):
 		return "memory", "stop other programs, or give the server more memory"
 	case errors.Is(err, syscall.EDQUOT):
@@ -57,15 +59,19 @@ func DiskFull(err error) bool {
 	return what != "" && !slices.ContainsFunc(others, func(o error) bool { return errors.Is(err, o) })
 }
 
-// AwaitAgain waits, at least for pause, until it is worth trying to start the server in dir again that ended with err, and
-// tells the log why. False: ctx ended before.
+// AwaitAgain waits, at least for pause, until it is worth trying to start the server in dir again that ended with err,
+// and tells the log why. False: ctx ended before.
 func AwaitAgain(ctx context.Context, dir string, err error, pause time.Duration, log *slog.Logger) bool {
 	what, remedy := Shortage(err)
 	if what == "" {
-		log.Error("the server cannot read or write its data, and tries again. What it holds is not touched", "data", dir, "in", pause, "err", err)
+		log.Error("the server cannot read or write its data, and tries again. What it holds is not touched",
+			"data", dir, "in", pause, "err", err)
 		return rest(ctx, pause)
 	}
-	log.Error(fmt.Sprintf("the server waits, because it has run out of %s. Nothing acknowledged is lost; %s, and it goes on by itself", what, remedy),
+	log.Error(fmt.Sprintf(
+		"the server waits, because it has run out of %s. Nothing acknowledged is lost; %s, and it goes on by itself",
+		what, remedy,
+	),
 		"data", dir, "err", err)
 	if DiskFull(err) {
 		return AwaitRoom(ctx, dir, pause, log)

@@ -25,14 +25,18 @@ func TestJudged(t *testing.T) {
 		{sqlite.RolledBack("older"), replica.StayOff, "", false},
 		{&os.PathError{Op: "open", Path: "lives", Err: syscall.EACCES}, replica.StayOff, "", false},
 		{fmt.Errorf("save: %w", syscall.EIO), replica.TryAgain, "", false},
-		{&FatalError{"save", &os.PathError{Op: "write", Path: "marker", Err: syscall.ENOSPC}}, replica.AwaitRoom, "room on the disk", true},
+		{&FatalError{"save", &os.PathError{Op: "write", Path: "marker", Err: syscall.ENOSPC}}, replica.AwaitRoom,
+			"room on the disk", true},
 		{&FatalError{"save", syscall.EDQUOT}, replica.AwaitRoom, "quota", true},
-		{&os.PathError{Op: "open", Path: "lives", Err: syscall.EMFILE}, replica.AwaitRoom, "file descriptors: this process may have ", false},
+		{&os.PathError{Op: "open", Path: "lives", Err: syscall.EMFILE}, replica.AwaitRoom,
+			"file descriptors: this process may have ", false},
 		{syscall.ENOMEM, replica.AwaitRoom, "memory", false},
-		{&replica.Failure{Ending: replica.AwaitRoom, Err: errors.New("the store says so")}, replica.AwaitRoom, "room on the disk", true},
+		{&replica.Failure{Ending: replica.AwaitRoom, Err: errors.New("the store says so")}, replica.AwaitRoom,
+			"room on the disk", true},
 	} {
 		what, _ := Shortage(c.err)
-		if got := replica.EndingOf(Judged(c.err)); got != c.ending || !strings.Contains(what, c.what) || (c.what == "") != (what == "") || DiskFull(c.err) != c.full {
+		if got := replica.EndingOf(Judged(c.err)); got != c.ending || !strings.Contains(what, c.what) ||
+			(c.what == "") != (what == "") || DiskFull(c.err) != c.full {
 			t.Errorf("%v: ending %d, run out of %q, disk full: %t", c.err, got, what, DiskFull(c.err))
 		}
 	}

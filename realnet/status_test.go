@@ -10,8 +10,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// The details of a status go only to who has the key of the cluster's directories. A proof is good only at the server, and with
-// the encryption, that it was made for.
+// The details of a status go only to who has the key of the cluster's directories. A proof is good only at the server,
+// and with the encryption, that it was made for.
 func TestStatusDetailsNeedADirectory(t *testing.T) {
 	g := startGuarded(t)
 	address := g.Addresses()[0]
@@ -37,13 +37,15 @@ func TestStatusDetailsNeedADirectory(t *testing.T) {
 		}
 	}
 
-	cc, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
+	cc, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithNoProxy())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cc.Close()
 	impostor := realnet.Key{1}
-	r, err := wire.NewChatClient(cc).Status(g.ctx, &wire.StatusRequest{Proof: wire.ProveStatus(own.StatusKey, impostor[:])})
+	r, err := wire.NewChatClient(cc).Status(g.ctx,
+		&wire.StatusRequest{Proof: wire.ProveStatus(own.StatusKey, impostor[:])})
 	if err != nil || !r.GetDetailsHidden() {
 		t.Errorf("with a proof that was made for another key: %v, %v", r, err)
 	}

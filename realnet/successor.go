@@ -28,11 +28,12 @@ import (
 	"parley/realnet/wire"
 )
 
-// A cluster and its successor, from both sides. Package succession has the proof, and core/successor decides for the old server.
+// A cluster and its successor, from both sides. Package succession has the proof, and core/successor
+// decides for the old server.
 //
-// An old server asks who is at the address of each member that it has no link with, first before it makes any link. A successor
-// calls the old servers, because it may have a new address. An old server that finds a proof good asks the other members whether
-// they object. Then it writes the proof down, ends, and tells them.
+// An old server asks who is at the address of each member that it has no link with, first before it makes any link. A
+// successor calls the old servers, because it may have a new address. An old server that finds a proof good asks the
+// other members whether they object. Then it writes the proof down, ends, and tells them.
 
 // Ancestor is a cluster that another one was restored from, directly or not.
 type Ancestor struct {
@@ -43,7 +44,8 @@ type Ancestor struct {
 	Claim string `json:"claim,omitempty"` // a secret that stops the ancestor's servers; empty: there is none
 }
 
-// origin is the id of the first ancestor, or the cluster's own. Clients name a cluster by it, so the name outlasts a restore.
+// origin is the id of the first ancestor, or the cluster's own. Clients name a cluster by it, so the name
+// outlasts a restore.
 func (b *Birth) origin() []byte {
 	if len(b.Ancestors) == 0 {
 		return b.Cluster[:]
@@ -83,15 +85,15 @@ func (b *Birth) ancestor(cluster string) *Ancestor {
 // BackupClaim is the Ancestor.Claim of clusters that are restored from a backup of this server.
 func (h *Home) BackupClaim() string { return h.claim(false, &succession.Grant{}) }
 
-// InPlace tells whether a recover at this address takes the place of the server itself, and is no drill with a copy of it. At
-// another address that needs proof: a wrong yes would stop a healthy cluster for good.
+// InPlace tells whether a recover at this address takes the place of the server itself, and is no drill with a copy of
+// it. At another address that needs proof: a wrong yes would stop a healthy cluster for good.
 func (h *Home) InPlace(address string) bool {
 	last, _ := contact.Read(h.dir) // without it, nothing is known
 	return last.Original(h.dir) || (!last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID)))
 }
 
-// RecoveryClaim is the Ancestor.Claim of the cluster that is recovered at an address. answering are the members that run: if
-// they are a majority, or this server is among them, the claim stops nobody, and stops is false.
+// RecoveryClaim is the Ancestor.Claim of the cluster that is recovered at an address. answering are the members that
+// run: if they are a majority, or this server is among them, the claim stops nobody, and stops is false.
 func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string, stops bool) {
 	h := w.Home
 	runs := func(id raft.ID) bool { return slices.Contains(answering, id) }
@@ -211,7 +213,9 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 }
 
 func (l *lineage) isMember(key trust.Key) bool {
-	return fingerprint.Known(key) && slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool { return l.keys.of(m.ID) == key })
+	return fingerprint.Known(key) && slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool {
+		return l.keys.of(m.ID) == key
+	})
 }
 
 // run does both parts until ctx ends.
@@ -233,7 +237,9 @@ func (l *lineage) run(ctx context.Context) {
 // ---- The old server.
 
 // ErrSuperseded says that another cluster has taken the place of a server's.
-var ErrSuperseded = errors.New("this server has stopped for good, because another cluster has taken the place of its own")
+var ErrSuperseded = errors.New(
+	"this server has stopped for good, because another cluster has taken the place of its own",
+)
 
 func supersededBy(p *succession.Proof) error {
 	s := p.Successor
@@ -279,7 +285,9 @@ const (
 )
 
 // meetMembers calls all other members at once, and gives those that have answered as such.
-func meetMembers(ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetRequest, linked ...raft.ID) map[raft.ID]met {
+func meetMembers(
+	ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetRequest, linked ...raft.ID,
+) map[raft.ID]met {
 	var calls sync.WaitGroup
 	var mu sync.Mutex
 	answers := map[raft.ID]met{}
@@ -355,7 +363,9 @@ func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
 			return
 		}
 		peers := *l.roster.peers.Load()
-		known := slices.ContainsFunc(slices.Collect(maps.Keys(peers)), func(id raft.ID) bool { return l.witness.of(id).Boot != 0 })
+		known := slices.ContainsFunc(slices.Collect(maps.Keys(peers)), func(id raft.ID) bool {
+			return l.witness.of(id).Boot != 0
+		})
 		if !l.step(successor.Tick{Peers: len(peers), Known: known}, nil).Look {
 			continue
 		}
@@ -435,7 +445,8 @@ func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
 // describe adds to a proof what this server knows of its signer.
 func (l *lineage) describe(p *succession.Proof, atMember bool) successor.Proof {
 	g := &p.Grant
-	member := (l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey()) || l.keys.vouched(g.Voucher, g.Signer, g.SignerKey())
+	member := (l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey()) ||
+		l.keys.vouched(g.Voucher, g.Signer, g.SignerKey())
 	return successor.Proof{Of: g.Cluster, By: p.Successor.Cluster, Signer: g.Signer, InPlace: g.InPlace.Kept(),
 		Member: member, Seen: l.witness.of(g.Signer), AtMember: atMember}
 }
@@ -477,12 +488,14 @@ const (
 )
 
 func (l *lineage) prove(c *succession.Claim) []byte {
-	return c.Prove(succession.Successor{Cluster: l.home.id(), Epoch: l.home.Epoch, Address: l.roster.address(l.home.ID), Key: l.keys.of(l.home.ID)})
+	return c.Prove(succession.Successor{Cluster: l.home.id(), Epoch: l.home.Epoch, Address: l.roster.address(l.home.ID),
+		Key: l.keys.of(l.home.ID)})
 }
 
 func topicOf(ancestor string, id raft.ID) string { return fmt.Sprint("old server ", ancestor, id) }
 
-// greetAncestor gives the proof for a cluster, if that is an ancestor. It notes the caller if that shows an old server's key.
+// greetAncestor gives the proof for a cluster, if that is an ancestor. It notes the caller if that shows an old
+// server's key.
 func (l *lineage) greetAncestor(cluster string, shown trust.Key) []byte {
 	a := l.home.ancestor(cluster)
 	if a == nil {
@@ -511,8 +524,8 @@ func (l *lineage) hasReturned(topic string) bool {
 	return ok && l.now() < at+warnFor
 }
 
-// callAncestor presents the proof at the address of one old server, again and again, and warns of what is there. A cluster that
-// may be a trial calls nobody, unless it has taken an old address.
+// callAncestor presents the proof at the address of one old server, again and again, and warns of what is there. A
+// cluster that may be a trial calls nobody, unless it has taken an old address.
 func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succession.Claim, old succession.Server) {
 	ours := func(s succession.Server) bool {
 		return slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool { return m.Address == s.Address })
@@ -523,7 +536,9 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 		pause := callAgain
 		m := met{}
 		if !ours(old) && (claim.InPlace || slices.ContainsFunc(claim.Servers, ours)) {
-			if m = meet(ctx, old.Address, l.keys.cert, old.Key, &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: proof}); m.cluster == "" {
+			if m = meet(
+				ctx, old.Address, l.keys.cert, old.Key, &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: proof},
+			); m.cluster == "" {
 				pause = callEvery
 			}
 		}
@@ -554,7 +569,8 @@ func (l *lineage) warningOf(ancestor string, old succession.Server, m met, prove
 		l.noteReturn(topic)
 	case m.cluster != "" && !related && m.key == old.Key:
 		return fmt.Sprintf("%v of the cluster before this one was recovered, too, and runs at %s as another cluster. "+
-			"Keep one of the two: stop the other, and let its machines join with empty directories", old.ID, old.Address)
+			"Keep one of the two: stop the other, and let its machines join with empty directories",
+			old.ID, old.Address)
 	}
 	if !l.hasReturned(topic) {
 		return ""

@@ -91,7 +91,8 @@ func TestOnlyASuccessorStopsAServer(t *testing.T) {
 		{"a client without a key", tls.Certificate{}, proof(2, n2, at, heirCert)},
 		{"the holder of a backup", strangerCert, proof(2, n2, nil, strangerCert)},
 	} {
-		if stops(c.shown, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: c.proof, AtMember: true}) { // as a member would call
+		// as a member would call
+		if stops(c.shown, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: c.proof, AtMember: true}) {
 			t.Fatalf("%s has stopped the server", c.name)
 		}
 	}
@@ -114,7 +115,9 @@ func TestStaleLimitOutlastsARestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, texts := s.warnings.list()
-		warns := slices.ContainsFunc(texts, func(w string) bool { return strings.Contains(w, "stale reads are refused") })
+		warns := slices.ContainsFunc(texts, func(w string) bool {
+			return strings.Contains(w, "stale reads are refused")
+		})
 		if warns != c.refuses {
 			t.Errorf("on day %d it warns of %q", c.day, texts)
 		}

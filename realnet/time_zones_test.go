@@ -7,7 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// The spans of a zone give its offset at each hour that the replica may ask for, also in years that only a rule describes.
+// The spans of a zone give its offset at each hour that the replica may ask for, also in years that only
+// a rule describes.
 func TestZoneSpans(t *testing.T) {
 	var zones timeZones
 	for _, name := range []string{"Europe/Berlin", "Australia/Lord_Howe", "Africa/Casablanca", "UTC"} {
@@ -15,7 +16,8 @@ func TestZoneSpans(t *testing.T) {
 			around, _ := time.Parse(time.DateOnly, day)
 			q := replica.ClockQuery{Zones: []string{name}, Around: around.UnixMilli()}
 			spans := zones.read(q, func() int64 { return 1 }).Offsets[0].Rules.Spans
-			for date := q.Around - replica.ZonesBeforeMs; date <= q.Around+replica.ZonesAfterMs; date += time.Hour.Milliseconds() {
+			for date := q.Around - replica.ZonesBeforeMs; date <= q.Around+
+				replica.ZonesAfterMs; date += time.Hour.Milliseconds() {
 				for len(spans) > 1 && spans[1].From <= date {
 					spans = spans[1:]
 				}

@@ -38,14 +38,16 @@ func TestEachMessageIsTimedOnce(t *testing.T) {
 		t.Helper()
 		first := count(&gateway(leader).Latencies().Sends[latency.Stored])
 		if second := count(&there.Sends[latency.Stored]); first != atLeader || second != atFollower {
-			t.Errorf("after %s the leader has %d and the follower %d, want %d and %d", way, first, second, atLeader, atFollower)
+			t.Errorf("after %s the leader has %d and the follower %d, want %d and %d",
+				way, first, second, atLeader, atFollower)
 		}
 	}
 
 	history := p.ada.Say(t, "ada", "history")
 	wantStored("a terminal", 1, 0)
 	feed := dial(t, p.Addresses()[follower])
-	attach := wire.EncodeAttach(&replica.Attach{Sub: 1, Device: p.ada.Device, Pos: history.Pos, Level: chat.NewestLevel}, p.ada.Secrets.Device)
+	attach := wire.EncodeAttach(&replica.Attach{Sub: 1, Device: p.ada.Device, Pos: history.Pos,
+		Level: chat.NewestLevel}, p.ada.Secrets.Device)
 	if err := feed.Send(&wire.ClientFrame{Attaches: []*wire.Attach{attach}}); err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +90,8 @@ func TestEachMessageIsTimedOnce(t *testing.T) {
 
 	awaitText("page")
 	p.Until("the last delivery", func() bool { return count(&there.Deliveries) >= live })
-	if n := count(&there.Deliveries); n != live || count(&there.Saves) == 0 || count(&there.Sends[latency.Repeated]) != 1 {
+	if n := count(&there.Deliveries); n != live || count(&there.Saves) == 0 ||
+		count(&there.Sends[latency.Repeated]) != 1 {
 		t.Errorf("%d deliveries, %d saves, %d repeats; want %d, some and 1",
 			n, count(&there.Saves), count(&there.Sends[latency.Repeated]), live)
 	}

@@ -70,7 +70,8 @@ func (l termsLog) Mark(i raft.Index) (raft.Mark, bool) {
 }
 
 func pushAt(index raft.Index) *replica.Push {
-	return &replica.Push{Event: chat.Event{Kind: chat.MessageEvent}, Message: &chat.Message{}, Pos: replica.Pos{Index: index}}
+	return &replica.Push{Event: chat.Event{Kind: chat.MessageEvent}, Message: &chat.Message{},
+		Pos: replica.Pos{Index: index}}
 }
 
 // A delivery begins when its entry arrives, and anew if a leader replaces that. History has no beginning.
@@ -197,7 +198,8 @@ func TestIdleServerKnowsWhetherItsDiskIsSlow(t *testing.T) {
 func TestDiskTestIsSharedAndExpires(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{cfg: ServerConfig{Dir: dir, Disk: slowSyncs{until: time.Now().Add(time.Minute)}}, started: time.Now()}
+		s := &Server{cfg: ServerConfig{Dir: dir, Disk: slowSyncs{until: time.Now().Add(time.Minute)}},
+			started: time.Now()}
 		for _, c := range []struct {
 			askedMs, answeredMs int64
 			overdue             bool

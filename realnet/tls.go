@@ -20,10 +20,13 @@ import (
 	"parley/realnet/trust"
 )
 
-// startTLS encrypts a connection to another server whose certificates accept takes, or closes it. want is its key, if that is known.
-func startTLS(ctx context.Context, conn net.Conn, address string, want trust.Key, accept func([]*x509.Certificate) error,
+// startTLS encrypts a connection to another server whose certificates accept takes, or closes it. want is its key, if
+// that is known.
+func startTLS(ctx context.Context, conn net.Conn, address string, want trust.Key,
+	accept func([]*x509.Certificate) error,
 	own ...tls.Certificate) (*transport.Conn, error) {
-	return transport.StartTLS(ctx, conn, address, &trust.TLSError{Server: address, Problem: trust.NoTLS, Want: want}, accept, own...)
+	return transport.StartTLS(ctx, conn, address, &trust.TLSError{Server: address, Problem: trust.NoTLS, Want: want},
+		accept, own...)
 }
 
 // wrongKey is the error for a server of the given cluster that shows another key than want.
@@ -103,7 +106,8 @@ func (s *Server) checkClear(c *guestConn) error {
 		return nil
 	}
 	if s.refusals.IsNews(c.origin+" clear text", s.now()) {
-		s.log.Warn("refused clear text from another machine. Upgrade the program there, or allow it with --insecure", "from", c.origin)
+		s.log.Warn("refused clear text from another machine. Upgrade the program there, or allow it with --insecure",
+			"from", c.origin)
 	}
 	return fmt.Errorf("%s wants TLS from other machines: upgrade this program, or start %[1]s with --insecure",
 		NodeName(s.home.ID))

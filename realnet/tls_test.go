@@ -70,10 +70,14 @@ func dialClear(address string) (*grpc.ClientConn, error) {
 func newPair(t *testing.T, insecure bool) *pair {
 	p := &pair{T: t, port: testport.Listen(t)}
 	own := testport.Listen(t)
-	p.birth = must(NewBirth("test", []Member{{1, testport.Far(own.Addr().String())}, {2, testport.Far(p.port.Addr().String())}}, chat.DefaultSettings()))
+	p.birth = must(NewBirth("test", []Member{{1, testport.Far(own.Addr().String())},
+		{2, testport.Far(p.port.Addr().String())}}, chat.DefaultSettings()))
 	p.n2 = certificate(p.birth, 2)
-	p.cfg = ServerConfig{Dir: filepath.Join(t.TempDir(), "n1"), Insecure: insecure, Logger: slog.New(slog.DiscardHandler)}
-	if err := errors.Join(CreateHome(p.cfg.Dir, Home{Birth: p.birth, ID: 1, Listen: own.Addr().String()}, nil), own.Close()); err != nil {
+	p.cfg = ServerConfig{Dir: filepath.Join(t.TempDir(), "n1"), Insecure: insecure,
+		Logger: slog.New(slog.DiscardHandler)}
+	if err := errors.Join(
+		CreateHome(p.cfg.Dir, Home{Birth: p.birth, ID: 1, Listen: own.Addr().String()}, nil), own.Close(),
+	); err != nil {
 		t.Fatal(err)
 	}
 	p.start()
@@ -121,7 +125,8 @@ func (p *pair) link(d dialer, reason string) {
 	}))
 	defer cc.Close()
 	stream := must(wire.NewPeersClient(cc).Link(p.Context()))
-	h := &wire.PeerHello{Protocol: wire.Protocol, Cluster: p.birth.Cluster[:], From: uint64(cmp.Or(d.as, 2)), To: 1, Boot: 1, Life: make([]byte, 16),
+	h := &wire.PeerHello{Protocol: wire.Protocol, Cluster: p.birth.Cluster[:], From: uint64(cmp.Or(d.as, 2)), To: 1,
+		Boot: 1, Life: make([]byte, 16),
 		Nonce: nonce(), Seen: wire.EncodeSeen(&replica.Seen{})}
 	h.Proof = wire.Prove(p.birth.Secret, must(stream.Recv()).GetChallenge().GetNonce(), h, nil)
 	if fingerprint.Known(d.names) {
@@ -163,7 +168,9 @@ func TestLinkThroughSomebodyElse(t *testing.T) {
 	p.link(dialer{shows: []tls.Certificate{other}, names: key}, "does not show the key")
 	p.link(dialer{shows: []tls.Certificate{}, names: key}, "does not show the key")
 	p.link(dialer{shows: []tls.Certificate{}}, "does not show the key")
-	p.link(dialer{names: key, alter: func(h *wire.PeerHello) { h.Key.Key = fingerprint.Bytes(fingerprint.Of(other.Leaf)) }}, "was changed on its way")
+	p.link(dialer{names: key, alter: func(h *wire.PeerHello) {
+		h.Key.Key = fingerprint.Bytes(fingerprint.Of(other.Leaf))
+	}}, "was changed on its way")
 	if fingerprint.Known(p.n1.keys.of(2)) {
 		t.Error("n1 has taken a key for n2")
 	}
@@ -242,7 +249,8 @@ func TestPeerWithAnotherKey(t *testing.T) {
 	conn := must(net.Dial("tcp", testport.Answer(t, p.port, certificate(p.birth, 2))))
 	defer conn.Close()
 	var wrong *trust.TLSError
-	if _, err := p.n1.roster.peer(2).secure(t.Context(), conn); !errors.As(err, &wrong) || wrong.Problem != trust.ChangedKey {
+	if _, err := p.n1.roster.peer(2).secure(t.Context(), conn); !errors.As(err, &wrong) ||
+		wrong.Problem != trust.ChangedKey {
 		t.Errorf("n1 dials n2: %v", err)
 	}
 }
@@ -273,7 +281,9 @@ func TestClearTextFromAnotherMachine(t *testing.T) {
 				t.Errorf("insecure %t: %v", insecure, err)
 			}
 		}
-		if named := must(p.n1.Status(t.Context(), nil)).GetClearClients(); insecure != slices.Equal(named, []string{"192.0.2.7"}) {
+		if named := must(p.n1.Status(t.Context(), nil)).GetClearClients(); insecure != slices.Equal(named, []string{
+			"192.0.2.7",
+		}) {
 			t.Errorf("insecure %t: the status names %v", insecure, named)
 		}
 	}
@@ -281,7 +291,8 @@ func TestClearTextFromAnotherMachine(t *testing.T) {
 
 // Nothing older than TLS 1.3 is spoken.
 func TestOldTLSIsRefused(t *testing.T) {
-	conn, err := tls.Dial("tcp", newPair(t, false).n1.Addr(), &tls.Config{MaxVersion: tls.VersionTLS12, InsecureSkipVerify: true})
+	conn, err := tls.Dial("tcp", newPair(t, false).n1.Addr(),
+		&tls.Config{MaxVersion: tls.VersionTLS12, InsecureSkipVerify: true})
 	if err == nil {
 		_ = conn.Close()
 		t.Error("TLS 1.2 is accepted")

@@ -16,9 +16,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// A tunnel carries the bytes of one connection between two members through a third, the relay. TLS runs from end to end, so the
-// relay can neither read nor forge them, and the target may run any version that has a key. Both hops are direct connections,
-// which rules out loops.
+// A tunnel carries the bytes of one connection between two members through a third, the relay. TLS runs from end to
+// end, so the relay can neither read nor forge them, and the target may run any version that has a key. Both hops are
+// direct connections, which rules out loops.
 
 const tunnelFrameBytes = 32 << 10
 
@@ -28,7 +28,8 @@ func (s *Server) Tunnel(stream grpc.BidiStreamingServer[wire.TunnelFrame, wire.T
 	member, ok := s.memberShowing(connOf(ctx).shown())
 	if !ok {
 		connOf(ctx).keepPace(ctx, 1)
-		return status.Errorf(codes.PermissionDenied, "%s relays only for the members of its cluster", NodeName(s.home.ID))
+		return status.Errorf(codes.PermissionDenied, "%s relays only for the members of its cluster",
+			NodeName(s.home.ID))
 	}
 	first, err := stream.Recv()
 	if err != nil {
@@ -38,7 +39,8 @@ func (s *Server) Tunnel(stream grpc.BidiStreamingServer[wire.TunnelFrame, wire.T
 	if target == nil || target.main.directLink() == nil {
 		return status.Errorf(codes.Unavailable, "%s has no link to n%d", NodeName(s.home.ID), first.GetTo())
 	}
-	// This connection and the caller's link each close when their peer stops responding, so the tunnel needs no timeout.
+	// This connection and the caller's link each close when their peer stops responding, so the tunnel
+	// needs no timeout.
 	conn, err := socket.Dial(socket.WithTimeout(s.onHost(ctx), &target.timeout), target.address())
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())
@@ -68,7 +70,8 @@ func (s *Server) Tunnel(stream grpc.BidiStreamingServer[wire.TunnelFrame, wire.T
 	return nil
 }
 
-// openTunnel opens a tunnel on an existing connection to the relay. As with a dial, ctx has no effect once it has returned.
+// openTunnel opens a tunnel on an existing connection to the relay. As with a dial, ctx has no effect
+// once it has returned.
 func (d *detour) openTunnel(ctx context.Context, to raft.ID, bulk bool) (net.Conn, error) {
 	link := d.relay.main.directLink()
 	if bulk {
@@ -93,8 +96,9 @@ func (d *detour) openTunnel(ctx context.Context, to raft.ID, bulk bool) (net.Con
 	return &tunnelConn{stream: stream, end: end, expiry: expiry}, nil
 }
 
-// tunnelConn is the dialer's end of a tunnel, for use below TLS, which serializes reads and serializes writes. It has a single
-// deadline, whose expiry closes it. That is sufficient because TLS and gRPC set deadlines only while they close a connection.
+// tunnelConn is the dialer's end of a tunnel, for use below TLS, which serializes reads and serializes writes. It has a
+// single deadline, whose expiry closes it. That is sufficient because TLS and gRPC set deadlines only while they close
+// a connection.
 type tunnelConn struct {
 	stream wire.Peers_TunnelClient
 	end    context.CancelFunc

@@ -14,8 +14,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// A copy of a directory looks like its server after a restart, and whoever met it would take the original for the older one. So
-// while a link from one life of a peer stands, no other life is met. The links of a process that has ended do not stand for long.
+// A copy of a directory looks like its server after a restart, and whoever met it would take the original for the older
+// one. So while a link from one life of a peer stands, no other life is met. The links of a process that has ended do
+// not stand for long.
 
 // ErrTwin ends a server of which another copy runs.
 var ErrTwin = errors.New("another server with the same directory runs, and was there first")
@@ -37,7 +38,8 @@ func (p *peer) checkTwin(life []byte) error {
 	defer p.mu.Unlock()
 	if len(p.lives) > 0 && p.lives[string(life)] == 0 {
 		p.timeout.Shorten() // a dead link must end within twinFor, however slow it was
-		return fmt.Errorf("%s still has a link from another %s: was its directory copied, and runs twice?", NodeName(p.server.home.ID), NodeName(p.id))
+		return fmt.Errorf("%s still has a link from another %s: was its directory copied, and runs twice?",
+			NodeName(p.server.home.ID), NodeName(p.id))
 	}
 	return nil
 }
@@ -51,7 +53,8 @@ func (p *peer) suspects() bool {
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
 		if other.suspects() && !p.suspects() {
-			return fmt.Errorf("%v has a link from another %v: was its directory copied, and runs twice?", other.id, s.home.ID)
+			return fmt.Errorf("%v has a link from another %v: was its directory copied, and runs twice?",
+				other.id, s.home.ID)
 		}
 	}
 	return nil
@@ -73,7 +76,8 @@ func (s *sender) noteTwin(err error) {
 	}
 }
 
-// copyShownFor is how long status names a copy after its last attempt. A copy ends within twinFor, long before anybody is warned.
+// copyShownFor is how long status names a copy after its last attempt. A copy ends within twinFor, long
+// before anybody is warned.
 const copyShownFor = time.Hour
 
 // sighting is a life of a peer that has tried to link while another one was linked.
@@ -99,8 +103,8 @@ func (p *peer) noteLife(life []byte, from string, now time.Duration) {
 	}
 }
 
-// describeCopy says that a copy of the peer has run beside it, or nothing. A server that restarts can also meet the link of its
-// earlier life, but that life is not heard afterwards, and its link soon ends.
+// describeCopy says that a copy of the peer has run beside it, or nothing. A server that restarts can also meet the
+// link of its earlier life, but that life is not heard afterwards, and its link soon ends.
 func (p *peer) describeCopy(now time.Duration) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -129,10 +133,13 @@ func (s *Server) describeCopies(reply *wire.StatusReply) {
 	}
 }
 
-// publicStatus is wire.PublicStatus without a warning for copies. It has no topics, so its reader would call a sound cluster degraded.
+// publicStatus is wire.PublicStatus without a warning for copies. It has no topics, so its reader would call a sound
+// cluster degraded.
 func publicStatus(all *wire.StatusReply) *wire.StatusReply {
 	public := wire.PublicStatus(all)
-	if !slices.ContainsFunc(all.WarningTopics, func(topic string) bool { return !strings.HasPrefix(topic, copyTopic) }) {
+	if !slices.ContainsFunc(all.WarningTopics, func(topic string) bool {
+		return !strings.HasPrefix(topic, copyTopic)
+	}) {
 		public.Warnings = nil
 	}
 	return public

@@ -14,8 +14,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// The duty passes from bob to cy while the leader is killed. Each is mentioned by exactly the messages of their turn, also after an
-// edit and a restart of all servers.
+// The duty passes from bob to cy while the leader is killed. Each is mentioned by exactly the messages of their turn,
+// also after an edit and a restart of all servers.
 func TestUserGroupChangesWhileTheLeaderDies(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

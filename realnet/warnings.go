@@ -11,7 +11,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// warnings are what parleyd status says of this server beside the state of its replica. Each has a topic, and lasts until it is ended.
+// warnings are what parleyd status says of this server beside the state of its replica. Each has a topic, and lasts
+// until it is ended.
 type warnings struct {
 	mu      sync.Mutex
 	byTopic map[string]string
@@ -29,7 +30,8 @@ func (w *warnings) set(topic, text string) (begins bool) {
 	if w.byTopic == nil {
 		w.byTopic = map[string]string{}
 	}
-	w.byTopic[topic] = strings.ToValidUTF8(text, "?") // it may hold a path, and a status with other bytes cannot be sent
+	// it may hold a path, and a status with other bytes cannot be sent
+	w.byTopic[topic] = strings.ToValidUTF8(text, "?")
 	return !had
 }
 
@@ -44,23 +46,23 @@ func (w *warnings) list() (topics, texts []string) {
 	return topics, texts
 }
 
-// addClusterWarning puts a warning of the leader into its status. The topic is the cluster's, so the next leader does not tell
-// administrators again.
+// addClusterWarning puts a warning of the leader into its status. The topic is the cluster's, so the next leader does
+// not tell administrators again.
 func addClusterWarning(reply *wire.StatusReply, topic, text string) {
 	reply.WarningTopics = append(reply.WarningTopics, "cluster "+topic)
 	reply.Warnings = append(reply.Warnings, text)
 }
 
-// warn puts text into the server's status, and logs it if the topic had no warning. An empty text ends the topic's warning.
-// The text says what is wrong and what to do; status puts the server's name before it.
+// warn puts text into the server's status, and logs it if the topic had no warning. An empty text ends the topic's
+// warning. The text says what is wrong and what to do; status puts the server's name before it.
 func (s *Server) warn(topic, text string) {
 	if s.warnings.set(topic, text) {
 		s.log.Warn(text)
 	}
 }
 
-// A device that has seen a history which the cluster lacks says that the cluster went back in time. It may lie, so its report is no
-// warning: status names its account, and the operator judges.
+// A device that has seen a history which the cluster lacks says that the cluster went back in time. It may lie, so its
+// report is no warning: status names its account, and the operator judges.
 const (
 	reportsLast = 7 * 24 * time.Hour
 	maxReports  = 100 // accounts; the oldest report goes

@@ -13,8 +13,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// notifier hands notifications to push services and reads the wall clock, as the replica decides (core/replica/internal/notify).
-// Nothing here waits in the loop, and no error here stops the server.
+// notifier hands notifications to push services and reads the wall clock, as the replica decides
+// (core/replica/internal/notify). Nothing here waits in the loop, and no error here stops the server.
 type notifier struct {
 	server *Server
 	sender *webpush.Sender
@@ -42,7 +42,8 @@ func newNotifier(s *Server) *notifier {
 	return n
 }
 
-// close cancels all requests, and waits for their goroutines. The loop has ended. The next leader sends what was not accepted.
+// close cancels all requests, and waits for their goroutines. The loop has ended. The next leader sends
+// what was not accepted.
 func (n *notifier) close() {
 	n.stop()
 	n.working.Wait()
@@ -77,7 +78,8 @@ func (n *notifier) send(job replica.Notification) {
 	n.server.post(happening{input: done})
 }
 
-// isNews says whether to log an outcome: a service's failure once in logfilter.Age, and the first success after each such line.
+// isNews says whether to log an outcome: a service's failure once in logfilter.Age, and the first success
+// after each such line.
 func (n *notifier) isNews(service string, outcome replica.NotificationOutcome, now time.Duration) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -107,14 +109,15 @@ func describeWebPush(reply *wire.StatusReply, st *replica.WebPushStatus) {
 				"If the old cluster never runs again, run parleyd confirm-restore")
 			return
 		case s.FailingFor >= warnOfPushAfter:
-			warn("push service "+s.Name, fmt.Sprintf("the push service %s has accepted no notification for %d minutes: %s. parleyd status says what to check",
-				s.Name, s.FailingFor/time.Minute, s.Failure))
+			warn("push service "+s.Name,
+				fmt.Sprintf("the push service %s has accepted no notification for %d minutes: %s. parleyd status says what to check",
+					s.Name, s.FailingFor/time.Minute, s.Failure))
 		}
 	}
 }
 
-// withValidKey takes the public key out of a Subscribe if it is no point of P-256. The replica knows no curves, and refuses
-// a subscription without a key.
+// withValidKey takes the public key out of a Subscribe if it is no point of P-256. The replica knows no curves, and
+// refuses a subscription without a key.
 func withValidKey(cmd chat.Command) chat.Command {
 	if s, ok := cmd.(chat.Subscribe); ok && !webpush.ValidKey(s.PublicKey) {
 		s.PublicKey = ""

@@ -9,7 +9,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// The leader warns of a service with subscriptions that has failed for 15 minutes, and once of a restore that is not confirmed.
+// The leader warns of a service with subscriptions that has failed for 15 minutes, and once of a restore
+// that is not confirmed.
 func TestWebPushWarnings(t *testing.T) {
 	services := []replica.ServiceStatus{
 		{Name: "Apple", Subscriptions: 1, FailingFor: 15 * time.Minute, Failure: "why"},
@@ -21,10 +22,13 @@ func TestWebPushWarnings(t *testing.T) {
 		status replica.WebPushStatus
 		want   []string
 	}{
-		"failing":           {wire.Role_ROLE_LEADER, replica.WebPushStatus{Services: services}, []string{"cluster push service Apple"}},
-		"a follower":        {wire.Role_ROLE_FOLLOWER, replica.WebPushStatus{Services: services}, nil},
-		"off":               {wire.Role_ROLE_LEADER, replica.WebPushStatus{Off: true, Unconfirmed: true, Services: services}, nil},
-		"restored":          {wire.Role_ROLE_LEADER, replica.WebPushStatus{Unconfirmed: true, Services: services}, []string{"cluster notifications unconfirmed"}},
+		"failing": {wire.Role_ROLE_LEADER, replica.WebPushStatus{Services: services},
+			[]string{"cluster push service Apple"}},
+		"a follower": {wire.Role_ROLE_FOLLOWER, replica.WebPushStatus{Services: services}, nil},
+		"off": {wire.Role_ROLE_LEADER,
+			replica.WebPushStatus{Off: true, Unconfirmed: true, Services: services}, nil},
+		"restored": {wire.Role_ROLE_LEADER, replica.WebPushStatus{Unconfirmed: true, Services: services},
+			[]string{"cluster notifications unconfirmed"}},
 		"restored, no user": {wire.Role_ROLE_LEADER, replica.WebPushStatus{Unconfirmed: true}, nil},
 	} {
 		reply := &wire.StatusReply{Role: c.role}
@@ -58,7 +62,9 @@ func TestTimeZones(t *testing.T) {
 	for month, want := range map[time.Month][2]int{time.January: {60, -210}, time.July: {120, -150}} {
 		date := time.Date(2025, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 		got := zones.read(replica.ClockQuery{Zones: names}, func() int64 { return date })
-		if got.Date != date || !slices.Equal(got.Offsets, []replica.ZoneOffset{{Zone: names[1], Minutes: want[0]}, {Zone: names[5], Minutes: want[1]}}) {
+		if got.Date != date || !slices.Equal(
+			got.Offsets, []replica.ZoneOffset{{Zone: names[1], Minutes: want[0]}, {Zone: names[5], Minutes: want[1]}},
+		) {
 			t.Errorf("in %s: %+v", month, got)
 		}
 	}

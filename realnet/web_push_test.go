@@ -102,7 +102,8 @@ func (c *pushCluster) browser(p *realnettest.Person, at *pushtest.Service) (*pus
 	c.t.Helper()
 	key := c.do(p, chat.AskPushKey{}, chat.OK).Label
 	d := at.NewDevice(key)
-	return d, chat.Subscribe{Endpoint: d.Endpoint, PublicKey: d.PublicKey, Auth: d.Auth, ServerKey: key, Page: pageOrigin}
+	return d, chat.Subscribe{Endpoint: d.Endpoint, PublicKey: d.PublicKey, Auth: d.Auth,
+		ServerKey: key, Page: pageOrigin}
 }
 
 func (c *pushCluster) subscribe(p *realnettest.Person) *pushtest.Device {
@@ -112,8 +113,8 @@ func (c *pushCluster) subscribe(p *realnettest.Person) *pushtest.Device {
 	return d
 }
 
-// wantOnly waits until nothing is left to send, and demands that the device has got this text and no other. It may have got it twice.
-// The test must not have called Next.
+// wantOnly waits until nothing is left to send, and demands that the device has got this text and no other. It may have
+// got it twice. The test must not have called Next.
 func (c *pushCluster) wantOnly(d *pushtest.Device, text string) {
 	c.t.Helper()
 	bodies := []string{d.Next(c.t).Body}
@@ -147,9 +148,11 @@ func TestBadSubscriptionsAreRefused(t *testing.T) {
 	}{
 		{func(s *chat.Subscribe) { s.Endpoint = other.Origin + "/push" }, chat.PushHost, other.Origin},
 		{func(s *chat.Subscribe) { s.Endpoint = "https://" + otherHost + "/push" }, chat.PushHost, otherHost},
-		{func(s *chat.Subscribe) { s.Endpoint = c.service.Origin + "@" + otherHost + "/push" }, chat.BadSubscription, "endpoint"},
+		{func(s *chat.Subscribe) { s.Endpoint = c.service.Origin + "@" + otherHost + "/push" },
+			chat.BadSubscription, "endpoint"},
 		{func(s *chat.Subscribe) { s.Endpoint += strings.Repeat("x", 2000) }, chat.BadSubscription, "endpoint"},
-		{func(s *chat.Subscribe) { s.PublicKey = "\x04" + strings.Repeat("\x01", 64) }, chat.BadSubscription, "keys"}, // not on the curve
+		// not on the curve
+		{func(s *chat.Subscribe) { s.PublicKey = "\x04" + strings.Repeat("\x01", 64) }, chat.BadSubscription, "keys"},
 		{func(s *chat.Subscribe) { s.Auth = s.Auth[1:] }, chat.BadSubscription, "keys"},
 		{func(s *chat.Subscribe) { s.ServerKey = s.ServerKey[1:] }, chat.BadSubscription, "server-key"},
 		{func(s *chat.Subscribe) { s.Page = "javascript:alert(1)" }, chat.BadSubscription, "page"},
@@ -175,7 +178,8 @@ func TestPushFailuresShowNoSecrets(t *testing.T) {
 		Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))}))
 	d := c.subscribe(c.bob)
 	other := pushtest.Start(t)
-	c.service.AnswerAll(pushtest.Answer{Status: http.StatusTemporaryRedirect, Header: http.Header{"Location": {other.Origin}}, Body: d.Endpoint})
+	c.service.AnswerAll(pushtest.Answer{Status: http.StatusTemporaryRedirect,
+		Header: http.Header{"Location": {other.Origin}}, Body: d.Endpoint})
 	c.ask(c.bob, replica.TryNotify{}, string(replica.PushFailed))
 	why := c.ask(c.bob, replica.TryNotify{}, string(replica.PushFailed)).Why
 	status := c.Status(0)
@@ -196,10 +200,15 @@ func TestPushFailuresShowNoSecrets(t *testing.T) {
 			t.Errorf("the log has %q %d times, want once", line, n)
 		}
 	}
-	secrets := []string{filepath.Base(d.Endpoint), d.PublicKey, d.Auth, replayed(t, inputs).Machine.Chat().WebPush().Key.Private}
-	for place, text := range map[string]string{"the log": log.String(), "the status": status.String(), "the answer to another account": toAda} {
+	secrets := []string{filepath.Base(d.Endpoint), d.PublicKey, d.Auth,
+		replayed(t, inputs).Machine.Chat().WebPush().Key.Private}
+	for place, text := range map[string]string{
+		"the log": log.String(), "the status": status.String(), "the answer to another account": toAda,
+	} {
 		for i, secret := range secrets {
-			for _, notation := range []string{secret, hex.EncodeToString([]byte(secret)), base64.RawURLEncoding.EncodeToString([]byte(secret))} {
+			for _, notation := range []string{
+				secret, hex.EncodeToString([]byte(secret)), base64.RawURLEncoding.EncodeToString([]byte(secret)),
+			} {
 				if strings.Contains(text, notation) {
 					t.Errorf("%s has secret %d, as %q", place, i, notation)
 				}
@@ -208,7 +217,8 @@ func TestPushFailuresShowNoSecrets(t *testing.T) {
 	}
 }
 
-// A live feed hears that another device has changed the settings. A feed as released clients ask for it gets only its events.
+// A live feed hears that another device has changed the settings. A feed as released clients ask for it
+// gets only its events.
 func TestNotifyChangedReachesOnlyLiveFeeds(t *testing.T) {
 	c := startPush(t, memory(realnettest.Options{Size: 1}))
 	stream, err := realnettest.Dial(c.Addresses()[0])
@@ -221,13 +231,18 @@ func TestNotifyChangedReachesOnlyLiveFeeds(t *testing.T) {
 		released = 2
 	)
 	err = errors.Join(stream.Send(&wire.ClientFrame{Attaches: []*wire.Attach{
-		wire.EncodeAttach(&replica.Attach{Sub: live, Device: c.bob.Device, Level: chat.Teams, Live: true}, c.bob.Secrets.Device),
-		wire.EncodeAttach(&replica.Attach{Sub: released, Device: c.bob.Device, Rooms: true, Reads: true}, c.bob.Secrets.Device),
-	}}), stream.Await(c.ctx, func(a []replica.Attached, _ []replica.Push, _ []replica.Closing) bool { return len(a) == 2 }))
+		wire.EncodeAttach(&replica.Attach{Sub: live, Device: c.bob.Device, Level: chat.Teams, Live: true},
+			c.bob.Secrets.Device),
+		wire.EncodeAttach(&replica.Attach{Sub: released, Device: c.bob.Device, Rooms: true, Reads: true},
+			c.bob.Secrets.Device),
+	}}), stream.Await(c.ctx, func(a []replica.Attached, _ []replica.Push, _ []replica.Closing) bool {
+		return len(a) == 2
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.do(c.device(chat.Login{Name: "bob"}, "bob"), chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: true}}, chat.OK)
+	c.do(c.device(chat.Login{Name: "bob"}, "bob"),
+		chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: true}}, chat.OK)
 	c.ada.Say(t, "bob", "last")
 	var changed []uint64
 	err = stream.Await(c.ctx, func(_ []replica.Attached, pushes []replica.Push, _ []replica.Closing) bool {
@@ -242,18 +257,20 @@ func TestNotifyChangedReachesOnlyLiveFeeds(t *testing.T) {
 		}
 		return last == 2
 	})
-	if err != nil || !slices.Equal(changed, []uint64{live}) || !c.ask(c.bob, replica.ShowNotify{}, "").Notify.Settings.HideText {
+	if err != nil || !slices.Equal(changed, []uint64{live}) ||
+		!c.ask(c.bob, replica.ShowNotify{}, "").Notify.Settings.HideText {
 		t.Errorf("the feeds %v were told, want only %d and the new setting; %v", changed, live, err)
 	}
 }
 
-// A mention is sent, also after a failure, and with a text that is longer than a payload. What came before the subscription, and what
-// mentions nobody, is not. The input log replays all that.
+// A mention is sent, also after a failure, and with a text that is longer than a payload. What came before the
+// subscription, and what mentions nobody, is not. The input log replays all that.
 func TestPushOfAMention(t *testing.T) {
 	tier.Slow(t)
 	inputs := t.TempDir()
 	c := startPush(t, realnettest.Options{Size: 1, Diary: func(int) realnet.Diary { return diary.New(inputs) }})
-	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyPause, Settings: chat.NotifySettings{PausedUntil: 1}}, chat.OK) // the clock must say that it is over
+	// the clock must say that it is over
+	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyPause, Settings: chat.NotifySettings{PausedUntil: 1}}, chat.OK)
 	c.ada.Say(t, "bob", "before the subscription")
 	d := c.subscribe(c.bob)
 	d.Answer(pushtest.Answer{Status: http.StatusInternalServerError})
@@ -264,19 +281,24 @@ func TestPushOfAMention(t *testing.T) {
 	d.Next(t)
 	p := d.Next(t)
 	c.settle()
-	link := fmt.Sprintf("%s/?account=%d#/c/%d/%d", pageOrigin, c.ask(c.bob, replica.Whoami{}, "").Identity.UID, sent.Conversation, sent.Seq)
-	isShortenedMention := p.Title == "ada in #general" && strings.HasPrefix(p.Body, text[:105]) && len(p.Body) < len(text)
+	link := fmt.Sprintf("%s/?account=%d#/c/%d/%d",
+		pageOrigin, c.ask(c.bob, replica.Whoami{}, "").Identity.UID, sent.Conversation, sent.Seq)
+	isShortenedMention := p.Title == "ada in #general" && strings.HasPrefix(p.Body, text[:105]) &&
+		len(p.Body) < len(text)
 	if !isShortenedMention || p.Navigate != link || p.Badge != 2 || d.Requests() != 2 {
-		t.Errorf("the second of %d requests is %+v; want the mention, shortened, with %s and the badge 2", d.Requests(), p, link)
+		t.Errorf("the second of %d requests is %+v; want the mention, shortened, with %s and the badge 2",
+			d.Requests(), p, link)
 	}
-	if s := c.Status(0).GetWebPush().GetServices(); len(s) != 1 || s[0].Accepted != 1 || s[0].Failed != 1 || s[0].Failure != "" {
+	if s := c.Status(0).GetWebPush().GetServices(); len(s) != 1 || s[0].Accepted != 1 || s[0].Failed != 1 ||
+		s[0].Failure != "" {
 		t.Errorf("the status is %v", s)
 	}
 	c.Close()
 	replayed(t, inputs)
 }
 
-// A mention arrives although one leader dies before it is due, and the next one stops while the push service has not answered.
+// A mention arrives although one leader dies before it is due, and the next one stops while the push
+// service has not answered.
 func TestPushSurvivesLeaders(t *testing.T) {
 	tier.Slow(t)
 	c := startPush(t, realnettest.Options{})
@@ -350,7 +372,8 @@ func TestPushWaitsInQuietHours(t *testing.T) {
 	quiet := c.subscribe(c.bob)
 	awake := c.subscribe(c.ada)
 	there := time.Now().UTC().Add(5*time.Hour + 45*time.Minute)
-	hours := chat.NotifySettings{QuietFrom: (there.Hour() + 23) % 24 * 60, QuietTo: (there.Hour() + 2) % 24 * 60, Zone: "Asia/Kathmandu"}
+	hours := chat.NotifySettings{QuietFrom: (there.Hour() + 23) % 24 * 60, QuietTo: (there.Hour() + 2) % 24 * 60,
+		Zone: "Asia/Kathmandu"}
 	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyQuiet, Settings: hours}, chat.OK)
 	hours.Zone = "UTC"
 	c.do(c.ada, chat.SetNotify{Parts: chat.NotifyQuiet, Settings: hours}, chat.OK)
@@ -366,13 +389,15 @@ func TestPushWaitsInQuietHours(t *testing.T) {
 	c.wantOnly(quiet, "at night")
 }
 
-// A backup has the key, the subscriptions, the settings and what waits. The restored cluster warns, and sends only once it is confirmed.
+// A backup has the key, the subscriptions, the settings and what waits. The restored cluster warns, and sends only once
+// it is confirmed.
 func TestPushAfterARestore(t *testing.T) {
 	tier.Slow(t)
 	c := startPush(t, realnettest.Options{Size: 1})
 	d := c.subscribe(c.bob)
 	c.do(c.bob, chat.SetNotifyLevel{In: chat.Where{Name: chat.General}, Level: chat.NotifyEverything}, chat.OK)
-	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyQuiet, Settings: chat.NotifySettings{Zone: "America/St_Johns", OffsetMin: -210}}, chat.OK)
+	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyQuiet,
+		Settings: chat.NotifySettings{Zone: "America/St_Johns", OffsetMin: -210}}, chat.OK)
 	c.ada.Say(t, chat.General, "in the backup")
 	want := *c.ask(c.bob, replica.ShowNotify{}, "").Notify
 	epoch := c.restore()
@@ -389,7 +414,8 @@ func TestPushAfterARestore(t *testing.T) {
 	outside, err := realnet.ReadOutside(c.ctx, c.Dir(0))
 	if st := c.Status(0); err != nil || !outside.PushInherited || c.service.Connections() != 0 ||
 		!slices.Contains(st.GetWarningTopics(), "cluster notifications unconfirmed") {
-		t.Errorf("unconfirmed: %d connections, the warnings %q, %+v, %v", c.service.Connections(), st.GetWarnings(), outside, err)
+		t.Errorf("unconfirmed: %d connections, the warnings %q, %+v, %v",
+			c.service.Connections(), st.GetWarnings(), outside, err)
 	}
 	c.operate(0, chat.ConfirmRestore{Epoch: epoch})
 	c.wantOnly(d, "in the backup")
@@ -414,7 +440,9 @@ func (c *pushCluster) restore() (epoch uint64) {
 	if c.Birth, err = b.Birth("restored", c.Birth.Members); err != nil {
 		c.t.Fatal(err)
 	}
-	if err := errors.Join(os.RemoveAll(c.Dir(0)), b.Restore(c.Dir(0), realnet.Home{Birth: c.Birth, ID: 1, Listen: c.Addresses()[0]})); err != nil {
+	if err := errors.Join(
+		os.RemoveAll(c.Dir(0)), b.Restore(c.Dir(0), realnet.Home{Birth: c.Birth, ID: 1, Listen: c.Addresses()[0]}),
+	); err != nil {
 		c.t.Fatal(err)
 	}
 	c.Restart(0)

@@ -14,9 +14,9 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// Whole is all that a server holds that does not run. Its rows are behind its log, and it may have acknowledged the last
-// entries without a word in its store that they were committed. So they are all applied, in a copy: in the server's own
-// store that would be a promise which the other servers know nothing of.
+// Whole is all that a server holds that does not run. Its rows are behind its log, and it may have acknowledged the
+// last entries without a word in its store that they were committed. So they are all applied, in a copy: in the
+// server's own store that would be a promise which the other servers know nothing of.
 type Whole struct {
 	Home      *Home
 	Store     *sqlite.Store     // the copy
@@ -25,10 +25,12 @@ type Whole struct {
 	Committed raft.Index        // how far the server knew its log to be committed
 }
 
-var errNoDataYet = errors.New("this server is new, and has not got the cluster's data yet: use the directory of another")
+var errNoDataYet = errors.New(
+	"this server is new, and has not got the cluster's data yet: use the directory of another",
+)
 
-// ReadWhole gives look all that the server in dir holds, and changes nothing there. The copy is made in a new directory in
-// scratch, which is removed again; empty is the one for temporary files.
+// ReadWhole gives look all that the server in dir holds, and changes nothing there. The copy is made in a new directory
+// in scratch, which is removed again; empty is the one for temporary files.
 func ReadWhole(ctx context.Context, dir, scratch string, look func(*Whole) error) (err error) {
 	return readWhole(ctx, dir, scratch, sqlite.Copy, look)
 }
@@ -39,7 +41,10 @@ func ReadWholeRunning(ctx context.Context, dir, scratch string, look func(*Whole
 	return readWhole(ctx, dir, scratch, sqlite.CopyRunning, look)
 }
 
-func readWhole(ctx context.Context, dir, scratch string, copyStore func(ctx context.Context, dir, to string) error, look func(*Whole) error) (err error) {
+func readWhole(
+	ctx context.Context, dir, scratch string, copyStore func(ctx context.Context, dir, to string) error,
+	look func(*Whole) error,
+) (err error) {
 	h, err := LoadHome(dir)
 	if err != nil {
 		return err

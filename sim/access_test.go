@@ -11,7 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Under faults, takeovers replace devices, and guests are removed and reach their daily limit. The model and the judge agree with the servers.
+// Under faults, takeovers replace devices, and guests are removed and reach their daily limit. The model and the judge
+// agree with the servers.
 func TestTakeoversAndGuestUploads(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	for mark, fits := range map[Mark]func(*Plan) bool{

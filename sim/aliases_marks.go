@@ -331,5 +331,6 @@ const (
 	ListContinued    = workload.ListContinued
 )
 
-// Outdated is never made: no version stops at an entry that it does not know. Programs written against 0423539 may name it.
+// Outdated is never made: no version stops at an entry that it does not know. Programs written against
+// 0423539 may name it.
 const Outdated Mark = "older version stopped at an entry of a newer one"

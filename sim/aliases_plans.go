@@ -219,7 +219,8 @@ const (
 	OnlyVisible  = plan.OnlyVisible
 )
 
-// Certificate is the half of the checker "history" that believes the positions that clients were told. See Options.Without.
+// Certificate is the half of the checker "history" that believes the positions that clients were told. See
+// Options.Without.
 const (
 	Certificate = check.Certificate
 )

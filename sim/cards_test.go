@@ -26,13 +26,15 @@ func thirdMessage() Watch {
 	}}
 }
 
-// Shrinking removes the moves of a crowd, the small plan fails again when it is read from a file, and its card lists the whole log.
+// Shrinking removes the moves of a crowd, the small plan fails again when it is read from a file, and its card lists
+// the whole log.
 func TestCrowdShrinksToACardWithTheWholeLog(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	o := Options{Checks: []Check{{Name: "third-message", Begin: thirdMessage}}}
-	s := Shrink(ShrinkOptions{Options: o, Plan: Plan{Format: 1, Profile: Lite, Seed: 1, Voters: 1, Clients: 1, Chaos: plan.Span(time.Second),
-		Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []plan.Op{{ID: 1, Kind: "crowd"}}}})
+	s := Shrink(ShrinkOptions{Options: o,
+		Plan: Plan{Format: 1, Profile: Lite, Seed: 1, Voters: 1, Clients: 1, Chaos: plan.Span(time.Second),
+			Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []plan.Op{{ID: 1, Kind: "crowd"}}}})
 	small, err := o.ReadPlan(bytes.NewReader(s.Now.Plan.Encode()))
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +47,9 @@ func TestCrowdShrinksToACardWithTheWholeLog(t *testing.T) {
 	if was, now := s.Was.Stats.Committed, s.Now.Stats.Committed; now > 20 || 3*now > 2*was {
 		t.Errorf("%d of %d entries are left:\n%s", now, was, card)
 	}
-	for _, want := range []string{"got     3\n", "want    2\n", "moves of a crowd", "the whole log", "   entry 1: ", "* entry "} {
+	for _, want := range []string{
+		"got     3\n", "want    2\n", "moves of a crowd", "the whole log", "   entry 1: ", "* entry ",
+	} {
 		if !strings.Contains(card, want) {
 			t.Errorf("nothing says %q:\n%s", want, card)
 		}
@@ -62,14 +66,16 @@ func TestCardsUseWords(t *testing.T) {
 		texts = append(texts, describe.Query(q))
 	}
 	for _, text := range texts {
-		if text == "" || strings.Contains(text, "chat.") || strings.Contains(text, "replica.") || strings.Contains(text, "%!") {
+		if text == "" || strings.Contains(text, "chat.") || strings.Contains(text, "replica.") ||
+			strings.Contains(text, "%!") {
 			t.Errorf("%q is not in words", text)
 		}
 	}
 	a := replica.ListMessages{Kind: replica.Pins, In: chat.Where{Name: "#ops", ID: 7}}
 	b := a
 	b.In.ID = 0
-	want := `got: in id 7; in full: {kind pins, in {name "#ops", id 7}}` + "\n" + `expected: in id 0; in full: {kind pins, in {name "#ops"}}`
+	want := `got: in id 7; in full: {kind pins, in {name "#ops", id 7}}` + "\n" +
+		`expected: in id 0; in full: {kind pins, in {name "#ops"}}`
 	if got := describe.Mismatch(a, b); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}

@@ -10,11 +10,13 @@ import (
 	"parley/sim/plan"
 )
 
-// Under faults, people add, use and remove custom emoji, and the model agrees with the servers. Worlds run until each case is met.
+// Under faults, people add, use and remove custom emoji, and the model agrees with the servers. Worlds
+// run until each case is met.
 func TestCustomEmojiUnderFaults(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
-	unmet := []Mark{coverage.EmojiAdded, coverage.EmojiForbidden, coverage.EmojiNameTaken, coverage.EmojiGiven, coverage.EmojiKept,
+	unmet := []Mark{coverage.EmojiAdded, coverage.EmojiForbidden, coverage.EmojiNameTaken, coverage.EmojiGiven,
+		coverage.EmojiKept,
 		coverage.EmojiRemoved, coverage.EmojiOutlivedAdder}
 	for seed, left := uint64(0), 60; left > 0 && len(unmet) > 0; seed++ {
 		p := Generate(seed, Std)

@@ -6,7 +6,9 @@ import (
 )
 
 func readDegraded(conditions string) (Plan, error) {
-	return ReadPlan(strings.NewReader(`{"chaos": "1s", "ops": [{"client": 0, "op": "send"}], "degraded": {` + conditions + `}}`))
+	return ReadPlan(
+		strings.NewReader(`{"chaos": "1s", "ops": [{"client": 0, "op": "send"}], "degraded": {` + conditions + `}}`),
+	)
 }
 
 // A cluster makes progress at each edge of the operating envelope, and at all edges together.
@@ -38,7 +40,9 @@ func TestOperatingEnvelope(t *testing.T) {
 
 // Nothing is promised outside the envelope, so such a plan is rejected.
 func TestConditionsOutsideTheEnvelopeAreRejected(t *testing.T) {
-	for _, conditions := range []string{`"syncs": ["6s"]`, `"round_trip": "2s"`, `"rate": 1`, `"loss_ppm": 200000`, `"incident": "fire"`} {
+	for _, conditions := range []string{
+		`"syncs": ["6s"]`, `"round_trip": "2s"`, `"rate": 1`, `"loss_ppm": 200000`, `"incident": "fire"`,
+	} {
 		if _, err := readDegraded(conditions); err == nil || !strings.Contains(err.Error(), "degraded: ") {
 			t.Errorf("%s: got %v", conditions, err)
 		}

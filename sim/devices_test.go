@@ -34,7 +34,9 @@ func TestDevicesUnderFaults(t *testing.T) {
 		}
 	}
 	t.Logf("%5d worlds: too many refusals for the judge to pass them", vacuous)
-	for _, m := range []Mark{coverage.DevicesListed, coverage.DeviceEnded, coverage.ResetLinkUsed, coverage.ResetLinkRefused} {
+	for _, m := range []Mark{
+		coverage.DevicesListed, coverage.DeviceEnded, coverage.ResetLinkUsed, coverage.ResetLinkRefused,
+	} {
 		t.Logf("%5d worlds: %s", met[m], m)
 	}
 }

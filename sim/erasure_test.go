@@ -29,7 +29,9 @@ func TestErasureUnderFaults(t *testing.T) {
 			met[m]++
 		}
 	}
-	ofErasure := regexp.MustCompile("eras|sweep|purge|report|retention|messages expired|reply outlives|removed by|room deleted|after more than a day|action listed")
+	ofErasure := regexp.MustCompile(
+		"eras|sweep|purge|report|retention|messages expired|reply outlives|removed by|room deleted|after more than a day|action listed",
+	)
 	for _, m := range slices.Sorted(maps.Keys(met)) {
 		if ofErasure.MatchString(string(m)) {
 			t.Logf("%5d worlds: %s", met[m], m)
@@ -38,7 +40,8 @@ func TestErasureUnderFaults(t *testing.T) {
 	t.Logf("the last seed was %d", seed-1)
 }
 
-// One feed shows an edit whose author it does not name, and a later one shows that event as erased. The judge takes them for the same.
+// One feed shows an edit whose author it does not name, and a later one shows that event as erased. The judge takes
+// them for the same.
 func TestEditWithoutAuthorMayBeErasedLater(t *testing.T) {
 	t.Parallel()
 	if r := Run(withUniqueIdentifiers(1355734503, Lite)); r.Failure != nil {

@@ -6,7 +6,8 @@ import (
 	"parley/internal/tier"
 )
 
-// A server that gets one entry at a time needs over a minute to catch up. It serves a download then, and the world waits for that.
+// A server that gets one entry at a time needs over a minute to catch up. It serves a download then, and the world
+// waits for that.
 func TestDownloadFromAServerFarBehind(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
@@ -15,7 +16,8 @@ func TestDownloadFromAServerFarBehind(t *testing.T) {
 	}
 }
 
-// In this world the log is so short that a server needs one snapshot after another. It takes an upload once the load ends.
+// In this world the log is so short that a server needs one snapshot after another. It takes an upload
+// once the load ends.
 func TestUploadAtAServerThatTheLoadOutruns(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()

@@ -38,7 +38,8 @@ func TestImportsAndPostsUnderFaults(t *testing.T) {
 	t.Logf("the last seed was %d", seed-1)
 }
 
-// An import makes an account while somebody logs in to it. No password opens it, so that person gives up, and the world ends.
+// An import makes an account while somebody logs in to it. No password opens it, so that person gives up,
+// and the world ends.
 func TestLoginMeetsAnImportedAccount(t *testing.T) {
 	t.Parallel()
 	if r := Run(withUniqueIdentifiers(1621121563, Lite)); r.Failure != nil {

@@ -13,15 +13,18 @@ import (
 	"parley/sim/plan"
 )
 
-// withUniqueIdentifiers is the plan of a seed without collisions and jobs, for a test that needs one certain course of events.
+// withUniqueIdentifiers is the plan of a seed without collisions and jobs, for a test that needs one
+// certain course of events.
 func withUniqueIdentifiers(seed uint64, profile Profile) Plan {
 	p, _ := Generate(seed, profile).Without("few-identifiers", string(world.MeetJob))
 	return p
 }
 
-// onlyJob is a plan in which nothing else happens. Its seed draws the short log, with which a catch-up needs a snapshot.
+// onlyJob is a plan in which nothing else happens. Its seed draws the short log, with which a catch-up
+// needs a snapshot.
 func onlyJob(kind int) Plan {
-	return Plan{Seed: 1, Voters: 4, Chaos: 1, Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Faults: []Fault{{ID: 1, Kind: world.MeetJob, Arg: uint64(kind)}}}
+	return Plan{Seed: 1, Voters: 4, Chaos: 1, Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(),
+		Faults: []Fault{{ID: 1, Kind: world.MeetJob, Arg: uint64(kind)}}}
 }
 
 // Each kind of job has stages that are held back, and passes all checkers.
@@ -44,10 +47,14 @@ func TestCardTellsThePastOfWhatItNames(t *testing.T) {
 	t.Parallel()
 	// complain fails at the first file for a bucket, notification or installed snapshot.
 	complain := func(m world.Moment) string {
-		if i := slices.IndexFunc(m.Out.FileJobs, func(j replica.FileJob) bool { return j.Kind == replica.PutInBucket }); i >= 0 {
+		if i := slices.IndexFunc(m.Out.FileJobs, func(j replica.FileJob) bool {
+			return j.Kind == replica.PutInBucket
+		}); i >= 0 {
 			return describe.FileJob(&m.Out.FileJobs[i])
 		}
-		if i := slices.IndexFunc(m.Out.Notifications, func(n replica.Notification) bool { return n.Content.Kind == replica.OfMessage }); i >= 0 {
+		if i := slices.IndexFunc(m.Out.Notifications, func(n replica.Notification) bool {
+			return n.Content.Kind == replica.OfMessage
+		}); i >= 0 {
 			return describe.Notification(&m.Out.Notifications[i])
 		}
 		if slices.ContainsFunc(m.Out.Notes, func(n replica.Note) bool { return n.Kind == replica.SnapshotInstalled }) {
@@ -70,14 +77,17 @@ func TestCardTellsThePastOfWhatItNames(t *testing.T) {
 			}
 			return ""
 		}}
-		failed := Options{Checks: []Check{{Name: "own", Begin: func() world.Watch { return watch }}}}.Case(onlyJob(c.job))
+		failed := Options{Checks: []Check{{Name: "own",
+			Begin: func() world.Watch { return watch }}}}.Case(onlyJob(c.job))
 		if failed.Result.Failure == nil {
 			t.Errorf("job %d never comes to %q", c.job, c.about)
 			continue
 		}
 		card := Card(&failed)
 		for _, want := range c.want {
-			if !slices.ContainsFunc(strings.Split(card, "\n"), func(l string) bool { return strings.HasPrefix(l, "past ") && strings.Contains(l, want) }) {
+			if !slices.ContainsFunc(strings.Split(card, "\n"), func(l string) bool {
+				return strings.HasPrefix(l, "past ") && strings.Contains(l, want)
+			}) {
 				t.Errorf("no line of the past says %q:\n%s", want, card)
 			}
 		}

@@ -50,7 +50,9 @@ func (p *played) copies(body string, at int64) string {
 	var all []string
 	for _, server := range []string{"n1", "n2", "n3"} {
 		l := p.logAt(server, at)
-		switch i := slices.IndexFunc(l.entries, func(e playedEntry) bool { return e.C >= 0 && p.Calls[e.C].Body == body }); {
+		switch i := slices.IndexFunc(l.entries, func(e playedEntry) bool {
+			return e.C >= 0 && p.Calls[e.C].Body == body
+		}); {
 		case i < 0:
 			all = append(all, "-")
 		case l.entries[i].I > l.durable:
@@ -79,8 +81,8 @@ func (p *played) stepsOf(body string) []playedHop {
 	return steps
 }
 
-// whyNot says what speaks against some evidence, or returns "". Each part of it is the piece of a step that follows the one
-// before, and may end with " => " and the copies of the message at that step.
+// whyNot says what speaks against some evidence, or returns "". Each part of it is the piece of a step that follows the
+// one before, and may end with " => " and the copies of the message at that step.
 func (p *played) whyNot(body string, evidence []string) string {
 	steps := p.stepsOf(body)
 	for _, part := range evidence {
@@ -97,7 +99,8 @@ func (p *played) whyNot(body string, evidence []string) string {
 	return ""
 }
 
-// lessonEvidence has a row for each sentence of each lesson. A row without evidence is for an instruction, or a rule of Raft.
+// lessonEvidence has a row for each sentence of each lesson. A row without evidence is for an
+// instruction, or a rule of Raft.
 var lessonEvidence = map[string][]struct {
 	sentence string // its beginning
 	evidence []string
@@ -110,8 +113,10 @@ var lessonEvidence = map[string][]struct {
 		{"The lessons show", nil},
 	},
 	"next-leader": {
-		{"n1 is cut off for a moment", []string{"n1 is cut off", "ada sends it", "work again => - committed committed"}},
-		{"The leader responds once two", []string{"on disk at n2 and n3 => - committed disk", "acknowledgement from n2", "n2 crashes"}},
+		{"n1 is cut off for a moment",
+			[]string{"n1 is cut off", "ada sends it", "work again => - committed committed"}},
+		{"The leader responds once two",
+			[]string{"on disk at n2 and n3 => - committed disk", "acknowledgement from n2", "n2 crashes"}},
 		{"A new leader needs two", []string{"n1 asks for votes in a pre-vote, and n3 refuses => - disk committed"}},
 		{"As a result, n1 cannot win", []string{"n2 crashes", "n3 is elected for term 2", "The log of n3 has it"}},
 		{"The majority that stores", []string{"on disk at n2 and n3", "by n1 and n3"}},
@@ -120,8 +125,10 @@ var lessonEvidence = map[string][]struct {
 	"leader-dies": {
 		{"The leader replicates", []string{"n2, as leader", "n2 crashes", "n3 has got entry 5", "n1 has got entry 5"}},
 		{"The next leader has the message, but", []string{"n1 is elected for term 2 => disk disk disk",
-			"n1 adds an empty entry of its own, entry 6 of term 2", "n1 commits its own entry 6 of term 2 => committed disk disk"}},
-		{"ada cannot know", []string{"as its request 2", "n2 crashes", "again, to n1, still as its request 2", "acknowledgement"}},
+			"n1 adds an empty entry of its own, entry 6 of term 2",
+			"n1 commits its own entry 6 of term 2 => committed disk disk"}},
+		{"ada cannot know", []string{"as its request 2", "n2 crashes", "again, to n1, still as its request 2",
+			"acknowledgement"}},
 		{"The new leader recognizes", []string{"from n1, which recognizes the retry by its number", "feed of bob"}},
 		{"An entry from an earlier term", []string{"That commits all before it, and so entry 5 of term 1"}},
 		{"A retry keeps its number", []string{"still as its request 2", "repeats the recorded answer"}},
@@ -129,23 +136,30 @@ var lessonEvidence = map[string][]struct {
 	"minority-cut-off": {
 		{"The leader is cut off", []string{"n2 is elected for term 1", "n2 is cut off from the other servers"}},
 		{"It still writes", []string{"n2 is cut off", "n2, as leader", "is elected for term 2 => - disk -"}},
-		{"The majority elects", []string{"n1 is elected for term 2, by n1 and n3", "again, to n1", "acknowledgement from n1"}},
+		{"The majority elects",
+			[]string{"n1 is elected for term 2, by n1 and n3", "again, to n1", "acknowledgement from n1"}},
 		{"When the network recovers", []string{"work again", "n2 drops its uncommitted entry 5 of term 1"}},
 		{"A leader without a majority", []string{"work again => committed disk committed"}},
-		{"It acknowledges nothing", []string{"lacks it, but it was not acknowledged", "ada hears that n2 is not the leader"}},
+		{"It acknowledges nothing",
+			[]string{"lacks it, but it was not acknowledged", "ada hears that n2 is not the leader"}},
 	},
 	"power-cut": {
-		{`"Lunch?" is acknowledged`, []string{"acknowledgement", "lose power => disk disk disk", "The log of n2 has it"}},
+		{`"Lunch?" is acknowledged`,
+			[]string{"acknowledgement", "lose power => disk disk disk", "The log of n2 has it"}},
 		{`"Yes, at noon" is still in transit`, []string{"It does not arrive", "lose power => - - -"}},
-		{"It waits in bob's outbox", []string{"lose power", "restarts", "more attempts", "still as its request 2", "acknowledgement"}},
-		{"After the acknowledgement", []string{"n2 commits entry 9, which is on disk at n1, n2 and n3", "acknowledgement"}},
+		{"It waits in bob's outbox",
+			[]string{"lose power", "restarts", "more attempts", "still as its request 2", "acknowledgement"}},
+		{"After the acknowledgement",
+			[]string{"n2 commits entry 9, which is on disk at n1, n2 and n3", "acknowledgement"}},
 		{"Until then", []string{"is elected for term 2 => - - -", "bob sends it again"}},
 	},
 	"slow-disks": {
-		{"All three servers have", []string{"disk of n1 hangs", "disk of n3 hangs", "n1 has got entry 5 => memory disk memory",
-			"n1 crashes => - disk memory", "acknowledgement"}},
+		{"All three servers have",
+			[]string{"disk of n1 hangs", "disk of n3 hangs", "n1 has got entry 5 => memory disk memory",
+				"n1 crashes => - disk memory", "acknowledgement"}},
 		{"Then all servers crash",
-			[]string{"n1 crashes", "n3 crashes", "n2 crashes", "n1 restarts", "n3 restarts => - disk -", "n2 restarts"}},
+			[]string{"n1 crashes", "n3 crashes", "n2 crashes", "n1 restarts",
+				"n3 restarts => - disk -", "n2 restarts"}},
 		{"Nothing was acknowledged", []string{"n2 crashes", "more attempts, and none has arrived", "ada sends it again",
 			"it was not acknowledged", "acknowledgement from n1"}},
 		{"Only copies on disk count", []string{"n3 crashes => - disk -"}},
@@ -194,15 +208,16 @@ func TestLessonsShowWhatTheySay(t *testing.T) {
 	}
 }
 
-// stepRules say what the logs must hold when a step says something. n has the numbers of its match, and log is that of server n[1]
-// after the step.
+// stepRules say what the logs must hold when a step says something. n has the numbers of its match, and log is that of
+// server n[1] after the step.
 var stepRules = []struct {
 	says  *regexp.Regexp
 	holds func(before, log, next logView, n []int) bool
 }{
 	// Counting copies commits only an entry of the leader's term.
 	{regexp.MustCompile(`n(\d+) commits entry (\d+), which`), func(_, log, _ logView, n []int) bool {
-		return log.commit == 0 || (log.commit >= n[2] && log.has(n[2], log.last().M)) // 0: it has crashed in the same step
+		// 0: it has crashed in the same step
+		return log.commit == 0 || (log.commit >= n[2] && log.has(n[2], log.last().M))
 	}},
 	{regexp.MustCompile(`n(\d+) commits its own entry (\d+) of term (\d+), .* so entry (\d+) of term (\d+)`),
 		func(_, log, _ logView, n []int) bool {
@@ -243,13 +258,15 @@ func checkSteps(t *testing.T, name string, p *played) {
 			server := fmt.Sprint("n", n[1])
 			log := p.logAt(server, h.At)
 			if !rule.holds(p.logAt(server, h.At-1), log, p.logAt(server, max(log.until, h.At)), n) {
-				t.Errorf("%s: at %d a step says %q, but that log ends at %+v, commit %d", name, h.At, h.Text, log.last(), log.commit)
+				t.Errorf("%s: at %d a step says %q, but that log ends at %+v, commit %d",
+					name, h.At, h.Text, log.last(), log.commit)
 			}
 		}
 		if m := disksOfCommit.FindStringSubmatch(h.Text); m != nil {
 			for _, server := range regexp.MustCompile(`n\d+`).FindAllString(m[2], -1) {
 				if durable := p.logAt(server, h.At).durable; durable < numbersOf(m)[1] {
-					t.Errorf("%s: at %d a step says %q, but %s has only %d entries on disk", name, h.At, h.Text, server, durable)
+					t.Errorf("%s: at %d a step says %q, but %s has only %d entries on disk",
+						name, h.At, h.Text, server, durable)
 				}
 			}
 		}
@@ -273,7 +290,9 @@ func TestWrongEvidenceIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, evidence := range [][]string{{"acknowledgement", "n2 crashes"}, {"is elected for term 2 => committed disk disk"}} {
+	for _, evidence := range [][]string{
+		{"acknowledgement", "n2 crashes"}, {"is elected for term 2 => committed disk disk"},
+	} {
 		if p.whyNot("Lunch?", evidence) == "" {
 			t.Errorf("%q is accepted", evidence)
 		}
@@ -292,7 +311,8 @@ func TestWipedLogIsEmpty(t *testing.T) {
 	}
 }
 
-// Any edit takes a lesson's text and conclusion out of its plan, so a saved plan does not tell them either. Other notes stay.
+// Any edit takes a lesson's text and conclusion out of its plan, so a saved plan does not tell them
+// either. Other notes stay.
 func TestEditedLessonLosesItsText(t *testing.T) {
 	for _, edit := range []string{`{"do":"crash","at":"1s","for":"1s","on":"n2"}`, `{"do":"remove","fault":"2"}`,
 		`{"do":"send","at":"1s","on":"c0","to":"c1","text":"Hi"}`} {

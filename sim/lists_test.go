@@ -15,8 +15,8 @@ import (
 	"testing"
 )
 
-// declarations returns what the simulator's source declares: the values of its constants by the name of their type, and the names
-// of its functions without parameters by the name of their result.
+// declarations returns what the simulator's source declares: the values of its constants by the name of their type, and
+// the names of its functions without parameters by the name of their result.
 func declarations(t *testing.T) map[string][]string {
 	t.Helper()
 	found := map[string][]string{}
@@ -67,7 +67,9 @@ func TestEverythingDeclaredIsListed(t *testing.T) {
 	t.Parallel()
 	declared := declarations(t)
 	catalog := Options{}.catalog()
-	for kind, list := range map[string]string{"Feature": "internal/workload/list.go", "Checker": "internal/check/list.go"} {
+	for kind, list := range map[string]string{
+		"Feature": "internal/workload/list.go", "Checker": "internal/check/list.go",
+	} {
 		text, err := os.ReadFile(list)
 		if err != nil || len(declared[kind]) == 0 {
 			t.Fatalf("%d of %s are declared; %v", len(declared[kind]), kind, err)
@@ -97,7 +99,8 @@ func TestEverythingDeclaredIsListed(t *testing.T) {
 			}
 		}
 		if len(declared[kind]) != len(listed[kind]) {
-			t.Errorf("%d of %s are declared with their type, and %d are listed", len(declared[kind]), kind, len(listed[kind]))
+			t.Errorf("%d of %s are declared with their type, and %d are listed",
+				len(declared[kind]), kind, len(listed[kind]))
 		}
 	}
 }
@@ -112,7 +115,8 @@ func TestCheckersAreNamedLikeTheirFiles(t *testing.T) {
 	}
 }
 
-// The checker of "not applied" names every query that only a shell asks. A new one must say what it does, or that it only reads.
+// The checker of "not applied" names every query that only a shell asks. A new one must say what it does,
+// or that it only reads.
 func TestEveryWayInHasIntents(t *testing.T) {
 	checker, err := os.ReadFile("internal/check/answers_not_applied.go")
 	if err != nil {

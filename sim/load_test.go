@@ -108,7 +108,8 @@ func TestLoadPlanIsChecked(t *testing.T) {
 		{good + `"faults": [{"at": "6s", "kind": "crash", "on": "n4"}]`, "strikes"},
 		{good + `"faults": [{"at": "1s", "kind": "crash", "on": "n1"}]`, "from 5s on"},
 	} {
-		if _, err := ReadPlan(strings.NewReader("{" + bad[0] + "}")); err == nil || !strings.Contains(err.Error(), bad[1]) {
+		if _, err := ReadPlan(strings.NewReader("{" + bad[0] + "}")); err == nil ||
+			!strings.Contains(err.Error(), bad[1]) {
 			t.Errorf("%s: got %v, want %q", bad[0], err, bad[1])
 		}
 	}

@@ -17,8 +17,10 @@ func TestTheLowestVoterTakesOver(t *testing.T) {
 		lowest := 0
 		others := 0
 		for seed := from; seed <= to; seed++ {
-			r := Run(Plan{Format: 1, Seed: seed, Voters: 3 + 2*int(seed%2), Clients: 1, Chaos: Span(5 * timing.ElectionBase),
-				Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: DoList}}, Failovers: true, Prefer: prefer})
+			r := Run(Plan{Format: 1, Seed: seed, Voters: 3 + 2*int(seed%2), Clients: 1,
+				Chaos: Span(5 * timing.ElectionBase),
+				Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: DoList}},
+				Failovers: true, Prefer: prefer})
 			if r.Failure != nil {
 				t.Fatalf("seed %d: %v", seed, r.Failure)
 			}
@@ -32,8 +34,8 @@ func TestTheLowestVoterTakesOver(t *testing.T) {
 	}
 }
 
-// A follower has heard that a server knows the newest level, and the leader has not. That server never comes back. Whoever reads a
-// room at the follower must not be told for ever that the level is about to come.
+// A follower has heard that a server knows the newest level, and the leader has not. That server never comes back.
+// Whoever reads a room at the follower must not be told for ever that the level is about to come.
 func TestReadDoesNotWaitForALevelThatNeverComes(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
@@ -41,7 +43,8 @@ func TestReadDoesNotWaitForALevelThatNeverComes(t *testing.T) {
 	// These knobs would make it another world.
 	p.Knobs.CutWithRows = false
 	p.Knobs.KeepAway = 0
-	p, _ = p.Without(string(plan.Downgrade), string(plan.FoundedWithRooms), string(plan.RotLog), string(plan.ReadCondemned))
+	p, _ = p.Without(string(plan.Downgrade), string(plan.FoundedWithRooms), string(plan.RotLog),
+		string(plan.ReadCondemned))
 	if r := Run(p); r.Failure != nil {
 		t.Error(r.Failure)
 	}

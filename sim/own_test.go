@@ -79,7 +79,8 @@ func TestOwnFailures(t *testing.T) {
 	}
 	o.Without = []string{"few-entries"}
 	settled = 0
-	p, _ = p.Without(string(sim.AddServer), string(sim.ReplaceServer), string(sim.RemoveServer), "late-join", "wrong-change", "older-join", "lost-newcomer")
+	p, _ = p.Without(string(sim.AddServer), string(sim.ReplaceServer), string(sim.RemoveServer), "late-join",
+		"wrong-change", "older-join", "lost-newcomer")
 	if r := sim.RunWith(p, o); r.Failure != nil || settled != p.Voters {
 		t.Errorf("%v; %d of %d replicas are looked at in the end", r.Failure, settled, p.Voters)
 	}

@@ -9,7 +9,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Generate makes the plan of a seed. Each kind of fault is on or off and intensities differ, so that seeds are unlike each other.
+// Generate makes the plan of a seed. Each kind of fault is on or off and intensities differ, so that
+// seeds are unlike each other.
 func Generate(seed uint64, profile Profile) Plan {
 	return Options{}.catalog().Generate(seed, profile)
 }
@@ -26,8 +27,8 @@ func GenerateLong(seed uint64, operations int) Plan {
 	return Options{}.catalog().GenerateLong(seed, operations)
 }
 
-// ReadPlan reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is plain:
-// three replicas, two clients, a quiet network, eight seconds.
+// ReadPlan reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is
+// plain: three replicas, two clients, a quiet network, eight seconds.
 func ReadPlan(r io.Reader) (Plan, error) { return Options{}.ReadPlan(r) }
 
 // ReadPlan is like the function of that name, and knows the faults of o.
@@ -93,11 +94,14 @@ func Short(seed uint64) Plan {
 	p.Chaos = Span(1200 * time.Millisecond)
 	p.Knobs.Effects = min(p.Knobs.Effects, Span(20*time.Millisecond))
 	p.Knobs.KeepEntries = min(p.Knobs.KeepEntries, 4)
-	p.Faults = []Fault{{ID: 1, Kind: Crash, On: "n1", At: Span(400 * time.Millisecond), For: Span(300 * time.Millisecond)}}
+	p.Faults = []Fault{
+		{ID: 1, Kind: Crash, On: "n1", At: Span(400 * time.Millisecond), For: Span(300 * time.Millisecond)},
+	}
 	p.Ops = nil
 	for c := range p.Clients {
 		for i, kind := range []OpKind{DoSend, DoHistory, DoPasswd, DoHurry, DoList, DoQuit, DoSend} {
-			p.Ops = append(p.Ops, Op{ID: uint64(c)<<32 + uint64(i) + 1, Client: c, Kind: kind, To: 1 - c, Rest: Span(20 * time.Millisecond)})
+			p.Ops = append(p.Ops, Op{ID: uint64(c)<<32 + uint64(i) + 1, Client: c, Kind: kind, To: 1 - c,
+				Rest: Span(20 * time.Millisecond)})
 		}
 	}
 	return p

@@ -47,11 +47,13 @@ func (e *edit) apply(p Plan) (Plan, error) {
 }
 
 func (e *edit) add(p *Plan) error {
-	for e.At < p.Chaos && isTaken(p, e.At) { // events of one instant come in any order, and an earlier click must stay earlier
+	// events of one instant come in any order, and an earlier click must stay earlier
+	for e.At < p.Chaos && isTaken(p, e.At) {
 		e.At++
 	}
 	if e.At >= p.Chaos {
-		return fmt.Errorf("after %v all faults heal, and the simulator checks the recovery. Choose an earlier moment", p.Chaos)
+		return fmt.Errorf("after %v all faults heal, and the simulator checks the recovery. Choose an earlier moment",
+			p.Chaos)
 	}
 	e.id = unusedID(p)
 	switch e.Do {
@@ -117,7 +119,8 @@ func (e *edit) addSend(p *Plan) error {
 	case strings.TrimSpace(e.Text) == "":
 		return errors.New("a message needs a text")
 	}
-	p.Ops = append(slices.Clip(p.Ops), Op{ID: e.id, Kind: DoSend, Client: from, To: to, At: e.At, Text: unusedText(p, e.Text)})
+	p.Ops = append(slices.Clip(p.Ops),
+		Op{ID: e.id, Kind: DoSend, Client: from, To: to, At: e.At, Text: unusedText(p, e.Text)})
 	return nil
 }
 
@@ -189,7 +192,9 @@ func (e *edit) whyNotDone(c *Case) string {
 	case f != nil && f.At < time.Duration(e.At):
 		return fmt.Sprintf("the run fails before that moment, at %v", f.At)
 	case e.When != "" && !e.isCall() && !struck:
-		return fmt.Sprintf("the fault waits for %q, and that does not happen between this moment and the end of the chaos", e.When)
+		return fmt.Sprintf(
+			"the fault waits for %q, and that does not happen between this moment and the end of the chaos", e.When,
+		)
 	}
 	return report.WhyNotDone(c.Tape, e.id, e.isCall())
 }

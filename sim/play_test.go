@@ -191,10 +191,12 @@ func TestPlayExplainsRefusals(t *testing.T) {
 		{calm, `{"do":"read","at":"2s","on":"n1","to":"c1"}`, "two clients"},
 		{calm, `{"do":"client-crash","at":"0s","for":"1s","on":"c1"}`, "bob is not running"},
 		{calm, `{"do":"client-cut","at":"2s","for":"1s","on":"c1","to":"n9"}`, "a client and a server"},
-		{calm, `{"do":"crash","at":"2s","for":"1s","on":"that\u0020one","when":"election\u0020won"}`, "does not happen"},
+		{calm, `{"do":"crash","at":"2s","for":"1s","on":"that\u0020one","when":"election\u0020won"}`,
+			"does not happen"},
 		{calm, `{"do":"crash","at":"2s","for":"1s","on":"n1","when":"never"}`, "no mark"},
 		{calm, `{"do":"remove","fault":"7"}`, "no fault 7"},
-		{`{"faults":[{"id":1,"kind":"power-cut"},{"id":1,"kind":"power-cut"}]}`, `{"do":"remove","fault":"1"}`, "id of its own"},
+		{`{"faults":[{"id":1,"kind":"power-cut"},{"id":1,"kind":"power-cut"}]}`,
+			`{"do":"remove","fault":"1"}`, "id of its own"},
 		{calm, `{"do":"add-server"}`, "no action"},
 		{`{"spares":1,"chaos":"1s"}`, `{"do":"crash","for":"1s","on":"n4"}`, "has not joined"},
 		{`{"faults":[{"kind":"lying-disk","on":"n2","at":"300ms"}]}`, crash, "fails before that moment"},
@@ -260,8 +262,9 @@ func TestEditKeepsThePast(t *testing.T) {
 
 func randomEdit(r *plan.Roll, p *Plan, action string) edit {
 	n := r.UpTo(p.Voters)
-	e := edit{Do: action, At: Span(r.Between(time.Second/2, time.Duration(p.Chaos)-1)), For: Span(r.Between(1, 2*time.Second)),
-		On: Target(fmt.Sprint("n", n+1)), To: Target(fmt.Sprint("n", (n+1)%p.Machines()+1)), Text: "Hello"}
+	e := edit{Do: action, At: Span(r.Between(time.Second/2, time.Duration(p.Chaos)-1)),
+		For: Span(r.Between(1, 2*time.Second)),
+		On:  Target(fmt.Sprint("n", n+1)), To: Target(fmt.Sprint("n", (n+1)%p.Machines()+1)), Text: "Hello"}
 	if e.isCall() {
 		e.On = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
 		e.To = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
@@ -322,7 +325,9 @@ func TestSummaryGivesBothVerdicts(t *testing.T) {
 	for word, p := range map[string]Plan{"Pass": p, "Unknown": nobody} {
 		r := Run(p)
 		text := report.Summary(&r, "how")
-		for _, want := range []string{"3 servers", "2.5 s    All servers lose power", "judge      " + word, "Porcupine  " + word} {
+		for _, want := range []string{
+			"3 servers", "2.5 s    All servers lose power", "judge      " + word, "Porcupine  " + word,
+		} {
 			if !strings.Contains(text, want) {
 				t.Errorf("nothing says %q:\n%s", want, text)
 			}

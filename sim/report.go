@@ -20,14 +20,15 @@ func (o Options) Case(p Plan) Case {
 // afterFailure is for how many events AskPorcupine lets a world go on. With a bug in it, it may never come to rest.
 const afterFailure = 500_000
 
-// AskPorcupine adds to a failed case what clients see of its bug, for Card and WriteReport to tell. A checker stops a world at the first
-// wrong step, mostly before any client has noticed. So AskPorcupine runs the plan once more under o, with Porcupine as its only checker.
-// It does nothing for a case that has passed.
+// AskPorcupine adds to a failed case what clients see of its bug, for Card and WriteReport to tell. A checker stops a
+// world at the first wrong step, mostly before any client has noticed. So AskPorcupine runs the plan once more under o,
+// with Porcupine as its only checker. It does nothing for a case that has passed.
 func (o Options) AskPorcupine(c *Case) {
 	f := c.Result.Failure
 	switch {
 	case f == nil || c.Result.History == nil || c.Result.Plan.Load != nil:
-	case slices.Contains([]string{"history", check.Porcupine, "invariant", "budget"}, f.Checker): // it would get no further
+	case slices.Contains([]string{"history", check.Porcupine, "invariant", "budget"}, f.Checker):
+		// it would get no further
 		report.SetUnchecked(c, c)
 	default:
 		o.Without = checkersExcept(check.Porcupine)

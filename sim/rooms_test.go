@@ -10,8 +10,8 @@ import (
 
 var roomWorlds = flag.Int("room-worlds", 4, "how many worlds TestRoomsUnderFaults runs")
 
-// The first worlds whose plans have rooms pass all checkers. Their histories, read from a file, are not accused by the search
-// alone. With -v it says what they have met:
+// The first worlds whose plans have rooms pass all checkers. Their histories, read from a file, are not accused by the
+// search alone. With -v it says what they have met:
 //
 //	go test ./sim -run TestRoomsUnderFaults -count=1 -v -timeout 2h -profile=std -room-worlds=1000
 func TestRoomsUnderFaults(t *testing.T) {
@@ -50,7 +50,8 @@ func TestRoomsUnderFaults(t *testing.T) {
 		}
 	}
 	t.Logf("%d worlds, %d with mixed versions, %d undecided without positions", *roomWorlds, mixed, undecided)
-	for _, m := range []Mark{RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, RoomPastHidden, RoomAdministered, RoomOnOldDevice, EditShown,
+	for _, m := range []Mark{RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, RoomPastHidden, RoomAdministered,
+		RoomOnOldDevice, EditShown,
 		EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn, BlockedEditHidden, OlderOwnCounted, MembersAnnounced} {
 		t.Logf("%5d worlds: %s", met[m], m)
 	}

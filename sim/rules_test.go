@@ -19,10 +19,11 @@ import (
 
 var ruleWorlds = flag.Uint64("rule-worlds", 0, "how many worlds TestRules runs (default: a few)")
 
-// rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure. In four of twenty, the crowd
-// tries the ways to sign in instead.
+// rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure. In four of
+// twenty, the crowd tries the ways to sign in instead.
 func rulesPlan(seed uint64) Plan {
-	p := Plan{Format: 1, Profile: Lite, Seed: seed, Voters: 1, Clients: 1, Chaos: plan.Span(125 * time.Millisecond), Knobs: plan.PlainKnobs(),
+	p := Plan{Format: 1, Profile: Lite, Seed: seed, Voters: 1, Clients: 1, Chaos: plan.Span(125 * time.Millisecond),
+		Knobs:   plan.PlainKnobs(),
 		Network: plan.PlainNetwork(), AllRules: true, Password: seed%3 != 0, Multi: seed%5 < 2}
 	if seed%2 == 1 {
 		p.Knobs.PurgeAfter = plan.Span(300 * time.Millisecond)
@@ -37,8 +38,9 @@ func rulesPlan(seed uint64) Plan {
 	return p
 }
 
-// Each command of a crowd does to core/chat what it does to the model. Every command succeeds somewhere, and every listed refusal,
-// limit and situation is met. Each new move changes all worlds, so further worlds run while something rare is not met.
+// Each command of a crowd does to core/chat what it does to the model. Every command succeeds somewhere, and every
+// listed refusal, limit and situation is met. Each new move changes all worlds, so further worlds run while something
+// rare is not met.
 func TestRules(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
@@ -64,7 +66,8 @@ func TestRules(t *testing.T) {
 		})
 	}
 	if lacksSome() {
-		t.Errorf("no world has met these. Add moves to sim/internal/crowd that lead there:\n%s", strings.Join(unmet(met), "\n"))
+		t.Errorf("no world has met these. Add moves to sim/internal/crowd that lead there:\n%s",
+			strings.Join(unmet(met), "\n"))
 	}
 }
 
@@ -97,14 +100,16 @@ func countMet(met map[string]int, m *chatmodel.Model, r *Result) {
 	}
 }
 
-// beyondTheCrowd are the commands that need uploads, a certificate authority, a restore or months. Other worlds have those.
+// beyondTheCrowd are the commands that need uploads, a certificate authority, a restore or months. Other
+// worlds have those.
 var beyondTheCrowd = strings.Fields(`ReserveFile StoreFiles LoseFiles ExpireFiles DropFile SetPhoto SetBucket
 	AddEmoji RemoveEmoji
 	SetDomain BeginOrder UpdateOrder RenewCertificates ConfirmRestore CloseIdle`)
 
 // wantedRefusals are those that the crowd must meet, by command.
 var wantedRefusals = map[string][]chat.Code{
-	"Send":          {chat.NoSuchUser, chat.BadGroup, chat.Blocked, chat.Empty, chat.NoSuchMessage, chat.IsReply, chat.QueueFull},
+	"Send": {chat.NoSuchUser, chat.BadGroup, chat.Blocked, chat.Empty, chat.NoSuchMessage,
+		chat.IsReply, chat.QueueFull},
 	"Edit":          {chat.NoSuchMessage, chat.NotAllowed, chat.TooLate, chat.Unsent},
 	"ChangeRoom":    {chat.NameTaken, chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NotAllowed},
 	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
@@ -112,7 +117,8 @@ var wantedRefusals = map[string][]chat.Code{
 	"SetChoice":     {chat.BadChoice},
 	"AddEmoji":      {chat.NotAllowed, chat.BadEmojiName, chat.NoSuchFile},
 	"RemoveEmoji":   {chat.NoSuchEmoji},
-	"React":         {chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NoSuchMessage, chat.Blocked, chat.BadEmoji, chat.TooManyReactions, chat.Unsent},
+	"React": {chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NoSuchMessage, chat.Blocked, chat.BadEmoji,
+		chat.TooManyReactions, chat.Unsent},
 	"Pin":           {chat.NoSuchRoom, chat.NoSuchMessage},
 	"Follow":        {chat.NoSuchMessage, chat.IsReply},
 	"MarkThread":    {chat.NoSuchMessage, chat.IsReply},
@@ -145,19 +151,22 @@ var wantedRefusals = map[string][]chat.Code{
 	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
 	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
 
-	"ChangeUserGroup": {chat.NotAdmin, chat.NotAllowed, chat.NoSuchUserGroup, chat.BadName, chat.NameTaken, chat.TooLarge, chat.BadText,
+	"ChangeUserGroup": {chat.NotAdmin, chat.NotAllowed, chat.NoSuchUserGroup, chat.BadName, chat.NameTaken,
+		chat.TooLarge, chat.BadText,
 		chat.NoSuchUser},
-	"Schedule": {chat.BadSchedule, chat.BadTime, chat.TooManyScheduled, chat.NoSuchUser, chat.NoSuchRoom, chat.NoSuchMessage, chat.Empty,
+	"Schedule": {chat.BadSchedule, chat.BadTime, chat.TooManyScheduled, chat.NoSuchUser, chat.NoSuchRoom,
+		chat.NoSuchMessage, chat.Empty,
 		chat.TooLarge},
 	"ChangeScheduled": {chat.Gone, chat.BadSchedule, chat.BadTime},
 	"HoldScheduled":   {chat.NotAdmin, chat.NoSuchUser},
 	"ManageScheduled": {chat.Gone, chat.BadSchedule, chat.NoSuchRoom},
 	"Fire":            {chat.Suspended, chat.NoSuchUser, chat.NoSuchRoom, chat.Blocked, chat.NotAllowed},
 
-	"Signup":        {chat.FactorNeeded, chat.CompanySignIn},
-	"Login":         {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof},
-	"UseReset":      {chat.CodeNeeded},
-	"SignIn":        {chat.BadProof, chat.ProofSpent, chat.ProviderAway, chat.NotAdmitted, chat.NoSuchReset, chat.CodeNeeded},
+	"Signup":   {chat.FactorNeeded, chat.CompanySignIn},
+	"Login":    {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof},
+	"UseReset": {chat.CodeNeeded},
+	"SignIn": {chat.BadProof, chat.ProofSpent, chat.ProviderAway, chat.NotAdmitted,
+		chat.NoSuchReset, chat.CodeNeeded},
 	"LinkProvider":  {chat.ProofNeeded, chat.OtherIdentity},
 	"ApproveDevice": {chat.ProofNeeded},
 	"AddFactor":     {chat.ProofNeeded, chat.CompanySignIn, chat.BadProof},
@@ -182,9 +191,12 @@ func unmet(met map[string]int) []string {
 			wanted = append(wanted, eventName(kind))
 		}
 	}
-	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded, coverage.BotLoggedIn,
-		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked, coverage.BotRead, coverage.ManyMentioned,
-		coverage.IdlestDeviceReplaced, coverage.GuestRemovedByInviter, coverage.LateImported, coverage.ImportAmended, coverage.WarningsRepeated,
+	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted,
+		coverage.BotCommanded, coverage.BotLoggedIn,
+		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked, coverage.BotRead,
+		coverage.ManyMentioned,
+		coverage.IdlestDeviceReplaced, coverage.GuestRemovedByInviter, coverage.LateImported, coverage.ImportAmended,
+		coverage.WarningsRepeated,
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported,
 		coverage.ItemScheduledByBot, coverage.ItemSentToThread, coverage.ItemSentLate, coverage.ReminderRepeated,
 		coverage.ReminderHidesTarget, coverage.StatusEnded} {

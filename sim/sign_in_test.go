@@ -15,14 +15,16 @@ import (
 
 var signInWorlds = flag.Int("sign-in-worlds", 0, "how many worlds TestSignInUnderFaults runs (default: a few)")
 
-// Under all faults and with a failing provider, no way in is weaker than its account demands, and each proof works once.
-// Who is removed at the provider loses all devices.
+// Under all faults and with a failing provider, no way in is weaker than its account demands, and each proof works
+// once. Who is removed at the provider loses all devices.
 func TestSignInUnderFaults(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
 	met := map[Mark]int{}
 	for seed, left := uint64(0), cmp.Or(*signInWorlds, tier.Size(4, 100)); left > 0; seed++ {
-		if p := Generate(seed, Profile(*profileFlag)); slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == "sign-in-crowd" }) {
+		if p := Generate(seed, Profile(*profileFlag)); slices.ContainsFunc(p.Ops, func(op plan.Op) bool {
+			return op.Kind == "sign-in-crowd"
+		}) {
 			r := Run(p)
 			judge(t, fmt.Sprint("-profile=", *profileFlag, " -seed=", seed), &r)
 			for _, mark := range wantedSignInMarks {
@@ -39,10 +41,12 @@ func TestSignInUnderFaults(t *testing.T) {
 	}
 }
 
-var wantedSignInMarks = []Mark{coverage.FactorUsed, coverage.WayTooWeak, coverage.RemovedAtProvider, coverage.RefusalWithdrawn,
+var wantedSignInMarks = []Mark{coverage.FactorUsed, coverage.WayTooWeak, coverage.RemovedAtProvider,
+	coverage.RefusalWithdrawn,
 	"authorization code comes again after its exchange", "refresh token rotated", "request to the provider times out"}
 
-// A lone leader sees the provider refuse everybody, and then recover for one person after another. Nobody loses a device by that.
+// A lone leader sees the provider refuse everybody, and then recover for one person after another. Nobody loses a
+// device by that.
 func TestProviderRecoversUnevenly(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -53,7 +57,8 @@ func TestProviderRecoversUnevenly(t *testing.T) {
 			t.Fatal(err)
 		}
 		if r := Run(p); r.Failure != nil || r.Stats.Marks[coverage.RefusalWithdrawn] == 0 {
-			t.Errorf("seed %d: %d refused tokens work again; %v", seed, r.Stats.Marks[coverage.RefusalWithdrawn], r.Failure)
+			t.Errorf("seed %d: %d refused tokens work again; %v",
+				seed, r.Stats.Marks[coverage.RefusalWithdrawn], r.Failure)
 		}
 	}
 }

@@ -54,7 +54,8 @@ func TestSummaryAccountsForAllFaults(t *testing.T) {
 	}
 	jumps := strings.Repeat(`{"kind": "clock-jump", "on": "n1", "at": "1s"}, `, 10)
 	r = Run(smallPlan(t, `"faults": [`+jumps+`{"kind": "crash", "on": "n2", "at": "2s", "for": "1s"}]`))
-	wantAll(t, Summary(&r, "how"), "faults     11 (", "The wall clock of n1 jumps", "n2 crashes", "and 9 more, which the picture shows")
+	wantAll(t, Summary(&r, "how"), "faults     11 (", "The wall clock of n1 jumps",
+		"n2 crashes", "and 9 more, which the picture shows")
 }
 
 // A summary says which faults and messages of a plan were left out or cut short, and the run passes.
@@ -88,13 +89,16 @@ func TestPorcupineIsAskedAfterACheckerHasFailed(t *testing.T) {
 		"Porcupine finds no order for the conversation of ", `bob sends "Plans?", which is stored as message 1`)
 	wantAll(t, strings.Split(Card(&c), "\n")[1], "is lost")
 	c.KeepIDs = true
-	wantAll(t, Card(&c), `u0's message "Lunch?" was acknowledged`, "c1", `gets number 1 for "Plans?"`, "<- here\npeople ")
+	wantAll(t, Card(&c), `u0's message "Lunch?" was acknowledged`, "c1", `gets number 1 for "Plans?"`,
+		"<- here\npeople ")
 	c.KeepIDs = false
 	picture, err := report.Picture(&c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`"by":"Porcupine","word":"Fail"`, "which is stored as message 1 (call", "client-crash of bob", "power-cut"} {
+	for _, want := range []string{
+		`"by":"Porcupine","word":"Fail"`, "which is stored as message 1 (call", "client-crash of bob", "power-cut",
+	} {
 		if !strings.Contains(string(picture), want) {
 			t.Errorf("the picture lacks %q", want)
 		}
@@ -105,7 +109,8 @@ func TestPorcupineIsAskedAfterACheckerHasFailed(t *testing.T) {
 func TestSummaryClaimsOnlyWhatWasChecked(t *testing.T) {
 	t.Parallel()
 	r := RunWith(smallPlan(t, lyingDisks), Options{Without: append(Checkers(), Refusals()...), Events: 100_000})
-	if text := Summary(&r, "how"); strings.Contains(text, "none was lost") || !strings.Contains(text, "some may be lost") {
+	if text := Summary(&r, "how"); strings.Contains(text, "none was lost") ||
+		!strings.Contains(text, "some may be lost") {
 		t.Error(text)
 	}
 }
@@ -176,7 +181,8 @@ func TestSummaryNamesSkippedReads(t *testing.T) {
 	t.Parallel()
 	r := Run(smallPlan(t, `"faults": [{"kind": "client-crash", "on": "c0", "at": "2.5s", "for": "1s"}], "ops": [`+lunch+`,
 		{"op": "history", "client": 0, "to": 1, "at": "3s"}, {"op": "send", "client": 0, "to": 1, "at": "3.1s", "text": "Tea?"}]`))
-	wantAll(t, Summary(&r, "how"), "the read at 3s did not happen, because ada is not running", `the message "Tea?" at 3.1s was not sent`)
+	wantAll(t, Summary(&r, "how"), "the read at 3s did not happen, because ada is not running",
+		`the message "Tea?" at 3.1s was not sent`)
 }
 
 // A card says that a run goes on without checkers only if it does, and says where Porcupine's view ends.
@@ -185,8 +191,11 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 	p := smallPlan(t, `"ops": [`+lunch+`]`)
 	c := Options{Events: 300}.Case(p)
 	Options{}.AskPorcupine(&c)
-	wantAll(t, Card(&c), "FAIL budget", "outside Porcupine finds nothing wrong in what the clients saw, until the run stopped at event 301")
-	for events, want := range map[uint64]string{300: "outside Porcupine finds", 350: "the run goes on, and Porcupine finds"} {
+	wantAll(t, Card(&c), "FAIL budget",
+		"outside Porcupine finds nothing wrong in what the clients saw, until the run stopped at event 301")
+	for events, want := range map[uint64]string{
+		300: "outside Porcupine finds", 350: "the run goes on, and Porcupine finds",
+	} {
 		again := Options{Events: events}.Case(p)
 		report.SetUnchecked(&c, &again)
 		wantAll(t, Card(&c), want, fmt.Sprint("until the run stopped at event ", events+1))
@@ -195,7 +204,9 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 
 // Short hashes and keys are not taken for clients.
 func TestHexIsNoName(t *testing.T) {
-	for _, text := range []string{describe.Hash([]byte{0, 0xc3}), describe.Hash([]byte{0xc3, 0x12}), describe.Value([8]byte{0xc0})} {
+	for _, text := range []string{
+		describe.Hash([]byte{0, 0xc3}), describe.Hash([]byte{0xc3, 0x12}), describe.Value([8]byte{0xc0}),
+	} {
 		if named := simnames.Replace(text); named != text {
 			t.Errorf("%s became %s", text, named)
 		}

@@ -8,7 +8,8 @@ import (
 
 var teamWorlds = flag.Int("team-worlds", 2, "how many worlds TestTeamSettingsUnderFaults runs")
 
-// The first worlds whose plans change the settings of a team pass all checkers and the judge. Every other one is founded with them.
+// The first worlds whose plans change the settings of a team pass all checkers and the judge. Every other one is
+// founded with them.
 func TestTeamSettingsUnderFaults(t *testing.T) {
 	for seed, n := uint64(0), 0; n < *teamWorlds; seed++ {
 		p := Generate(seed, Lite)

@@ -25,7 +25,8 @@ func TestWorldsUpgradeDuringChaos(t *testing.T) {
 	}
 }
 
-// No feature keeps its worlds from beginning with the last release: each operation is in some plan that upgrades from there.
+// No feature keeps its worlds from beginning with the last release: each operation is in some plan that
+// upgrades from there.
 func TestEveryOperationMeetsAnUpgrade(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -45,10 +46,13 @@ func TestEveryOperationMeetsAnUpgrade(t *testing.T) {
 	}
 }
 
-// A cluster of an old release stays at its level, although operators ask for more, until an upgrade has restarted all servers.
+// A cluster of an old release stays at its level, although operators ask for more, until an upgrade has
+// restarted all servers.
 func TestOldReleaseKeepsItsLevelUntilTheUpgrade(t *testing.T) {
 	t.Parallel()
-	for upgrade, want := range map[string]uint8{"": chat.NewestLevel - 1, `, {"kind": "upgrade", "at": "1500ms"}`: chat.NewestLevel} {
+	for upgrade, want := range map[string]uint8{
+		"": chat.NewestLevel - 1, `, {"kind": "upgrade", "at": "1500ms"}`: chat.NewestLevel,
+	} {
 		ops := strings.Repeat(`{"client": 0, "op": "operate", "rest": "200ms"}, `, 6)
 		p, err := ReadPlan(strings.NewReader(fmt.Sprintf(`{"chaos": "3s", "faults": [{"kind": "old-release", "arg": %d}%s],
 			"ops": [%s{"client": 1, "op": "send"}]}`, chat.NewestLevel-1, upgrade, ops)))
@@ -59,7 +63,8 @@ func TestOldReleaseKeepsItsLevelUntilTheUpgrade(t *testing.T) {
 		r := w.Try()
 		inChaos := r.Stats.Marks[raisedInChaos] > 0
 		if r.Failure != nil || w.Checks.Level() != want || inChaos != (upgrade != "") {
-			t.Errorf("with %q: level %d, want %d; raised during the chaos: %t; %v", upgrade, w.Checks.Level(), want, inChaos, r.Failure)
+			t.Errorf("with %q: level %d, want %d; raised during the chaos: %t; %v",
+				upgrade, w.Checks.Level(), want, inChaos, r.Failure)
 		}
 	}
 }

@@ -12,8 +12,9 @@ import (
 	"parley/core/chat"
 )
 
-// The benchmark of servers in different data centres. Each server has a relay (package delay), and clients stand beside the server that
-// they ask. A server sends on the link that it has dialled, so a round trip between two servers passes each of their relays once.
+// The benchmark of servers in different data centres. Each server has a relay (package delay), and clients stand beside
+// the server that they ask. A server sends on the link that it has dialled, so a round trip between two servers passes
+// each of their relays once.
 
 var distanceBenchmark = tableBenchmark{"round trip | to the last server | a lone send | sends under load | reads at the leader | " +
 	"at the second server | at the last | failed | elections | pause after a kill", timeDistance}
@@ -54,13 +55,15 @@ func timeDistance(ctx context.Context, o *options) (rows []string, err error) {
 		}
 		l.window.close()
 		followers := slices.Delete(slices.Clone(readers), leader, leader+1)
-		row := fmt.Sprintf("%d ms | %d ms | %s ms | %s | %s | %s | %s | %d | %d", o.distanceMs, cmp.Or(o.farMs, o.distanceMs), gauge.Digits(lone.Summary().P50),
+		row := fmt.Sprintf("%d ms | %d ms | %s ms | %s | %s | %s | %s | %d | %d",
+			o.distanceMs, cmp.Or(o.farMs, o.distanceMs), gauge.Digits(lone.Summary().P50),
 			p50AndP99(l.tally.latencies[send]), p50AndP99(readers[leader].latencies), p50AndP99(followers[0].latencies),
 			p50AndP99(followers[len(followers)-1].latencies), l.tally.failed(), own.weigh(ctx).term-term)
 		kills, err := l.outages(ctx, own)
 		pause := "–"
 		if len(kills) > 0 {
-			pause = fmt.Sprintf("%s, at worst %s ms", gauge.Digits(sumUp(kills).median), gauge.Digits(sumUp(kills).worst))
+			pause = fmt.Sprintf("%s, at worst %s ms", gauge.Digits(sumUp(kills).median),
+				gauge.Digits(sumUp(kills).worst))
 		}
 		rows = []string{row + " | " + pause}
 		return err

@@ -17,20 +17,25 @@ import (
 	"parley/realnet/wire"
 )
 
-// The benchmark of erasure. One account fills a room. Each way to erase that then starts from a copy of the same servers,
-// while other people send.
+// The benchmark of erasure. One account fills a room. Each way to erase that then starts from a copy of the same
+// servers, while other people send.
 
 var eraseBenchmark = tableBenchmark{"messages go by | their number | `purge-after` | in no answer after | swept after | purged after | " +
-	"others' p99 before | while sweeping | until purged | slowest | failed | store before, after | search index before, after", timeErasures}
+	"others' p99 before | while sweeping | until purged | slowest | failed | store before, after | search index before, after",
+	timeErasures}
 
 // erasures are the values of --erase.
 var erasures = map[string]struct {
 	what    string
 	command func(*doomedRoom) chat.Command
 }{
-	"room":      {"deleting the room", func(r *doomedRoom) chat.Command { return chat.DeleteRoom{Room: r.id, Name: doomedName} }},
+	"room": {"deleting the room", func(r *doomedRoom) chat.Command {
+		return chat.DeleteRoom{Room: r.id, Name: doomedName}
+	}},
 	"retention": {"retention", func(r *doomedRoom) chat.Command { return chat.SetRetention{Room: r.id, Seconds: 1} }},
-	"account":   {"erasing the author", func(r *doomedRoom) chat.Command { return chat.EraseUser{Name: r.author, UID: r.uid} }},
+	"account": {"erasing the author", func(r *doomedRoom) chat.Command {
+		return chat.EraseUser{Name: r.author, UID: r.uid}
+	}},
 }
 
 const (
@@ -90,10 +95,12 @@ func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
 		commands := []chat.Command{chat.Login{Name: name, Label: "bench"}}
 		switch i {
 		case 0:
-			commands = []chat.Command{chat.Signup{Name: name, Label: "bench"}, chat.ChangeRoom{Op: chat.CreateRoom, Room: in}}
+			commands = []chat.Command{chat.Signup{Name: name, Label: "bench"},
+				chat.ChangeRoom{Op: chat.CreateRoom, Room: in}}
 		case authorDevices:
 			name = r.reader
-			commands = []chat.Command{chat.Signup{Name: name, Label: "bench"}, chat.ChangeRoom{Op: chat.JoinRoom, Room: in}}
+			commands = []chat.Command{chat.Signup{Name: name, Label: "bench"},
+				chat.ChangeRoom{Op: chat.JoinRoom, Room: in}}
 		}
 		c, err := l.newConn(name)
 		if err != nil {
@@ -113,7 +120,9 @@ func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
 	}
 	reader := devices[authorDevices]
 	text := newProse(l.o.size)
-	if err := writeFrom(ctx, devices[:authorDevices], l.o.messages, func(*conn) chat.Send { return chat.Send{To: doomedName, Body: text.next()} }); err != nil {
+	if err := writeFrom(ctx, devices[:authorDevices], l.o.messages, func(*conn) chat.Send {
+		return chat.Send{To: doomedName, Body: text.next()}
+	}); err != nil {
 		return nil, err
 	}
 	last, err := reader.client.Ask(ctx, replica.History{With: doomedName, Latest: true, Limit: 1}, false)
@@ -207,11 +216,15 @@ func (r *doomedRoom) erase(ctx context.Context, own *cluster, reader *conn, cmd 
 			return true
 		}
 	}
-	if err := poll(ctx, "the sweep", all(func(s *wire.ErasureStatus) bool { return s.GetToDelete() == 0 && !s.GetBlanking() })); err != nil {
+	if err := poll(
+		ctx, "the sweep", all(func(s *wire.ErasureStatus) bool { return s.GetToDelete() == 0 && !s.GetBlanking() }),
+	); err != nil {
 		return ends, err
 	}
 	ends.swept = clock()
-	err = poll(ctx, "the purge", all(func(s *wire.ErasureStatus) bool { return s.GetLast() > 0 && s.GetPurged() >= s.GetLast() }))
+	err = poll(ctx, "the purge", all(func(s *wire.ErasureStatus) bool {
+		return s.GetLast() > 0 && s.GetPurged() >= s.GetLast()
+	}))
 	ends.purged = clock()
 	return ends, err
 }
@@ -252,7 +265,8 @@ func (c *cluster) restart(purgeAfter time.Duration, between func(*process) error
 	return nil
 }
 
-// copyTree copies the directories and regular files below from, and syncs them, so that writing them delays nothing later.
+// copyTree copies the directories and regular files below from, and syncs them, so that writing them
+// delays nothing later.
 func copyTree(from, to string) error {
 	return fs.WalkDir(os.DirFS(from), ".", func(name string, e fs.DirEntry, err error) error {
 		switch {

@@ -15,7 +15,9 @@ import (
 	"parley/core/chat"
 )
 
-var retentionBenchmark = tableBenchmark{"time | messages sent | with retention | its peak since the row before | without", weighRetention}
+var retentionBenchmark = tableBenchmark{
+	"time | messages sent | with retention | its peak since the row before | without", weighRetention,
+}
 
 // diskRows is how many rows the table on retention has after its first.
 const diskRows = 10
@@ -28,7 +30,9 @@ func weighRetention(ctx context.Context, o *options) (rows []string, err error) 
 	other := *o
 	err = withCluster(ctx, o, func(forgets *cluster, first *load) error {
 		return withCluster(ctx, &other, func(keeps *cluster, second *load) error {
-			if err := forgets.operate(ctx, chat.SetRetention{Cluster: true, Seconds: int64(o.retention / time.Second)}); err != nil {
+			if err := forgets.operate(
+				ctx, chat.SetRetention{Cluster: true, Seconds: int64(o.retention / time.Second)},
+			); err != nil {
 				return err
 			}
 			loads := []*load{first, second}
@@ -52,7 +56,8 @@ func weighRetention(ctx context.Context, o *options) (rows []string, err error) 
 					peak = max(peak, now)
 				}
 				rows = append(rows, fmt.Sprintf("%.0f s | %s | %s MB | %s MB | %s MB", at.Seconds(),
-					gauge.Thousands(float64(first.tally.answers.Load())), mbText(now), mbText(peak), mbText(keeps.diskUse().all)))
+					gauge.Thousands(float64(first.tally.answers.Load())), mbText(now), mbText(peak),
+					mbText(keeps.diskUse().all)))
 			}
 			for _, l := range loads {
 				l.window.close()
@@ -107,7 +112,8 @@ func purgeEnv(after time.Duration) []string {
 	return []string{purgeAfterVariable + "=" + after.String()}
 }
 
-// prose makes bodies of words, of which few are frequent and many rare. One long word would cost the search index nothing.
+// prose makes bodies of words, of which few are frequent and many rare. One long word would cost the
+// search index nothing.
 type prose struct {
 	mu    sync.Mutex
 	size  int

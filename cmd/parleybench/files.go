@@ -19,10 +19,13 @@ import (
 )
 
 var fileBenchmarks = map[string]tableBenchmark{
-	"upload":  {"file | what | median | fastest, slowest | MB/s | speed against the first row | against the second", timeUploads},
-	"latency": {"uploads at once | their MB/s | messages | p50 | p99 | p99.9 | slowest | failed", timeMessagesBesideUploads},
-	"memory":  {"file | through | servers before | added to each | added to the client | MB/s up, down", weighTransfers},
-	"start":   {"files | listens | acknowledges a message | has read its folder | memory then | peak", timeStarts},
+	"upload": {"file | what | median | fastest, slowest | MB/s | speed against the first row | against the second",
+		timeUploads},
+	"latency": {"uploads at once | their MB/s | messages | p50 | p99 | p99.9 | slowest | failed",
+		timeMessagesBesideUploads},
+	"memory": {"file | through | servers before | added to each | added to the client | MB/s up, down",
+		weighTransfers},
+	"start": {"files | listens | acknowledges a message | has read its folder | memory then | peak", timeStarts},
 }
 
 // withCluster starts a cluster, and signs up the accounts of a load.
@@ -38,7 +41,9 @@ func withCluster(ctx context.Context, o *options, use func(*cluster, *load) erro
 		return err
 	}
 	for _, p := range own.replicas { // a new cluster begins at the first feature level
-		if err := until(ctx, "the feature level of teams", func() bool { return p.status(ctx).GetLevel() >= uint32(chat.Teams) }); err != nil {
+		if err := until(ctx, "the feature level of teams", func() bool {
+			return p.status(ctx).GetLevel() >= uint32(chat.Teams)
+		}); err != nil {
 			return err
 		}
 	}
@@ -58,7 +63,8 @@ type sample struct {
 	size int64
 }
 
-// newSample syncs the file, so that writing it delays nothing that is measured. It has no name, and goes when it is closed.
+// newSample syncs the file, so that writing it delays nothing that is measured. It has no name, and goes
+// when it is closed.
 func newSample(dir string, mib int) (sample, error) {
 	f, err := os.Create(filepath.Join(dir, "sample"))
 	if err != nil {

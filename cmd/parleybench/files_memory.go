@@ -31,8 +31,8 @@ type route struct {
 	download func(chat.FileKey) error
 }
 
-// weighTransfers tells by how much one file, up and down, raises the most resident memory of each process. Each route has a new
-// cluster, so none finds a heap that the other has grown.
+// weighTransfers tells by how much one file, up and down, raises the most resident memory of each process. Each route
+// has a new cluster, so none finds a heap that the other has grown.
 func weighTransfers(ctx context.Context, o *options) (rows []string, err error) {
 	for _, way := range []struct {
 		name string
@@ -89,7 +89,8 @@ func (r route) weigh(ctx context.Context, own *cluster, s sample) (figures strin
 		was = append(was, fmt.Sprintf("%.0f", before[i]))
 		added = append(added, fmt.Sprintf("%.0f", gauge.PeakMB(pid)-before[i]))
 	}
-	return fmt.Sprintf("%s MB | %s MB | %s MB | %.0f, %.0f", strings.Join(was[1:], ", "), strings.Join(added[1:], ", "), added[0], s.speed(up), s.speed(down)), err
+	return fmt.Sprintf("%s MB | %s MB | %s MB | %.0f, %.0f",
+		strings.Join(was[1:], ", "), strings.Join(added[1:], ", "), added[0], s.speed(up), s.speed(down)), err
 }
 
 func grpcRoute(ctx context.Context, _ *cluster, c *conn) (route, error) {
@@ -145,7 +146,9 @@ type visitor struct {
 	origin string
 }
 
-func (v *visitor) request(ctx context.Context, method, path string, body io.Reader, size int64, answer io.Writer) error {
+func (v *visitor) request(
+	ctx context.Context, method, path string, body io.Reader, size int64, answer io.Writer,
+) error {
 	request, err := http.NewRequestWithContext(ctx, method, v.origin+path, body)
 	if err != nil {
 		return err
@@ -173,7 +176,8 @@ func writeCertificate(path string) error {
 	if err != nil {
 		return err
 	}
-	template := &x509.Certificate{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
+	template := &x509.Certificate{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0),
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	key, unknown := x509.MarshalPKCS8PrivateKey(private)
 	if err = errors.Join(err, unknown); err != nil {

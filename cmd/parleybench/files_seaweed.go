@@ -17,8 +17,8 @@ import (
 	"parley/realnet/loopback"
 )
 
-// seaweed is a SeaweedFS of one master, and of volume servers that each get every file. All its ports are on loopback, and it reports
-// to nobody. It has no filer, no S3 gateway and no TLS, which is its fastest way.
+// seaweed is a SeaweedFS of one master, and of volume servers that each get every file. All its ports are on loopback,
+// and it reports to nobody. It has no filer, no S3 gateway and no TLS, which is its fastest way.
 type seaweed struct {
 	master    string
 	processes []*exec.Cmd
@@ -91,8 +91,8 @@ func (w *seaweed) sync() (err error) {
 	return err
 }
 
-// store gives the time until all volume servers have written the sample. It asks for a sync. Getting a place from the master does not
-// count, because a new master refuses for a while.
+// store gives the time until all volume servers have written the sample. It asks for a sync. Getting a place from the
+// master does not count, because a new master refuses for a while.
 func (w *seaweed) store(ctx context.Context, s sample) (time.Duration, error) {
 	var place struct{ Fid, URL string }
 	var refusal error
@@ -109,7 +109,8 @@ func (w *seaweed) store(ctx context.Context, s sample) (time.Duration, error) {
 		return 0, errors.Join(err, refusal)
 	}
 	begin := clock()
-	err = (&visitor{origin: "http://" + place.URL}).request(ctx, "PUT", "/"+place.Fid+"?fsync=true", s.reader(), s.size, io.Discard)
+	err = (&visitor{origin: "http://" + place.URL}).request(ctx, "PUT", "/"+place.Fid+"?fsync=true",
+		s.reader(), s.size, io.Discard)
 	took := clock() - begin
 	return took, errors.Join(err, w.sync())
 }

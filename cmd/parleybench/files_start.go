@@ -12,8 +12,8 @@ import (
 	"parley/realnet/client"
 )
 
-// timeStarts stops and starts the first server, after the files were uploaded as any others are. Its times count from the start of
-// the process.
+// timeStarts stops and starts the first server, after the files were uploaded as any others are. Its times count from
+// the start of the process.
 func timeStarts(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		if err := l.storeFiles(ctx); err != nil {
@@ -37,7 +37,8 @@ func timeStarts(ctx context.Context, o *options) (rows []string, err error) {
 			peak = append(peak, gauge.PeakMB(p.cmd.Process.Pid))
 		}
 		rows = []string{fmt.Sprintf("%s | %s | %s | %s | %.0f MB | %.0f MB", gauge.Thousands(float64(o.storedFiles)),
-			msText(median(listens)), msText(median(acknowledges)), msText(median(scanned)), median(resident), median(peak))}
+			msText(median(listens)), msText(median(acknowledges)), msText(median(scanned)),
+			median(resident), median(peak))}
 		return nil
 	})
 	return rows, err
@@ -55,7 +56,8 @@ func (l *load) storeFiles(ctx context.Context) error {
 					break
 				}
 				name := fmt.Sprintf("screenshot-%d.png", n)
-				file, err := c.client.Upload(ctx, client.Upload{Name: name, Size: int64(len(name)), Content: strings.NewReader(name)})
+				file, err := c.client.Upload(ctx,
+					client.Upload{Name: name, Size: int64(len(name)), Content: strings.NewReader(name)})
 				if err != nil {
 					return err
 				}
@@ -71,8 +73,8 @@ func (l *load) storeFiles(ctx context.Context) error {
 	})
 }
 
-// restart gives the times until the server listens, until it has acknowledged a new account's message, and until it knows that it
-// has all files.
+// restart gives the times until the server listens, until it has acknowledged a new account's message, and until it
+// knows that it has all files.
 func (l *load) restart(ctx context.Context, p *process, name string) (took [3]time.Duration, err error) {
 	if err := p.stop(); err != nil {
 		return took, err
@@ -97,7 +99,8 @@ func (l *load) restart(ctx context.Context, p *process, name string) (took [3]ti
 		return took, err
 	}
 	err = until(ctx, "the server to find its files", func() bool {
-		if files := p.status(ctx).GetFiles(); files.GetScanned() && files.GetHeld().GetFiles() == int64(l.o.storedFiles) {
+		if files := p.status(ctx).GetFiles(); files.GetScanned() &&
+			files.GetHeld().GetFiles() == int64(l.o.storedFiles) {
 			return true
 		}
 		wait(ctx, 10*time.Millisecond, nil) // each question costs the server a handshake

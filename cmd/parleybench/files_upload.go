@@ -17,7 +17,8 @@ import (
 	"parley/realnet"
 )
 
-// timeUploads has uploads take turns with plain copies of the same file, so that both meet the same state of the machine.
+// timeUploads has uploads take turns with plain copies of the same file, so that both meet the same state
+// of the machine.
 func timeUploads(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		s, err := newSample(own.dir, o.fileMiB)
@@ -56,8 +57,10 @@ func timeUploads(ctx context.Context, o *options) (rows []string, err error) {
 		}
 		for i, what := range whats {
 			took := median(times[i])
-			rows = append(rows, fmt.Sprintf("%v | %s | %s | %s, %s | %.0f | %.2f | %.2f", s, what, msText(took), gauge.Digits(inMs(slices.Min(times[i]))),
-				msText(slices.Max(times[i])), s.speed(took), median(times[0]).Seconds()/took.Seconds(), median(times[1]).Seconds()/took.Seconds()))
+			rows = append(rows, fmt.Sprintf("%v | %s | %s | %s, %s | %.0f | %.2f | %.2f",
+				s, what, msText(took), gauge.Digits(inMs(slices.Min(times[i]))),
+				msText(slices.Max(times[i])), s.speed(took), median(times[0]).Seconds()/took.Seconds(),
+				median(times[1]).Seconds()/took.Seconds()))
 		}
 		return nil
 	})
@@ -130,14 +133,16 @@ func timeMessagesBesideUploads(ctx context.Context, o *options) (rows []string, 
 		speed, failed := stop()
 		l.stop()
 		l.report(r)
-		rows = []string{fmt.Sprintf("%d | %.0f | %s | %s ms | %s ms | %s ms | %s ms | %d", o.uploads, speed, gauge.Thousands(float64(r.Count)),
+		rows = []string{fmt.Sprintf("%d | %.0f | %s | %s ms | %s ms | %s ms | %s ms | %d",
+			o.uploads, speed, gauge.Thousands(float64(r.Count)),
 			gauge.Digits(r.P50), gauge.Digits(r.P99), gauge.Digits(r.P999), gauge.Digits(r.Max), r.failed())}
 		return errors.Join(err, failed, r.check())
 	})
 	return rows, err
 }
 
-// beginUploads starts the uploaders. stop lets them finish their files, and gives the MB a second that were acknowledged.
+// beginUploads starts the uploaders. stop lets them finish their files, and gives the MB a second that were
+// acknowledged.
 func (l *load) beginUploads(ctx context.Context, s sample) (stop func() (float64, error)) {
 	var uploading sync.WaitGroup
 	enough, end := context.WithCancel(ctx)

@@ -16,10 +16,14 @@ import (
 	"parley/realnet"
 )
 
-// The benchmark of one account that gives one kind of command as fast as the default limits allow (flood_kinds.go). It owns the largest
-// room of a working day, whose members all have a page open and a subscription to notifications. Other accounts' sends are measured.
+// The benchmark of one account that gives one kind of command as fast as the default limits allow (flood_kinds.go). It
+// owns the largest room of a working day, whose members all have a page open and a subscription to notifications. Other
+// accounts' sends are measured.
 
-var floodBenchmark = tableBenchmark{"one account repeats | applied a second | refused | servers' cores | others' p50 | p99 | slowest | failed | elections", timeFloods}
+var floodBenchmark = tableBenchmark{
+	"one account repeats | applied a second | refused | servers' cores | others' p50 | p99 | slowest | failed | elections",
+	timeFloods,
+}
 
 // flooder is that account.
 type flooder struct {
@@ -107,7 +111,9 @@ func (f *flooder) subscribe(ctx context.Context, pages []*page, service *pushmoc
 func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (row string, err error) {
 	l := f.load
 	limits := chat.DefaultSettings()
-	if err := own.set(ctx, "daily-bytes", fmt.Sprint(int64(1)<<40), "send-rate", fmt.Sprint(limits.SendPerSec)); err != nil {
+	if err := own.set(
+		ctx, "daily-bytes", fmt.Sprint(int64(1)<<40), "send-rate", fmt.Sprint(limits.SendPerSec),
+	); err != nil {
 		return "", err
 	}
 	sent, err := f.do(ctx, f.say("first"))
@@ -134,8 +140,10 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 	applied := answers[""]
 	sends := l.timeline.within([]span{during})
 	delete(answers, "")
-	return fmt.Sprintf("%s | %s | %s | %.2f | %s ms | %s ms | %s ms | %d | %d", kind.name, gauge.Thousands(float64(applied)/seconds),
-		strings.Join(slices.Sorted(maps.Keys(answers)), " "), cores, gauge.Digits(sends.P50), gauge.Digits(sends.P99), gauge.Digits(sends.Max),
+	return fmt.Sprintf("%s | %s | %s | %.2f | %s ms | %s ms | %s ms | %d | %d",
+		kind.name, gauge.Thousands(float64(applied)/seconds),
+		strings.Join(slices.Sorted(maps.Keys(answers)), " "), cores, gauge.Digits(sends.P50), gauge.Digits(sends.P99),
+		gauge.Digits(sends.Max),
 		l.tally.failed()-failed, own.weigh(ctx).term-term), nil
 }
 

@@ -10,13 +10,15 @@ import (
 	"parley/realnet"
 )
 
-// floodKind gives the i-th request of a flood. A flood has an even number of them, so a pair leaves the room as it has found it.
+// floodKind gives the i-th request of a flood. A flood has an even number of them, so a pair leaves the
+// room as it has found it.
 type floodKind struct {
 	name    string
 	request func(f *flooder, i int) realnet.Request
 }
 
-// floodKinds has what a member or an owner can do to a room. Mentions come last, because their notifications outlast them.
+// floodKinds has what a member or an owner can do to a room. Mentions come last, because their
+// notifications outlast them.
 var floodKinds = []floodKind{
 	repeating("send", func(f *flooder, _ int) chat.Command { return f.say("hello") }),
 	repeating("longest", func(f *flooder, _ int) chat.Command {
@@ -28,8 +30,12 @@ var floodKinds = []floodKind{
 	repeating("react", func(f *flooder, i int) chat.Command {
 		return chat.React{In: f.room, Seq: f.last, Emoji: "👍", Remove: i%2 == 1}
 	}),
-	repeating("pin", func(f *flooder, i int) chat.Command { return chat.Pin{In: f.room, Seq: f.last, Remove: i%2 == 1} }),
-	repeating("follow", func(f *flooder, i int) chat.Command { return chat.Follow{In: f.room, Seq: f.last, Stop: i%2 == 1} }),
+	repeating("pin", func(f *flooder, i int) chat.Command {
+		return chat.Pin{In: f.room, Seq: f.last, Remove: i%2 == 1}
+	}),
+	repeating("follow", func(f *flooder, i int) chat.Command {
+		return chat.Follow{In: f.room, Seq: f.last, Stop: i%2 == 1}
+	}),
 	repeating("mark", func(f *flooder, i int) chat.Command {
 		return inTurn(i, chat.MarkRead{In: f.room, Back: true}, chat.MarkRead{In: f.room, Seq: f.last})
 	}),
@@ -40,10 +46,12 @@ var floodKinds = []floodKind{
 		return chat.ConfigureRoom{Op: chat.RenameRoom, Room: f.room, Name: [...]string{"#renamed", f.room.Name}[i%2]}
 	}),
 	repeating("archive", func(f *flooder, i int) chat.Command {
-		return inTurn(i, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: f.room}, chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: chat.Where{ID: f.roomID}})
+		return inTurn(i, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: f.room},
+			chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: chat.Where{ID: f.roomID}})
 	}),
 	repeating("invite", func(f *flooder, i int) chat.Command {
-		return chat.ChangeRoom{Op: [...]chat.RoomOp{chat.RemoveMember, chat.InviteMember}[i%2], Room: f.room, User: f.members[0]}
+		return chat.ChangeRoom{Op: [...]chat.RoomOp{chat.RemoveMember, chat.InviteMember}[i%2],
+			Room: f.room, User: f.members[0]}
 	}),
 	repeating("profile", func(_ *flooder, i int) chat.Command {
 		return chat.SetProfile{Parts: chat.ProfileStatus, Status: fmt.Sprint(i)}
@@ -52,11 +60,13 @@ var floodKinds = []floodKind{
 		return inTurn(i, chat.Block{Name: f.members[0]}, chat.Unblock{Name: f.members[0]})
 	}),
 	repeating("settings", func(f *flooder, i int) chat.Command {
-		return inTurn(i, chat.SetChoice{Key: "bench", Value: fmt.Sprint(i)}, chat.SetNotifyLevel{In: f.room, Level: chat.NotifyLevel(i / 4 % 2)},
+		return inTurn(i, chat.SetChoice{Key: "bench", Value: fmt.Sprint(i)},
+			chat.SetNotifyLevel{In: f.room, Level: chat.NotifyLevel(i / 4 % 2)},
 			chat.SetNotify{Parts: chat.NotifyText}, chat.MarkThread{In: f.room, Root: f.last})
 	}),
 	repeating("no-effect", func(_ *flooder, i int) chat.Command {
-		return inTurn(i, chat.Unsubscribe{}, chat.RevokeHook{ID: 1}, chat.EndDevices{Device: chat.DeviceID{1}}, chat.Suspend{Name: "p0"})
+		return inTurn(i, chat.Unsubscribe{}, chat.RevokeHook{ID: 1}, chat.EndDevices{Device: chat.DeviceID{1}},
+			chat.Suspend{Name: "p0"})
 	}),
 	{"typing", func(f *flooder, _ int) realnet.Request { return realnet.Request{Query: replica.Typing{In: f.room}} }},
 	repeating("edit", func(f *flooder, i int) chat.Command {

@@ -12,8 +12,9 @@ import (
 	"parley/realnet"
 )
 
-// greedy is an account that asks for all it can get, beside those that are measured: on each of its streams for long pages
-// of long messages and for lists, and on the first also to send. It is not counted; what matters is what others notice.
+// greedy is an account that asks for all it can get, beside those that are measured: on each of its streams for long
+// pages of long messages and for lists, and on the first also to send. It is not counted; what matters is what others
+// notice.
 type greedy struct {
 	load    *load
 	pool    *realnet.ClientPool

@@ -21,11 +21,12 @@ import (
 	"parley/realnet/wire"
 )
 
-// The benchmark of imports. The real parleyd imports a generated export through a server that does not lead, while people send.
-// Then it imports a later export of the same workspace.
+// The benchmark of imports. The real parleyd imports a generated export through a server that does not lead, while
+// people send. Then it imports a later export of the same workspace.
 
 var importBenchmark = tableBenchmark{"messages | export | imported after | a second | searchable after | importer's processor time | importer's memory | " +
-	"a server's memory | others' p99 before | meanwhile | slowest | failed | store | a later export | its processor time | its memory", timeImport}
+	"a server's memory | others' p99 before | meanwhile | slowest | failed | store | a later export | its processor time | its memory",
+	timeImport}
 
 // writeSlackExport is the subcommand slack.
 func writeSlackExport(args []string, out io.Writer) error {
@@ -80,11 +81,14 @@ func timeImport(ctx context.Context, o *options) (rows []string, err error) {
 		}
 		before := l.timeline.within([]span{{rest, begin}})
 		meanwhile := l.timeline.within([]span{{begin, end}})
-		rows = append(rows, fmt.Sprintf("%s | %s MB | %.1f s | %s | %.0f s | %.1f s | %.0f MB | %.0f MB | %s ms | %s ms | %s ms | %d | %s MB | %.1f s | %.1f s | %.0f MB",
-			gauge.Thousands(float64(job.counts.Messages)), mbText(job.bytes), (end-begin).Seconds(), gauge.Thousands(float64(job.counts.Messages)/(end-begin).Seconds()),
-			(indexed-begin).Seconds(), job.cpu.Seconds(), job.peakMB, serverMB,
-			gauge.Digits(before.P99), gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max), l.tally.failed(), mbText(store),
-			laterTook.Seconds(), later.cpu.Seconds(), later.peakMB))
+		rows = append(rows,
+			fmt.Sprintf("%s | %s MB | %.1f s | %s | %.0f s | %.1f s | %.0f MB | %.0f MB | %s ms | %s ms | %s ms | %d | %s MB | %.1f s | %.1f s | %.0f MB",
+				gauge.Thousands(float64(job.counts.Messages)), mbText(job.bytes), (end-begin).Seconds(),
+				gauge.Thousands(float64(job.counts.Messages)/(end-begin).Seconds()),
+				(indexed-begin).Seconds(), job.cpu.Seconds(), job.peakMB, serverMB,
+				gauge.Digits(before.P99), gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max),
+				l.tally.failed(), mbText(store),
+				laterTook.Seconds(), later.cpu.Seconds(), later.peakMB))
 		return nil
 	})
 	return rows, err
@@ -116,8 +120,11 @@ type importJob struct {
 func (j *importJob) prepare(ctx context.Context, own *cluster, messages int) (err error) {
 	if j.parleyd == "" {
 		j.parleyd = filepath.Join(own.dir, "parleyd")
-		if said, err := exec.CommandContext(ctx, "go", "build", "-o", j.parleyd, "./cmd/parleyd").CombinedOutput(); err != nil {
-			return fmt.Errorf("build parleyd: %w: run this at the top of the repository, or give --parleyd\n%s", err, said)
+		if said, err := exec.CommandContext(
+			ctx, "go", "build", "-o", j.parleyd, "./cmd/parleyd",
+		).CombinedOutput(); err != nil {
+			return fmt.Errorf("build parleyd: %w: run this at the top of the repository, or give --parleyd\n%s",
+				err, said)
 		}
 	}
 	if j.counts, err = slacktest.WriteFile(j.export, messages); err != nil {
@@ -132,9 +139,12 @@ func (j *importJob) prepare(ctx context.Context, own *cluster, messages int) (er
 
 // run fails unless the balance has all messages.
 func (j *importJob) run(ctx context.Context, own *cluster) error {
-	at := slices.IndexFunc(own.replicas, func(p *process) bool { return p.status(ctx).GetRole() != wire.Role_ROLE_LEADER })
+	at := slices.IndexFunc(own.replicas, func(p *process) bool {
+		return p.status(ctx).GetRole() != wire.Role_ROLE_LEADER
+	})
 	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, j.parleyd, "import", "slack", j.export, "--json", "--data", own.replicas[max(at, 0)].dir)
+	cmd := exec.CommandContext(ctx, j.parleyd, "import", "slack", j.export, "--json", "--data",
+		own.replicas[max(at, 0)].dir)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
 	if err := cmd.Start(); err != nil {

@@ -18,8 +18,8 @@ import (
 	"parley/realnet"
 )
 
-// The benchmark of a working day. People have the page open (people_page.go), and write, react, type and scroll at fixed rates (package day).
-// After the measurement a server fails, and they go on (people_faults.go).
+// The benchmark of a working day. People have the page open (people_page.go), and write, react, type and scroll at
+// fixed rates (package day). After the measurement a server fails, and they go on (people_faults.go).
 
 var peopleBenchmark = tableBenchmark{"people | messages a second | deliveries a second | p50 | p99 | missing | servers' cores | load's cores | " +
 	"server time a delivery | a server's memory | back after a kill | others cut off | others' p99", timeWorkday}
@@ -184,7 +184,8 @@ func (t *team) make(ctx context.Context, im *realnet.Import, text *prose, fillin
 	filling.Lock()
 	past := make([]chat.ImportMessage, pastMessages)
 	for i := range past {
-		past[i] = chat.ImportMessage{Conversation: t.id, Seq: uint64(i + 1), Author: finish.Members[i%len(t.members)], Body: text.next()}
+		past[i] = chat.ImportMessage{Conversation: t.id, Seq: uint64(i + 1), Author: finish.Members[i%len(t.members)],
+			Body: text.next()}
 	}
 	_, err = im.Messages(ctx, past)
 	filling.Unlock()

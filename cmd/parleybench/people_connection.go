@@ -84,7 +84,8 @@ func (p *page) tick() {
 	})
 }
 
-// unlessEnded takes the lock for something that has happened to a socket or a request, unless the page has given that up.
+// unlessEnded takes the lock for something that has happened to a socket or a request, unless the page
+// has given that up.
 func (p *page) unlessEnded(ctx context.Context, do func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

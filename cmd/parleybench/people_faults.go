@@ -40,8 +40,9 @@ var faults = []fault{
 }
 
 const (
-	stallFor       = 900 * time.Millisecond
-	calmAfter      = 9 * time.Second  // servers are more patient for some seconds after a delay, which would hide a stall
+	stallFor = 900 * time.Millisecond
+	// servers are more patient for some seconds after a delay, which would hide a stall
+	calmAfter      = 9 * time.Second
 	returnPatience = 40 * time.Second // for everybody to be back
 	leastReturn    = 2 * time.Second  // the others' latency is of at least so long
 )

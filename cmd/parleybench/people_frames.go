@@ -9,9 +9,9 @@ import (
 	"parley/internal/pagerules"
 )
 
-// A browser parses its frames on a machine of its own. Here that would take a sixth of the servers' two cores, so the load only
-// searches a frame for the few keys that it needs. A key cannot stand in a string, because quotes are escaped there.
-// If the frames change, deliveries are missing, and TestWorkdayDeliversEverything fails.
+// A browser parses its frames on a machine of its own. Here that would take a sixth of the servers' two cores, so the
+// load only searches a frame for the few keys that it needs. A key cannot stand in a string, because quotes are escaped
+// there. If the frames change, deliveries are missing, and TestWorkdayDeliversEverything fails.
 
 // jsonText is a part of a frame.
 type jsonText []byte
@@ -133,5 +133,6 @@ type message struct {
 
 func skimMessage(event jsonText) (message, bool) {
 	m := event.after(`"message":{`)
-	return message{chat.ConversationID(m.number(`"conversation":`)), m.number(`"seq":`), chat.UID(m.number(`"author":`)), m.after(`"body":"`).quoted()}, m != nil
+	return message{chat.ConversationID(m.number(`"conversation":`)), m.number(`"seq":`),
+		chat.UID(m.number(`"author":`)), m.after(`"body":"`).quoted()}, m != nil
 }

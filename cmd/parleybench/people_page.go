@@ -17,8 +17,8 @@ import (
 	"parley/internal/pagerules"
 )
 
-// A page sends on its socket what realnet/web/page does, at its intervals. It draws nothing, does not read the directory when it is
-// opened, and makes no HTTP requests for a newer version of itself.
+// A page sends on its socket what realnet/web/page does, at its intervals. It draws nothing, does not read the
+// directory when it is opened, and makes no HTTP requests for a newer version of itself.
 const (
 	ackAfter      = 7 * time.Second // or up to twice that: connection.js
 	ackEvents     = 32
@@ -48,13 +48,15 @@ type page struct {
 }
 
 func newPage(d *workday, i int) *page {
-	p := &page{shown: i / visibleEvery % len(roomSizes), seen: map[chat.ConversationID]uint64{}, dseq: 2} // the signup has 1
+	// the signup has 1
+	p := &page{shown: i / visibleEvery % len(roomSizes), seen: map[chat.ConversationID]uint64{}, dseq: 2}
 	p.person = newPerson(d, i, p)
 	return p
 }
 
 // signing keeps its connections, because signing up is not measured.
-var signing = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 64, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}}
+var signing = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 64,
+	MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}}
 
 func (p *page) signUp(ctx context.Context) error {
 	answer, body, err := p.post(ctx, p.day.origins[p.home], fmt.Sprintf(`{"signup":{"name":%q}}`, p.name))
@@ -98,7 +100,8 @@ func (p *page) post(ctx context.Context, origin, body string) (*http.Response, [
 }
 
 func (p *page) dial(ctx context.Context, origin string) (*pageSocket, error) {
-	return dialSocket(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), p.header(origin)) // a cookie begins with the device's id
+	// a cookie begins with the device's id
+	return dialSocket(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), p.header(origin))
 }
 
 // repeatCalls sends what a visible page sends by itself, until ctx ends.
@@ -177,7 +180,8 @@ func (p *page) fetchUnread(kind int) {
 	if p.seen[id] > pastMessages+exactUnread {
 		limit = 1
 	}
-	query := fmt.Sprintf(`"history":{"conversation":%d,"after":%d,"limit":%d,"withoutReplies":true}`, id, pastMessages, limit)
+	query := fmt.Sprintf(`"history":{"conversation":%d,"after":%d,"limit":%d,"withoutReplies":true}`,
+		id, pastMessages, limit)
 	p.callThen(query, func(reply) { p.fetchUnread(kind + 1) })
 }
 
@@ -185,7 +189,8 @@ func (p *page) takePushes(pushes jsonText) {
 	settled := p.n == p.acked
 	for event := range pushes.each(`"event":{`) {
 		p.n = event.number(`"n":`)
-		if m, ok := skimMessage(event); ok && m.seq > p.seen[m.conversation] { // a new socket begins at the last acknowledgement that was decided
+		// a new socket begins at the last acknowledgement that was decided
+		if m, ok := skimMessage(event); ok && m.seq > p.seen[m.conversation] {
 			p.show(m)
 		}
 	}
@@ -223,7 +228,8 @@ func (p *page) show(m message) {
 
 func (p *page) write(in *team, body string) {
 	p.locked(func() {
-		p.command(`"send":{"to":%q,"toUid":%d,"body":%q}`, in.name, in.id, base64.StdEncoding.EncodeToString([]byte(body)))
+		p.command(`"send":{"to":%q,"toUid":%d,"body":%q}`,
+			in.name, in.id, base64.StdEncoding.EncodeToString([]byte(body)))
 	})
 }
 
@@ -240,7 +246,8 @@ func (p *page) typeIn(in *team, _ time.Duration) {
 func (p *page) scroll(in *team, _ time.Duration) { p.locked(func() { p.call("%s", historyOf(in)) }) }
 
 func historyOf(t *team) string {
-	return fmt.Sprintf(`"history":{"conversation":%d,"latest":true,"limit":%d,"withoutReplies":true}`, t.id, pastMessages)
+	return fmt.Sprintf(`"history":{"conversation":%d,"latest":true,"limit":%d,"withoutReplies":true}`,
+		t.id, pastMessages)
 }
 
 func (p *page) locked(do func()) {

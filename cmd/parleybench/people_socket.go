@@ -14,15 +14,15 @@ import (
 	"sync"
 )
 
-// pageSocket is the least that a client of RFC 6455 must do with our server. A library would add a quarter to the load's processor
-// time, which the servers then lack. The clients of other systems in compare are as plain.
+// pageSocket is the least that a client of RFC 6455 must do with our server. A library would add a quarter to the
+// load's processor time, which the servers then lack. The clients of other systems in compare are as plain.
 type pageSocket struct {
 	net.Conn
 	in *bufio.Reader
 }
 
-// dialing lets one handshake begin at a time, after the frames that have arrived. Browsers have a processor each, so they would not
-// keep each other from reading.
+// dialing lets one handshake begin at a time, after the frames that have arrived. Browsers have a processor each, so
+// they would not keep each other from reading.
 var dialing = make(chan struct{}, 1)
 
 // awaitTurnToDial lets a page that gives up leave the queue. Under overload a turn takes long, and attempts that nobody

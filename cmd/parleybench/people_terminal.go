@@ -52,7 +52,8 @@ func (t *terminal) open(ctx context.Context) (err error) {
 		return err
 	}
 	last := t.last.Load()
-	feed, err := t.client.Watch(ctx, client.WatchFrom{Cursor: last == 0, After: last, Level: chat.NewestLevel, Live: true})
+	feed, err := t.client.Watch(ctx,
+		client.WatchFrom{Cursor: last == 0, After: last, Level: chat.NewestLevel, Live: true})
 	if err == nil {
 		t.day.connected.Go(func() { t.read(feed) })
 	}
@@ -96,8 +97,8 @@ func (t *terminal) write(in *team, body string) {
 	t.client.Start(client.Request{Command: chat.Send{To: in.name, Body: body}})
 }
 
-// numbering is a client.Store that keeps only the number of the next command. That is enough for a client that is closed
-// when all its commands are applied.
+// numbering is a client.Store that keeps only the number of the next command. That is enough for a client that is
+// closed when all its commands are applied.
 type numbering struct{ next uint64 }
 
 func (n *numbering) Load() (session.ClientRecovered, error) {

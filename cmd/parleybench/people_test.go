@@ -16,23 +16,28 @@ import (
 func TestWorkdayDeliversEverything(t *testing.T) {
 	tier.Nightly(t, "servers")
 	var out strings.Builder
-	if err := run(t.Context(), strings.Fields("people --people 100 --warmup 100ms --duration 2s --timeout 2m"), &out); err != nil {
+	if err := run(
+		t.Context(), strings.Fields("people --people 100 --warmup 100ms --duration 2s --timeout 2m"), &out,
+	); err != nil {
 		t.Fatal(err)
 	}
 	rows := strings.Split(strings.TrimSpace(out.String()), "\n")
-	if cells := strings.Split(rows[len(rows)-1], " | "); len(rows) != 3 || cells[5] != "0" || strings.Contains(rows[2], ", and ") {
+	if cells := strings.Split(rows[len(rows)-1], " | "); len(rows) != 3 || cells[5] != "0" ||
+		strings.Contains(rows[2], ", and ") {
 		t.Errorf("the table is\n%s", &out)
 	}
 }
 
-// Pages and terminals get through each fault on one cluster, with every message. Their absence and the election are seen.
+// Pages and terminals get through each fault on one cluster, with every message. Their absence and the
+// election are seen.
 func TestFaultsInTurn(t *testing.T) {
 	tier.Nightly(t, "servers")
 	const args = "people --people 30 --rate 10 --warmup 0s --settle 1s --duration 200ms --timeout 2m --json " +
 		"--fault kill,stall,stop,freeze"
 	for _, apps := range []string{"", " --terminals --messages-only"} {
 		var out strings.Builder
-		if err := run(t.Context(), strings.Fields(args+apps), &out); err != nil || strings.Count(out.String(), "\n") != 4 {
+		if err := run(t.Context(), strings.Fields(args+apps), &out); err != nil ||
+			strings.Count(out.String(), "\n") != 4 {
 			t.Fatalf("%s: %v\n%s", apps, err, &out)
 		}
 		for line := range strings.Lines(out.String()) {
@@ -49,7 +54,8 @@ func TestFaultsInTurn(t *testing.T) {
 // A flood's commands are applied, and other accounts' sends are answered meanwhile.
 func TestFloodIsApplied(t *testing.T) {
 	tier.Nightly(t, "servers")
-	cells := lastRow(t, "people --people 70 --connections 8 --rate 20 --flood edit --warmup 0s --duration 1s --timeout 2m")
+	cells := lastRow(t,
+		"people --people 70 --connections 8 --rate 20 --flood edit --warmup 0s --duration 1s --timeout 2m")
 	applied := cells[1]
 	refused := cells[2]
 	failed := cells[7]
@@ -61,7 +67,9 @@ func TestFloodIsApplied(t *testing.T) {
 // Followers answer reads although two round trips take longer than an election timeout.
 func TestDistantFollowersAnswerReads(t *testing.T) {
 	tier.Nightly(t, "servers")
-	if cells := lastRow(t, "--start 3 --connections 1 --rate 10 --distance 150 --duration 3s --timeout 2m"); slices.Contains(cells, "none answered") {
+	if cells := lastRow(
+		t, "--start 3 --connections 1 --rate 10 --distance 150 --duration 3s --timeout 2m",
+	); slices.Contains(cells, "none answered") {
 		t.Errorf("the row is %q", cells)
 	}
 }

@@ -38,8 +38,11 @@ type audience struct {
 	said   int
 }
 
-// withAudience starts a cluster in which each person has one device at each of the services. A service may be named twice.
-func withAudience(ctx context.Context, o *options, rooms int, services []*pushmock.Service, use func(*audience) error) error {
+// withAudience starts a cluster in which each person has one device at each of the services. A service
+// may be named twice.
+func withAudience(
+	ctx context.Context, o *options, rooms int, services []*pushmock.Service, use func(*audience) error,
+) error {
 	roots, hosts, err := o.trust(services...)
 	if err != nil {
 		return err
@@ -58,14 +61,17 @@ func withAudience(ctx context.Context, o *options, rooms int, services []*pushmo
 		for i := range names {
 			names[i] = fmt.Sprintf("%s.%d", o.prefix, i)
 		}
-		if err := each(ctx, names, func(name string, ctx context.Context) error { return a.admit(ctx, name, services) }); err != nil {
+		if err := each(ctx, names, func(name string, ctx context.Context) error {
+			return a.admit(ctx, name, services)
+		}); err != nil {
 			return err
 		}
 		return use(a)
 	})
 }
 
-// trust has the servers accept the certificates of the services. It gives their file, which the caller removes, and the services' hosts.
+// trust has the servers accept the certificates of the services. It gives their file, which the caller removes, and the
+// services' hosts.
 func (o *options) trust(services ...*pushmock.Service) (file string, hosts []string, err error) {
 	roots, err := os.CreateTemp("", "parleybench-roots-")
 	if err != nil {
@@ -87,7 +93,8 @@ func (o *options) trust(services ...*pushmock.Service) (file string, hosts []str
 func (a *audience) prepare(ctx context.Context, hosts []string, rooms int) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
-	if err := a.own.set(ctx, "push-hosts", strings.Join(hosts, ","), "push-delay", pushDelay.String(), "max-members", fmt.Sprint(a.load.o.people+1)); err != nil {
+	if err := a.own.set(ctx, "push-hosts", strings.Join(hosts, ","), "push-delay", pushDelay.String(), "max-members",
+		fmt.Sprint(a.load.o.people+1)); err != nil {
 		return err
 	}
 	if err := a.author.signup(ctx); err != nil {
@@ -95,7 +102,9 @@ func (a *audience) prepare(ctx context.Context, hosts []string, rooms int) error
 	}
 	for i := range rooms {
 		a.rooms = append(a.rooms, fmt.Sprint("#all-", i))
-		if _, err := a.author.do(ctx, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: a.rooms[i]}}); err != nil {
+		if _, err := a.author.do(
+			ctx, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: a.rooms[i]}},
+		); err != nil {
 			return err
 		}
 	}
@@ -120,7 +129,8 @@ func (a *audience) admit(ctx context.Context, name string, services []*pushmock.
 			}
 		}
 		d := s.Subscribe()
-		subscribe := chat.Subscribe{Endpoint: d.Endpoint, PublicKey: string(d.PublicKey), Auth: string(d.Auth), ServerKey: a.key, Page: "https://chat.example.com"}
+		subscribe := chat.Subscribe{Endpoint: d.Endpoint, PublicKey: string(d.PublicKey), Auth: string(d.Auth),
+			ServerKey: a.key, Page: "https://chat.example.com"}
 		for _, cmd := range append(commands, subscribe) {
 			if _, err := c.do(ctx, cmd); err != nil {
 				return err
@@ -135,11 +145,13 @@ func (a *audience) mention(ctx context.Context) (mark string, err error) {
 	a.said++
 	mark = fmt.Sprintf("number %d.", a.said)
 	body := "@channel " + mark + " "
-	_, err = a.author.do(ctx, chat.Send{To: a.rooms[a.said%len(a.rooms)], Body: body + a.load.body[min(len(body), len(a.load.body)):]})
+	_, err = a.author.do(ctx,
+		chat.Send{To: a.rooms[a.said%len(a.rooms)], Body: body + a.load.body[min(len(body), len(a.load.body)):]})
 	return mark, err
 }
 
-// handover is what became of one mention. Its times are on the clock. It is taken to be due pushDelay after the author began to send it.
+// handover is what became of one mention. Its times are on the clock. It is taken to be due pushDelay after the author
+// began to send it.
 type handover struct {
 	sent, due, first, last time.Duration
 	verify                 func() error // costs as much as the sending did, so it waits until nothing is measured
@@ -158,7 +170,9 @@ func (a *audience) notify(ctx context.Context, s *pushmock.Service) (handover, e
 	if err != nil {
 		return handover{}, err
 	}
-	return handover{sent, sent + pushDelay, day.At(round.First), day.At(round.Last), func() error { return round.Verify(mark) }}, nil
+	return handover{sent, sent + pushDelay, day.At(round.First), day.At(round.Last), func() error {
+		return round.Verify(mark)
+	}}, nil
 }
 
 // timeChannel is a usual run, in which the author mentions everybody once in each round.
@@ -204,8 +218,10 @@ func timeChannel(ctx context.Context, o *options) (rows []string, err error) {
 		}
 		sends := l.timeline.within(during)
 		rows = []string{fmt.Sprintf("%s | %d ms | %s | %s | %s | %.2f s | %s | %s ms | %s ms | %s ms | %s ms | %s ms | %d",
-			gauge.Thousands(float64(2*o.people)), o.serviceMs, msText(median(took)), msText(slices.Max(took)), msText(median(spread)), median(cpu),
-			gauge.Thousands(float64(sends.Count)), gauge.Digits(sends.P50), gauge.Digits(sends.P99), gauge.Digits(sends.Max),
+			gauge.Thousands(float64(2*o.people)), o.serviceMs, msText(median(took)), msText(slices.Max(took)),
+			msText(median(spread)), median(cpu),
+			gauge.Thousands(float64(sends.Count)), gauge.Digits(sends.P50), gauge.Digits(sends.P99),
+			gauge.Digits(sends.Max),
 			gauge.Digits(l.timeline.within(before).P99), gauge.Digits(l.timeline.within(rest).P99), l.tally.failed())}
 		return nil
 	})
@@ -240,14 +256,15 @@ func (t *timeline) within(spans []span) gauge.Summary {
 	return latencies.Summary()
 }
 
-// The cluster keeps a limited number of waiting messages for a conversation, and for an account. So many rooms reach the second limit.
+// The cluster keeps a limited number of waiting messages for a conversation, and for an account. So many rooms reach
+// the second limit.
 const (
 	silentRooms    = 20
 	silentMessages = 100 // in each round
 )
 
-// weighSilentService gives each person one device at a service that never answers, and one at a service that does. Each round
-// is a burst of mentions. Once the second service has got those, one more mention is timed.
+// weighSilentService gives each person one device at a service that never answers, and one at a service that does. Each
+// round is a burst of mentions. Once the second service has got those, one more mention is timed.
 func weighSilentService(ctx context.Context, o *options) (rows []string, err error) {
 	silent := pushmock.Start(pushmock.Never)
 	other := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
@@ -259,8 +276,10 @@ func weighSilentService(ctx context.Context, o *options) (rows []string, err err
 		row := func(took string) {
 			counts := silent.Counts()
 			now := a.own.weigh(ctx)
-			rows = append(rows, fmt.Sprintf("%.0f s | %s | %s | %s | %d | %.0f MB | %.0f MB | %s | %d", (clock()-begin).Seconds(), gauge.Thousands(float64(a.said)),
-				gauge.Thousands(float64(now.waiting)), gauge.Thousands(float64(counts.Requests)), counts.Open, now.residentMB, now.peakMB, took, now.term-first.term))
+			rows = append(rows, fmt.Sprintf("%.0f s | %s | %s | %s | %d | %.0f MB | %.0f MB | %s | %d",
+				(clock()-begin).Seconds(), gauge.Thousands(float64(a.said)),
+				gauge.Thousands(float64(now.waiting)), gauge.Thousands(float64(counts.Requests)), counts.Open,
+				now.residentMB, now.peakMB, took, now.term-first.term))
 		}
 		row("–")
 		for range o.rounds {

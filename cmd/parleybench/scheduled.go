@@ -93,7 +93,9 @@ func timeIdle(ctx context.Context, o *options) (rows []string, err error) {
 		writers, err := connectPlanners(ctx, own, l)
 		tomorrow := time.Now().Add(24 * time.Hour)
 		if err == nil {
-			err = writers.schedule(ctx, o, func(number int64) time.Time { return tomorrow.Add(time.Duration(number) * time.Second) })
+			err = writers.schedule(ctx, o, func(number int64) time.Time {
+				return tomorrow.Add(time.Duration(number) * time.Second)
+			})
 		}
 		writers.close()
 		if err != nil {
@@ -106,7 +108,8 @@ func timeIdle(ctx context.Context, o *options) (rows []string, err error) {
 		if after.waiting != int64(o.waiting) {
 			return errors.Join(fmt.Errorf("%d messages wait, and not %d", after.waiting, o.waiting), ctx.Err())
 		}
-		rows = append(rows, fmt.Sprintf("%s | %v | %.2f s | %d | %.0f MB | %d", gauge.Thousands(float64(o.waiting)), o.duration,
+		rows = append(rows, fmt.Sprintf("%s | %v | %.2f s | %d | %.0f MB | %d",
+			gauge.Thousands(float64(o.waiting)), o.duration,
 			after.cpu-before.cpu, after.syncs-before.syncs, own.weigh(ctx).residentMB, after.applied-before.applied))
 		return nil
 	})
@@ -178,9 +181,12 @@ func timeDue(ctx context.Context, o *options) (rows []string, err error) {
 		if err != nil {
 			return err
 		}
-		due := time.Now().Add(time.Duration(o.waiting)*time.Second/schedulesASecond + o.warmup + o.duration).Truncate(time.Millisecond)
+		due := time.Now().Add(time.Duration(o.waiting)*time.Second/schedulesASecond + o.warmup + o.duration).
+			Truncate(time.Millisecond)
 		got := &arrivals{due: clock() + time.Until(due), times: make([]atomic.Int32, o.waiting)}
-		if err := each(ctx, writers, func(c *conn, ctx context.Context) error { return got.watch(ctx, c) }); err != nil {
+		if err := each(
+			ctx, writers, func(c *conn, ctx context.Context) error { return got.watch(ctx, c) },
+		); err != nil {
 			return err
 		}
 		if err := writers.schedule(ctx, o, func(int64) time.Time { return due }); err != nil {
@@ -199,8 +205,10 @@ func timeDue(ctx context.Context, o *options) (rows []string, err error) {
 		meanwhile := l.timeline.within([]span{{got.due, last}})
 		rows = append(rows, fmt.Sprintf("%s | %s | %s | %d | %d | %d | %d | %s ms | %s ms | %s ms | %d",
 			gauge.Thousands(float64(o.waiting)),
-			got.delayText(got.first.Load()), got.delayText(got.last.Load()), int64(o.waiting)-got.count.Load(), got.doubled(),
-			got.early.Load(), own.weigh(ctx).term-term, gauge.Digits(l.timeline.within([]span{{got.due - o.duration, got.due}}).P99),
+			got.delayText(got.first.Load()), got.delayText(got.last.Load()),
+			int64(o.waiting)-got.count.Load(), got.doubled(),
+			got.early.Load(), own.weigh(ctx).term-term,
+			gauge.Digits(l.timeline.within([]span{{got.due - o.duration, got.due}}).P99),
 			gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max), l.tally.failed()))
 		if err == nil && got.doubled()+int(got.early.Load()) > 0 {
 			err = errors.New("messages came twice, or early")

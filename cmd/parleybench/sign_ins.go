@@ -20,10 +20,14 @@ import (
 	"parley/realnet"
 )
 
-// The benchmark of company sign-in. While others send, many browsers return from the provider at the same moment. Each posts its
-// code to the page of one of the servers, over the connection on which it has asked for the provider's address.
+// The benchmark of company sign-in. While others send, many browsers return from the provider at the same moment. Each
+// posts its code to the page of one of the servers, over the connection on which it has asked for the provider's
+// address.
 
-var signInBenchmark = tableBenchmark{"sign-ins at once | the provider | all are answered after | others' sends meanwhile | p50 | p99 | slowest | p99 at rest | failed | elections", timeSignIns}
+var signInBenchmark = tableBenchmark{
+	"sign-ins at once | the provider | all are answered after | others' sends meanwhile | p50 | p99 | slowest | p99 at rest | failed | elections",
+	timeSignIns,
+}
 
 // company is a provider, and the cluster that uses it.
 type company struct {
@@ -33,7 +37,8 @@ type company struct {
 	people   int
 }
 
-// timeSignIns has new people sign in for --rounds. In a last round the provider never answers, and all refreshes are due too.
+// timeSignIns has new people sign in for --rounds. In a last round the provider never answers, and all
+// refreshes are due too.
 func timeSignIns(ctx context.Context, o *options) (rows []string, err error) {
 	c := &company{provider: oidctest.Start()}
 	defer c.provider.Close()
@@ -58,8 +63,10 @@ func timeSignIns(ctx context.Context, o *options) (rows []string, err error) {
 				took = append(took, s.to-s.from)
 			}
 			sends := l.timeline.within(during)
-			return fmt.Sprintf("%d | %s | %s | %s | %s ms | %s ms | %s ms | %s ms | %d | %d", o.signIns, provider, msText(median(took)), gauge.Thousands(float64(sends.Count)),
-				gauge.Digits(sends.P50), gauge.Digits(sends.P99), gauge.Digits(sends.Max), gauge.Digits(l.timeline.within(rest).P99), l.tally.failed(), own.weigh(ctx).term-term)
+			return fmt.Sprintf("%d | %s | %s | %s | %s ms | %s ms | %s ms | %s ms | %d | %d",
+				o.signIns, provider, msText(median(took)), gauge.Thousands(float64(sends.Count)),
+				gauge.Digits(sends.P50), gauge.Digits(sends.P99), gauge.Digits(sends.Max),
+				gauge.Digits(l.timeline.within(rest).P99), l.tally.failed(), own.weigh(ctx).term-term)
 		}
 		rows = []string{row("answers", bursts[:o.rounds]), row("never answers", bursts[o.rounds:])}
 		return nil
@@ -73,7 +80,9 @@ func (c *company) connect(ctx context.Context, own *cluster) error {
 			status := p.status(ctx)
 			return status.GetPage() != "" && status.GetLevel() >= uint32(chat.Upkeep)
 		})
-		if err := errors.Join(err, os.WriteFile(filepath.Join(p.dir, openid.SecretFile), []byte(oidctest.ClientSecret), 0o600)); err != nil {
+		if err := errors.Join(
+			err, os.WriteFile(filepath.Join(p.dir, openid.SecretFile), []byte(oidctest.ClientSecret), 0o600),
+		); err != nil {
 			return err
 		}
 		c.pages = append(c.pages, p.status(ctx).GetPage())
@@ -104,7 +113,9 @@ func (c *company) run(ctx context.Context, o *options, own *cluster) (rest, burs
 	for round, want := 0, chat.OK; round <= o.rounds; round++ {
 		if round == o.rounds {
 			want = chat.ProviderAway
-			c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Hang}})
+			c.provider.Behave(
+				oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Hang}},
+			)
 			if err := c.refreshEvery(ctx, own, time.Second); err != nil {
 				return nil, nil, err
 			}
@@ -112,7 +123,8 @@ func (c *company) run(ctx context.Context, o *options, own *cluster) (rest, burs
 		people := make([]*employee, o.signIns)
 		for i := range people {
 			c.people++
-			people[i] = &employee{provider: c.provider, name: fmt.Sprint("person", c.people), page: c.pages[i%len(c.pages)], browser: &http.Transport{TLSClientConfig: anyKey}}
+			people[i] = &employee{provider: c.provider, name: fmt.Sprint("person", c.people),
+				page: c.pages[i%len(c.pages)], browser: &http.Transport{TLSClientConfig: anyKey}}
 			c.provider.Add(people[i].name, nil)
 			if err := people[i].redirect(ctx); err != nil {
 				return nil, nil, err
@@ -157,7 +169,8 @@ func (e *employee) redirect(ctx context.Context) error {
 func (e *employee) signIn(ctx context.Context, want chat.Code) error {
 	defer e.browser.CloseIdleConnections()
 	for repeated := false; ; repeated = true {
-		answer, err := e.post(ctx, "/api/session", fmt.Sprintf(`{"signIn": {"label": "bench"}, "way": "WAY_PROVIDER", "proof": %q}`, e.proof.JSON()))
+		answer, err := e.post(ctx, "/api/session",
+			fmt.Sprintf(`{"signIn": {"label": "bench"}, "way": "WAY_PROVIDER", "proof": %q}`, e.proof.JSON()))
 		switch {
 		case err != nil || answer.Code == want:
 			return err

@@ -63,11 +63,13 @@ func (t *tally) compare(o *outcome) {
 			continue
 		}
 		o.failure = &sim.Failure{Checker: failover, At: o.stats.Virtual, Event: o.stats.Events,
-			Text: fmt.Sprintf("after a leader's %s, %d of the last %d successors took longer than the usual %v, this one %v", one.Cause, len(slow),
+			Text: fmt.Sprintf("after a leader's %s, %d of the last %d successors took longer than the usual %v, this one %v",
+				one.Cause, len(slow),
 				len(f.recent), one.Usual, one.Took.Round(time.Millisecond))}
 		o.pinned = t.conditions.plan(o.seed)
 		o.sign = failover + " | " + one.Cause
-		o.again = fmt.Sprintf("%s fleet --profile=%s --seeds=%s%s", self(), t.conditions.profile, seedList(slow), t.conditions.words())
+		o.again = fmt.Sprintf("%s fleet --profile=%s --seeds=%s%s",
+			self(), t.conditions.profile, seedList(slow), t.conditions.words())
 		f.recent = nil
 	}
 }

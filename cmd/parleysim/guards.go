@@ -15,7 +15,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A guard is a mutant that takes a security check out. Its first line names the test that must fail: "test: PACKAGE TestName".
+// A guard is a mutant that takes a security check out. Its first line names the test that must fail:
+// "test: PACKAGE TestName".
 
 func newGuards(s stdio) *cobra.Command {
 	return &cobra.Command{
@@ -76,8 +77,8 @@ func (l *lab) tryGuards(ctx context.Context, s stdio, names []string) error {
 	return err
 }
 
-// buildTests builds the tests of a package with all guards grafted, so that packages share what is compiled. The tests of the
-// chosen ones must pass while nothing is taken out.
+// buildTests builds the tests of a package with all guards grafted, so that packages share what is compiled. The tests
+// of the chosen ones must pass while nothing is taken out.
 func (l *lab) buildTests(ctx context.Context, pkg string, all, chosen []mutant) (err error) {
 	tree := <-l.trees
 	defer func() { l.trees <- tree }()
@@ -99,7 +100,8 @@ func (l *lab) buildTests(ctx context.Context, pkg string, all, chosen []mutant) 
 }
 
 func (l *lab) runTests(ctx context.Context, tree, binary string, tests ...string) ([]byte, error) {
-	return l.in(ctx, filepath.Join(tree, l.testsOf), binary, "-test.failfast", "-test.timeout=3m", "-test.run=^("+strings.Join(tests, "|")+")$")
+	return l.in(ctx, filepath.Join(tree, l.testsOf), binary, "-test.failfast", "-test.timeout=3m",
+		"-test.run=^("+strings.Join(tests, "|")+")$")
 }
 
 func (l *lab) tryGuard(ctx context.Context, s stdio, tree string, m *mutant) error {

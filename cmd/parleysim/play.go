@@ -28,7 +28,8 @@ type playCommand struct {
 func newPlay(s stdio) *cobra.Command {
 	c := &playCommand{stdio: s, conditions: conditions{codec: "copy"}}
 	cmd := &cobra.Command{
-		Use: "play [--seed=SEED|--plan=FILE] [--static=DIR]", Short: "Watch a simulated cluster in your browser and try to break it",
+		Use:   "play [--seed=SEED|--plan=FILE] [--static=DIR]",
+		Short: "Watch a simulated cluster in your browser and try to break it",
 		Long: `Serve the playground on this machine and print its URL. The playground starts with three healthy
 servers and two users, and includes five short lessons. Press Ctrl+C to stop serving it.
 

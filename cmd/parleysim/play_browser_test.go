@@ -33,7 +33,8 @@ func openTab(t testing.TB, url string, width int64) tab {
 	path := tier.Tool(t, cmp.Or(os.Getenv("PARLEY_CHROMIUM"), "chromium-headless-shell"), "google-chrome", "chromium")
 	ctx, stop := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(path), chromedp.StartTimeout(2*time.Minute), chromedp.Flag("no-sandbox", os.Geteuid() == 0),
-		chromedp.Flag("no-proxy-server", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"))...)
+		chromedp.Flag("no-proxy-server", true), chromedp.Flag("host-resolver-rules",
+			"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"))...)
 	t.Cleanup(stop)
 	ctx, _ = chromedp.NewContext(ctx, chromedp.WithListener(func(event any) {
 		if thrown, ok := event.(*runtime.EventExceptionThrown); ok {
@@ -126,7 +127,8 @@ func TestBrowserShowsAReport(t *testing.T) {
 	p := openTab(t, "file://"+page, 1280)
 	p.shows("#verdict", "Passed")
 	p.shows("#picture", "chaos")
-	p.shows("#picture", "The servers must become equal") // in the title of a phase, which may be too short for a caption
+	// in the title of a phase, which may be too short for a caption
+	p.shows("#picture", "The servers must become equal")
 	p.await(`$('#picture .leader') && $('#picture .fault') && $('#picture .acknowledged') && !$('.broken')`)
 	p.click("#faults li:nth-child(5) button")
 	p.await(`$('#faults li:nth-child(5).active')`)
@@ -169,7 +171,9 @@ func TestBrowserPlays(t *testing.T) {
 	p.shows("#status", "is down or already paused")
 	p.click("#undo")
 	p.shows("#no-faults", "No fault")
-	for _, c := range [][2]string{{"#pause", "paused"}, {"#cut", "cut off"}, {"#damage", "damaged"}, {"#power", "power"}} {
+	for _, c := range [][2]string{
+		{"#pause", "paused"}, {"#cut", "cut off"}, {"#damage", "damaged"}, {"#power", "power"},
+	} {
 		p.click(c[0])
 		p.shows("#faults", c[1])
 	}
@@ -180,7 +184,9 @@ func TestBrowserPlays(t *testing.T) {
 	p.await(`HTMLAnchorElement.prototype.click = function () { window.saved = this.href }`) // in place of a download
 	p.click("#save")
 	saved := p.await(`window.saved && decodeURIComponent(saved.split(',')[1])`)
-	if r := parleysimIn(t.Context(), saved, "run", "--plan=-"); !strings.HasPrefix(r.out, p.await(`$('#card').textContent`)) {
+	if r := parleysimIn(t.Context(), saved, "run", "--plan=-"); !strings.HasPrefix(
+		r.out, p.await(`$('#card').textContent`),
+	) {
 		t.Errorf("the saved plan gives another run: %+v", r)
 	}
 	p.await(`((files) => {
@@ -269,7 +275,8 @@ func TestLessonsEndInTheCardsOfPlantedBugs(t *testing.T) {
 		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "durable-ack", "FAIL completeness", lost},
 	} {
 		t.Run(c.patch, func(t *testing.T) {
-			play := exec.CommandContext(t.Context(), buildPlanted(t, c.patch, c.source), "play", "--no-checker="+c.without)
+			play := exec.CommandContext(t.Context(), buildPlanted(t, c.patch, c.source), "play",
+				"--no-checker="+c.without)
 			output, _ := play.StdoutPipe() // Start fails too, if this does
 			if err := play.Start(); err != nil {
 				t.Fatal(err)

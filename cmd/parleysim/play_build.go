@@ -58,12 +58,15 @@ type playerBuild struct {
 	progress    func(pkg string) // called for each package that the build cache lacks
 }
 
-// buildPlayer builds one program with the bugs of all challenges grafted in. An overlay leaves the checkout as it is, and lets Go reuse
-// each package that does not depend on a bug.
+// buildPlayer builds one program with the bugs of all challenges grafted in. An overlay leaves the checkout as it is,
+// and lets Go reuse each package that does not depend on a bug.
 func (c checkout) buildPlayer(ctx context.Context, b playerBuild) error {
 	for _, tool := range []string{"go", "git"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return fmt.Errorf("planted bugs are built with Go and git, and %s is not on PATH. Install it, and start parleysim again", tool)
+			return fmt.Errorf(
+				"planted bugs are built with Go and git, and %s is not on PATH. Install it, and start parleysim again",
+				tool,
+			)
 		}
 	}
 	scratch, err := os.MkdirTemp("", "parleysim-build-")

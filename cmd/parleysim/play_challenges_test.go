@@ -77,7 +77,8 @@ func TestChallengesPassOnTheRealCode(t *testing.T) {
 			run = playAt(t, url+"run", "", run.Plan, click.Edit)
 		}
 		if !run.Passed || len(run.Losses) > 0 || len(c.Hints) == 0 || len(c.Bug.Hunks) == 0 {
-			t.Errorf("%s: %s %v, with %d hints and %d hunks", c.Name, run.Head, run.Losses, len(c.Hints), len(c.Bug.Hunks))
+			t.Errorf("%s: %s %v, with %d hints and %d hunks",
+				c.Name, run.Head, run.Losses, len(c.Hints), len(c.Bug.Hunks))
 		}
 	}
 }
@@ -118,14 +119,17 @@ func TestChallengesCanBeWon(t *testing.T) {
 	}
 }
 
-// checkUnseenLoss wants a loss that no answer shows not to win, and the page to be told. Here the others remember the commit, and stop.
+// checkUnseenLoss wants a loss that no answer shows not to win, and the page to be told. Here the others remember the
+// commit, and stop.
 func checkUnseenLoss(t *testing.T, url string) {
 	c := challenge.All()[2]
 	url += "run?challenge=" + c.Name
 	cutOff := playAt(t, url, c.Patch, c.Plan, map[string]string{"do": "isolate", "at": "2s", "on": "n1", "for": "2s"})
-	crashed := playAt(t, url, c.Patch, cutOff.Plan, map[string]string{"do": "crash", "at": "3.9s", "on": "n2", "for": "1s"})
+	crashed := playAt(t, url, c.Patch, cutOff.Plan,
+		map[string]string{"do": "crash", "at": "3.9s", "on": "n2", "for": "1s"})
 	if cutOff.UnseenLoss || !crashed.UnseenLoss || !crashed.Passed {
-		t.Errorf("%s: a loss is unseen: %t, then %t, and the run ends with %q", c.Name, cutOff.UnseenLoss, crashed.UnseenLoss, crashed.Head)
+		t.Errorf("%s: a loss is unseen: %t, then %t, and the run ends with %q",
+			c.Name, cutOff.UnseenLoss, crashed.UnseenLoss, crashed.Head)
 	}
 }
 
@@ -178,7 +182,8 @@ func TestPlayStaticRefusesWrongUsage(t *testing.T) {
 		"leave out --port": {"--static=" + t.TempDir(), "--port=1"},
 		"--no-checker":     {"--static=" + t.TempDir(), "--no-checker=raft"},
 	} {
-		if r := parleysim(t, append([]string{"play"}, flags...)...); r.code != exitUsage || !strings.Contains(r.err, want) {
+		if r := parleysim(t, append([]string{"play"}, flags...)...); r.code != exitUsage ||
+			!strings.Contains(r.err, want) {
 			t.Errorf("%v: %+v", flags, r)
 		}
 	}

@@ -84,7 +84,8 @@ func TestBrowserOpensReleasedLinks(t *testing.T) {
 	}
 }
 
-// awaitLoaded waits until an element has text. Unlike await, it survives a navigation and allows time to compile Parley.
+// awaitLoaded waits until an element has text. Unlike await, it survives a navigation and allows time to
+// compile Parley.
 func (p tab) awaitLoaded(selector string) {
 	p.t.Helper()
 	script := fmt.Sprintf("document.querySelector(%q).textContent", selector)

@@ -24,7 +24,8 @@ var workerScript []byte
 // simulatorName is the player as WebAssembly. The page unpacks it, so the host need not compress or know any type.
 const simulatorName = "simulator.wasm.gz"
 
-// simulatorFile tells the page where the player is. The addresses change with its bytes, so that no cache mixes two versions.
+// simulatorFile tells the page where the player is. The addresses change with its bytes, so that no cache
+// mixes two versions.
 type simulatorFile struct {
 	Worker   string `json:"worker"`
 	Program  string `json:"program"`
@@ -56,13 +57,15 @@ func (c *playCommand) writeStatic(ctx context.Context, page []byte) error {
 	packed := gzipped(program)
 	worker := append(runtime, workerScript...)
 	version := fmt.Sprintf("?v=%.6x", sha256.Sum256(append(program, worker...)))
-	simulator := simulatorFile{Worker: "worker.js" + version, Program: simulatorName + version, Packed: len(packed), Unpacked: len(program)}
+	simulator := simulatorFile{Worker: "worker.js" + version, Program: simulatorName + version, Packed: len(packed),
+		Unpacked: len(program)}
 	list, err := json.Marshal(manifest{challenges, &simulator})
 	if err != nil {
 		return err
 	}
 	write := func(name string, data []byte) error { return os.WriteFile(filepath.Join(c.static, name), data, 0o666) }
-	err = errors.Join(write(simulatorName, packed), write("worker.js", worker), write(manifestName, list), write("index.html", page))
+	err = errors.Join(write(simulatorName, packed), write("worker.js", worker), write(manifestName, list),
+		write("index.html", page))
 	if err != nil {
 		return err
 	}
@@ -81,7 +84,9 @@ func makeStaticDir(dir string) error {
 		return fmt.Errorf("--static: %w", err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, simulatorName)); errors.Is(err, fs.ErrNotExist) && len(there) > 0 {
-		return usage("--static=%s has other files: want a new or an empty directory, or one that this command has written", dir)
+		return usage(
+			"--static=%s has other files: want a new or an empty directory, or one that this command has written", dir,
+		)
 	}
 	return nil
 }
@@ -100,7 +105,9 @@ func (c *playCommand) buildWebAssembly(ctx context.Context, source checkout) ([]
 			fmt.Fprintf(c.err, "Compiling the simulator to WebAssembly: package %d…\n", compiled)
 		}
 	}
-	if err := source.buildPlayer(ctx, playerBuild{program: program, forBrowsers: true, progress: progress}); err != nil {
+	if err := source.buildPlayer(
+		ctx, playerBuild{program: program, forBrowsers: true, progress: progress},
+	); err != nil {
 		return nil, err
 	}
 	return os.ReadFile(program)

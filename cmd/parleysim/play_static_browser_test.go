@@ -27,7 +27,8 @@ func writeStaticFolder(t testing.TB) string {
 	return dir
 }
 
-// hostFolder serves a folder below a path, as a plain host does. simulator, unless nil, answers for the simulator's file.
+// hostFolder serves a folder below a path, as a plain host does. simulator, unless nil, answers for the
+// simulator's file.
 func hostFolder(t testing.TB, dir string, simulator http.HandlerFunc) (url string) {
 	const path = "/some/project/"
 	mux := http.NewServeMux()
@@ -150,7 +151,8 @@ func refuseAddresses(p tab) {
 	p.shows("#lead", "<b>Shared")
 }
 
-// loadFromOddHosts shows progress while a host is slow, takes a file that the browser has unpacked, and tells why it cannot start.
+// loadFromOddHosts shows progress while a host is slow, takes a file that the browser has unpacked, and tells why it
+// cannot start.
 func loadFromOddHosts(t *testing.T, dir string) {
 	packed, err := os.ReadFile(filepath.Join(dir, simulatorName))
 	if err != nil {
@@ -190,7 +192,8 @@ func TestBrowserBuildsAChallenge(t *testing.T) {
 	}
 	p := chooseFirst()
 	p.await(`$('#loading-text').textContent.includes('Building Parley')`)
-	postToPlay(t, p.await(`location.origin`)+"/build", "") // it waits for that build, which can take longer than await allows
+	// it waits for that build, which can take longer than await allows
+	postToPlay(t, p.await(`location.origin`)+"/build", "")
 	p.shows("#challenge", "This Raft has a bug")
 	p.makeClick(challenge.All()[0].Clicks[0])
 	p.shows("#victory", "p.match = p.next - 1")
@@ -198,8 +201,8 @@ func TestBrowserBuildsAChallenge(t *testing.T) {
 	chooseFirst().shows("#status", "is not in a checkout")
 }
 
-// How long the static page takes from a click to its new picture: in the calm world, and for the click that wins figure 8.
-// Every other click is Undo.
+// How long the static page takes from a click to its new picture: in the calm world, and for the click that wins figure
+// 8. Every other click is Undo.
 func BenchmarkClickInStaticPage(b *testing.B) {
 	url := hostFolder(b, writeStaticFolder(b), nil)
 	measure := func(b *testing.B, p tab, click challenge.Click) {

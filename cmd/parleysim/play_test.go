@@ -72,14 +72,17 @@ func TestPlayServesOnlyItsOwnPage(t *testing.T) {
 
 // A world that is too large is refused before anything is served.
 func TestPlayRefusesALongWorld(t *testing.T) {
-	if r := parleysim(t, "play", "--seed=1", "--profile=long"); r.code != exitData || !strings.Contains(r.err, "too large") {
+	if r := parleysim(t, "play", "--seed=1", "--profile=long"); r.code != exitData ||
+		!strings.Contains(r.err, "too large") {
 		t.Errorf("%+v", r)
 	}
 }
 
 // Who writes a seed as for go test, or without its flag, is told what to write.
 func TestPlayHintsAtItsFlags(t *testing.T) {
-	for typed, want := range map[string]string{"-seed=4711": "--seed=4711", "4711": "--seed=4711", "a.json": "--plan=a.json"} {
+	for typed, want := range map[string]string{
+		"-seed=4711": "--seed=4711", "4711": "--seed=4711", "a.json": "--plan=a.json",
+	} {
 		if r := parleysim(t, "play", typed); r.code != exitUsage || !strings.Contains(r.err, want) {
 			t.Errorf("%s: %+v", typed, r)
 		}

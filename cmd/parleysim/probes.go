@@ -14,8 +14,9 @@ import (
 	"strings"
 )
 
-// Go's own coverage counts blocks, so it cannot say that one half of a && b was never false. For that, each condition is wrapped in a
-// call that notes its value. The compiler reads these copies through -overlay, and the tree stays as it is.
+// Go's own coverage counts blocks, so it cannot say that one half of a && b was never false. For that, each condition
+// is wrapped in a call that notes its value. The compiler reads these copies through -overlay, and the tree stays as it
+// is.
 
 // probe is one condition in the source, and the worlds in which it had each value.
 type probe struct {
@@ -108,7 +109,8 @@ func buildWithOverlay(ctx context.Context, root, program string, files map[strin
 	if err := os.WriteFile(program+".json", overlay, 0o666); err != nil {
 		return err
 	}
-	build := exec.CommandContext(ctx, "go", "build", "-C", root, "-overlay", program+".json", "-o", program, "./internal/probed/run")
+	build := exec.CommandContext(ctx, "go", "build", "-C", root, "-overlay", program+".json", "-o", program,
+		"./internal/probed/run")
 	out, err := build.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("build the simulator with probes: %w\n%s", err, out)
@@ -116,7 +118,8 @@ func buildWithOverlay(ctx context.Context, root, program string, files map[strin
 	return nil
 }
 
-// addProbes returns a file's source with its conditions wrapped, and appends them to probes. All lines keep their numbers.
+// addProbes returns a file's source with its conditions wrapped, and appends them to probes. All lines
+// keep their numbers.
 func addProbes(probes *[]probe, module, name, source string) (string, error) {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, name, source, parser.SkipObjectResolution)
@@ -127,10 +130,12 @@ func addProbes(probes *[]probe, module, name, source string) (string, error) {
 	for _, e := range conditionsIn(file) {
 		from, to := set.Position(e.Pos()), set.Position(e.End()).Offset
 		edits = append(edits, insertion{from.Offset, fmt.Sprintf("probed.Saw(%d, ", len(*probes))}, insertion{to, ")"})
-		*probes = append(*probes, probe{File: name, Line: from.Line, Text: strings.Join(strings.Fields(source[from.Offset:to]), " ")})
+		*probes = append(*probes,
+			probe{File: name, Line: from.Line, Text: strings.Join(strings.Fields(source[from.Offset:to]), " ")})
 	}
 	if edits != nil {
-		edits = append(edits, insertion{set.Position(file.Name.End()).Offset, fmt.Sprintf("; import %q", module+"/internal/probed")})
+		edits = append(edits,
+			insertion{set.Position(file.Name.End()).Offset, fmt.Sprintf("; import %q", module+"/internal/probed")})
 	}
 	slices.SortStableFunc(edits, func(a, b insertion) int { return a.at - b.at })
 	for _, e := range slices.Backward(edits) {
@@ -139,8 +144,8 @@ func addProbes(probes *[]probe, module, name, source string) (string, error) {
 	return source, nil
 }
 
-// conditionsIn lists the comparisons, the operands of && and ||, and what if, for and case test. It leaves out those that lead
-// straight to a panic, and tests of err, which repeat a condition elsewhere.
+// conditionsIn lists the comparisons, the operands of && and ||, and what if, for and case test. It leaves out those
+// that lead straight to a panic, and tests of err, which repeat a condition elsewhere.
 func conditionsIn(file *ast.File) (list []ast.Expr) {
 	tested := map[ast.Expr]bool{}
 	ast.Inspect(file, func(n ast.Node) bool {

@@ -147,7 +147,8 @@ func (c *rareConditions) list() {
 		}
 	}
 	if !c.json {
-		fmt.Fprintf(c.stdio.out, "Of %d conditions, %d worlds saw %d never both ways, and %d seldom.\n", len(c.probes), c.worlds, never, seldom)
+		fmt.Fprintf(c.stdio.out, "Of %d conditions, %d worlds saw %d never both ways, and %d seldom.\n",
+			len(c.probes), c.worlds, never, seldom)
 	}
 }
 

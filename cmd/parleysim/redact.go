@@ -10,8 +10,9 @@ import (
 	"parley/core/row"
 )
 
-// A real server's inputs and outputs carry private keys in commands, log entries, rows and pieces of snapshots. So a text or a run
-// of bytes is shown only by its length, unless its field is known to be harmless. A new field is then hidden without anybody's help.
+// A real server's inputs and outputs carry private keys in commands, log entries, rows and pieces of snapshots. So a
+// text or a run of bytes is shown only by its length, unless its field is known to be harmless. A new field is then
+// hidden without anybody's help.
 
 // harmlessFields are the names of the fields whose texts and bytes are shown.
 var harmlessFields = []string{"Device", "Name", "To", "Code", "Why", "Fatal"}

@@ -20,15 +20,25 @@ func TestReplayShowsNoKeys(t *testing.T) {
 	entries := []raft.Entry{{Index: 3, Data: []byte(key)}}
 	table := replica.Catalogue()[0]
 	for want, value := range map[string]any{
-		`chat.UpdateOrder {Name:"chat.example.com" Key:(7 bytes)}`: replica.Calls{List: []replica.Call{{Command: order}}},
+		`chat.UpdateOrder {Name:"chat.example.com" Key:(7 bytes)}`: replica.Calls{
+			List: []replica.Call{{Command: order}},
+		},
 
-		"Device:0100":         replica.Calls{List: []replica.Call{{Device: [16]byte{1}, Command: chat.SetDomain{AccountKey: key}}}},
-		"Seq:7":               replica.Peer{Message: &replica.PeerMessage{Operator: &order}},
-		"with 3…3":            replica.Peer{Message: &replica.PeerMessage{Raft: &raft.Message{Kind: raft.Append, Entries: entries}}},
-		"Data:(7 bytes)":      replica.Loaded{Data: []byte(key)},
-		"Table:" + table.Name: replica.Fetched{Rows: replica.Rows{Sets: [][]row.Row{{{Table: table, Values: []row.Value{{Str: key}}}}}}},
-		"Private:(7 bytes)":   replica.Output{Notifications: []replica.Notification{{Auth: key, Key: chat.PushKey{Private: key}}}},
-		"Offset:5":            replica.Output{Stages: []replica.Stage{{Offset: 5, Data: []byte(key)}}},
+		"Device:0100": replica.Calls{
+			List: []replica.Call{{Device: [16]byte{1}, Command: chat.SetDomain{AccountKey: key}}},
+		},
+		"Seq:7": replica.Peer{Message: &replica.PeerMessage{Operator: &order}},
+		"with 3…3": replica.Peer{
+			Message: &replica.PeerMessage{Raft: &raft.Message{Kind: raft.Append, Entries: entries}},
+		},
+		"Data:(7 bytes)": replica.Loaded{Data: []byte(key)},
+		"Table:" + table.Name: replica.Fetched{
+			Rows: replica.Rows{Sets: [][]row.Row{{{Table: table, Values: []row.Value{{Str: key}}}}}},
+		},
+		"Private:(7 bytes)": replica.Output{
+			Notifications: []replica.Notification{{Auth: key, Key: chat.PushKey{Private: key}}},
+		},
+		"Offset:5": replica.Output{Stages: []replica.Stage{{Offset: 5, Data: []byte(key)}}},
 	} {
 		got := redacted(value)
 		if !strings.Contains(got, want) {

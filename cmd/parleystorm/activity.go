@@ -13,8 +13,9 @@ import (
 	"parley/realnet/client"
 )
 
-// The judge does not know a message's activity: its reactions, its pin and the count of its replies. So the storm notes each command
-// that changes one, and in the end compares. People wait for all these commands, so each is either acknowledged or refused.
+// The judge does not know a message's activity: its reactions, its pin and the count of its replies. So the storm notes
+// each command that changes one, and in the end compares. People wait for all these commands, so each is either
+// acknowledged or refused.
 
 // place is where a message stands, however its conversation was named.
 type place struct {
@@ -32,7 +33,8 @@ type attachment struct {
 
 var emoji = []string{"👍", "👍🏽", "🎉", "🇩🇪"}
 
-// subject returns a message to reply or react to: an own one, one that others use too, or one that only the disk still has.
+// subject returns a message to reply or react to: an own one, one that others use too, or one that only
+// the disk still has.
 func (p *person) subject() message {
 	switch p.random.IntN(8) {
 	case 0:
@@ -110,14 +112,16 @@ func (p *person) checkActivity(in chat.ConversationID, m *chat.Message) {
 		want.PinnedBy = ""
 	}
 	if got, want := describeActivity(cmp.Or(m.Activity, &chat.Activity{})), describeActivity(&want); got != want {
-		p.failf("message %d of conversation %d has the activity\n  %s\nand the acknowledged commands have made\n  %s", m.Seq, in, got, want)
+		p.failf("message %d of conversation %d has the activity\n  %s\nand the acknowledged commands have made\n  %s",
+			m.Seq, in, got, want)
 	} else if len(list) > 0 {
 		p.compared.Add(1)
 	}
 }
 
 func describeActivity(a *chat.Activity) string {
-	return fmt.Sprintf("reactions %+v, pinned by %q, %d replies up to number %d", a.Reactions, a.PinnedBy, a.Replies, a.LastReply)
+	return fmt.Sprintf("reactions %+v, pinned by %q, %d replies up to number %d",
+		a.Reactions, a.PinnedBy, a.Replies, a.LastReply)
 }
 
 // replay sorts the commands for one message by position, and gives what the viewer is to see after them.

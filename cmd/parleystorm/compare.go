@@ -33,7 +33,9 @@ func (s *storm) compareRows() error {
 		if err == nil {
 			stores, err = s.readStores()
 		}
-		if err == nil && slices.ContainsFunc(stores, func(c contents) bool { return c.end.Index != stores[0].end.Index || c.end.Term != stores[0].end.Term }) {
+		if err == nil && slices.ContainsFunc(stores, func(c contents) bool {
+			return c.end.Index != stores[0].end.Index || c.end.Term != stores[0].end.Term
+		}) {
 			if err = restart(); err == nil {
 				return errors.New("an entry came just before the kill") // such as the end of a lease
 			}
@@ -92,10 +94,12 @@ func (s *storm) readStores() (list []contents, err error) {
 
 func firstDifference(a, b contents) error {
 	for i := range max(len(a.rows), len(b.rows)) {
-		if i < min(len(a.rows), len(b.rows)) && a.rows[i].Table == b.rows[i].Table && slices.Equal(a.rows[i].Values, b.rows[i].Values) {
+		if i < min(len(a.rows), len(b.rows)) && a.rows[i].Table == b.rows[i].Table &&
+			slices.Equal(a.rows[i].Values, b.rows[i].Values) {
 			continue
 		}
-		return fmt.Errorf("the servers' data differs at entry %d, first in row %d:\n  %s\n  %s", a.end.Index, i+1, a.describe(i), b.describe(i))
+		return fmt.Errorf("the servers' data differs at entry %d, first in row %d:\n  %s\n  %s",
+			a.end.Index, i+1, a.describe(i), b.describe(i))
 	}
 	return nil
 }

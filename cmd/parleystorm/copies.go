@@ -120,8 +120,8 @@ func (s *storm) downloadAll(copies []fileCopy) error {
 	return nil
 }
 
-// repair waits until spoiled copies are right again, so that the next fault cannot take the last good one. A server would need
-// minutes to come upon those that nobody reads, so it is told to verify.
+// repair waits until spoiled copies are right again, so that the next fault cannot take the last good one. A server
+// would need minutes to come upon those that nobody reads, so it is told to verify.
 func (s *storm) repair(spoiled []fileCopy) error {
 	verified := map[*server]bool{}
 	for _, c := range spoiled {

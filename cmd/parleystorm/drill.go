@@ -12,13 +12,15 @@ import (
 	"parley/realnet"
 )
 
-// The drill of --files is a storm with a fixed plan, in which nobody takes a file back. It ends with a backup and a restore.
+// The drill of --files is a storm with a fixed plan, in which nobody takes a file back. It ends with a
+// backup and a restore.
 
 // drillPlan replaces each of the three founders. A victim of 0 is the leader.
 var drillPlan = []struct {
 	fault  string
 	victim int
-}{{"kill", 0}, {"replace-dead", 1}, {"kill", 0}, {"replace-running", 2}, {"kill-all", 0}, {"replace-dead", 3}, {"kill", 0}}
+}{{"kill", 0}, {"replace-dead", 1}, {"kill", 0}, {"replace-running", 2}, {"kill-all", 0},
+	{"replace-dead", 3}, {"kill", 0}}
 
 // drillWorkload shares one file for each that is due.
 func drillWorkload(due *atomic.Int64) []operation {
@@ -110,7 +112,8 @@ func (s *storm) backUp() error {
 // restore makes a new cluster of three from the backup alone, and compares all files there. The old cluster has ended.
 func (s *processes) restore() (err error) {
 	next := &processes{program: s.program, serveFlags: s.serveFlags, net: newNetwork(s.fail)}
-	next.storm = &storm{options: s.options, platform: next, ctx: s.ctx, fail: s.fail, dir: filepath.Join(s.dir, "restored"), out: s.out,
+	next.storm = &storm{options: s.options, platform: next, ctx: s.ctx, fail: s.fail,
+		dir: filepath.Join(s.dir, "restored"), out: s.out,
 		poll: s.poll, team: newTeam(s.ctx, nil, s.fail)}
 	defer func() {
 		next.team.close()
@@ -123,7 +126,8 @@ func (s *processes) restore() (err error) {
 		return notRunError{err}
 	}
 	err = next.found(func(first *server) []string {
-		return []string{"backup", "restore", s.backupPath(), "--name", first.String(), "--peers", first.String() + "=" + first.advertised}
+		return []string{"backup", "restore", s.backupPath(), "--name", first.String(), "--peers",
+			first.String() + "=" + first.advertised}
 	})
 	if err != nil {
 		return err
@@ -135,7 +139,8 @@ func (s *processes) restore() (err error) {
 	if err := next.downloadAgain(files); err != nil {
 		return err
 	}
-	s.figure("restored", "%s equal on the new %v; all downloaded there, with the right bytes and SHA-256", amount(files), next.members())
+	s.figure("restored", "%s equal on the new %v; all downloaded there, with the right bytes and SHA-256",
+		amount(files), next.members())
 	return nil
 }
 
@@ -153,7 +158,8 @@ func (s *storm) downloadAgain(files []*sharedFile) error {
 		}
 		for _, f := range files {
 			if f.by.name == name {
-				copies = append(copies, fileCopy{sharedFile: &sharedFile{File: f.File, seed: f.seed, by: p, message: f.message}})
+				copies = append(copies,
+					fileCopy{sharedFile: &sharedFile{File: f.File, seed: f.seed, by: p, message: f.message}})
 			}
 		}
 	}

@@ -35,9 +35,11 @@ var emojiWorkload = []operation{
 
 func (p *person) addEmoji() bool {
 	var picture bytes.Buffer
-	_ = png.Encode(&picture, image.NewGray(image.Rect(0, 0, 1+p.random.IntN(64), 1+p.random.IntN(64)))) // a buffer takes everything
-	u := client.Upload{Name: p.text(), ForEmoji: true, Size: int64(picture.Len()), Content: bytes.NewReader(picture.Bytes()),
-		Key: p.random.Uint64() | 1}
+	// a buffer takes everything
+	_ = png.Encode(&picture, image.NewGray(image.Rect(0, 0, 1+p.random.IntN(64), 1+p.random.IntN(64))))
+	u := client.Upload{Name: p.text(), ForEmoji: true, Size: int64(picture.Len()),
+		Content: bytes.NewReader(picture.Bytes()),
+		Key:     p.random.Uint64() | 1}
 	var f chat.File
 	err := p.persist(func() (err error) {
 		f, err = p.via().Upload(p.ctx, u)

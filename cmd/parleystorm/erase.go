@@ -18,8 +18,8 @@ import (
 	"parley/realnet/client"
 )
 
-// People say secrets, which are then erased in each of the ways that there are. The judge decides the answers, and in the end the storm
-// searches every byte of the members' directories. The drill leaves all that out.
+// People say secrets, which are then erased in each of the ways that there are. The judge decides the answers, and in
+// the end the storm searches every byte of the members' directories. The drill leaves all that out.
 
 func (s *storm) erases() bool { return s.level >= chat.Teams && s.files == 0 }
 
@@ -42,18 +42,26 @@ var erasingWorkload = []operation{
 		secret := p.secret()
 		return p.forget(secret, p.send(p.shortLivedRoom(), secret))
 	}},
-	{"short-lived-history", 8, func(p *person) bool { return p.ask(replica.History{With: p.shortLivedRoom(), Limit: 5}) }},
+	{"short-lived-history", 8, func(p *person) bool {
+		return p.ask(replica.History{With: p.shortLivedRoom(), Limit: 5})
+	}},
 	{"short-lived-unread", 2, func(p *person) bool {
 		return p.ask(replica.ListConversations{Only: chat.Where{Name: p.shortLivedRoom()}})
 	}},
 	{"edit-secret", 2, func(p *person) bool {
-		return p.sayAndErase(p.anywhere().Name, func(m message) chat.Command { return chat.Edit{In: m.in, Seq: m.seq, Body: p.text()} })
+		return p.sayAndErase(p.anywhere().Name, func(m message) chat.Command {
+			return chat.Edit{In: m.in, Seq: m.seq, Body: p.text()}
+		})
 	}},
 	{"unsend-secret", 2, func(p *person) bool {
-		return p.sayAndErase(p.anywhere().Name, func(m message) chat.Command { return chat.Unsend{In: m.in, Seq: m.seq} })
+		return p.sayAndErase(p.anywhere().Name, func(m message) chat.Command {
+			return chat.Unsend{In: m.in, Seq: m.seq}
+		})
 	}},
 	{"remove-message", 2, func(p *person) bool {
-		return p.ownRoom != "" && p.sayAndErase(p.ownRoom, func(m message) chat.Command { return chat.RemoveMessage{In: m.in, Seq: m.seq} })
+		return p.ownRoom != "" && p.sayAndErase(p.ownRoom, func(m message) chat.Command {
+			return chat.RemoveMessage{In: m.in, Seq: m.seq}
+		})
 	}},
 	{"report", 8, func(p *person) bool {
 		m := p.subject() // one that is named by its room alone may have files, whose fate only their sender changes
@@ -64,10 +72,14 @@ var erasingWorkload = []operation{
 // moderatorWorkload is what the one administrator does.
 var moderatorWorkload = []operation{
 	{"remove-reported", 3, func(p *person) bool {
-		return p.answerReport(func(in chat.Where, seq uint64) chat.Command { return chat.RemoveMessage{In: in, Seq: seq} })
+		return p.answerReport(func(in chat.Where, seq uint64) chat.Command {
+			return chat.RemoveMessage{In: in, Seq: seq}
+		})
 	}},
 	{"dismiss", 3, func(p *person) bool {
-		return p.answerReport(func(in chat.Where, seq uint64) chat.Command { return chat.DismissReport{In: in, Seq: seq} })
+		return p.answerReport(func(in chat.Where, seq uint64) chat.Command {
+			return chat.DismissReport{In: in, Seq: seq}
+		})
 	}},
 	{"expire", 1, func(p *person) bool { return p.brief().Erased > 0 }},
 	{"delete-room", 1, func(p *person) bool { return p.deleteRoom() && p.openShortLived("#"+p.text()) }},
@@ -115,7 +127,8 @@ func (s *storm) startModerator() error {
 	t.done.Go(func() { p.moderate(promoted) })
 	defer close(promoted)
 	return s.await("an administrator", func() error { // the judge need not know who is one
-		_, err := realnet.Operate(s.beside(s.servers[0]), s.servers[0].dir, chat.SetRole{Name: moderatorName, Admin: true})
+		_, err := realnet.Operate(s.beside(s.servers[0]), s.servers[0].dir,
+			chat.SetRole{Name: moderatorName, Admin: true})
 		return err
 	})
 }
@@ -153,7 +166,9 @@ func (p *person) brief() chat.Summary {
 // openShortLived makes the moderator's next room, with everybody in it.
 func (p *person) openShortLived(name string) bool {
 	p.ownRoom = name
-	r := p.request(client.Request{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: name}, Private: p.random.IntN(2) == 0}})
+	r := p.request(client.Request{
+		Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: name}, Private: p.random.IntN(2) == 0},
+	})
 	for _, who := range names {
 		p.manage(chat.ChangeRoom{Op: chat.InviteMember, User: who})
 	}
@@ -182,8 +197,8 @@ func (p *person) answerReport(command func(in chat.Where, seq uint64) chat.Comma
 	return p.do(command(chat.Where{ID: m.Conversation}, m.Seq))
 }
 
-// eraseVisitor has a new account write and react, and erases it. Half of them do that themselves first. checkActivity knows nothing of
-// the reaction, so it demands that it is gone.
+// eraseVisitor has a new account write and react, and erases it. Half of them do that themselves first. checkActivity
+// knows nothing of the reaction, so it demands that it is gone.
 func (p *person) eraseVisitor() bool {
 	v, err := p.newPerson("v"+p.text(), *p.keys.Load(), p.record)
 	if err != nil {
@@ -241,14 +256,16 @@ func (s *storm) purged() error {
 	}
 	statuses, err := s.statuses()
 	for _, status := range statuses {
-		if e := status.GetErasure(); e.GetLast() == 0 || e.GetPurged() < e.GetLast() || e.GetToDelete() > 0 || e.GetBlanking() {
+		if e := status.GetErasure(); e.GetLast() == 0 || e.GetPurged() < e.GetLast() ||
+			e.GetToDelete() > 0 || e.GetBlanking() {
 			return fmt.Errorf("n%d says %v", status.GetId(), e)
 		}
 	}
 	return err
 }
 
-// searchDirectory demands that the files below dir have the keptSecret and none of the erased ones. It returns their size.
+// searchDirectory demands that the files below dir have the keptSecret and none of the erased ones. It
+// returns their size.
 func searchDirectory(dir string, erased map[string]bool) (size int, err error) {
 	kept := false
 	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {

@@ -37,7 +37,9 @@ const (
 
 var faults = []fault{
 	{name: "kill", begin: func(s *storm, r *round) (func() error, error) { return s.down(syscall.SIGKILL, r.victim) }},
-	{name: "kill-all", outage: true, begin: func(s *storm, _ *round) (func() error, error) { return s.down(syscall.SIGKILL, s.members()...) }},
+	{name: "kill-all", outage: true, begin: func(s *storm, _ *round) (func() error, error) {
+		return s.down(syscall.SIGKILL, s.members()...)
+	}},
 	{name: "stop", begin: func(s *storm, r *round) (func() error, error) { return s.down(syscall.SIGTERM, r.victim) }},
 	{name: "freeze", begin: func(s *storm, r *round) (func() error, error) { return s.freeze(r.victim), nil }},
 	{name: "isolate", begin: cutting(func(r *round, from, to party) bool { return r.hits(from) || r.hits(to) })},
@@ -47,17 +49,26 @@ var faults = []fault{
 	{name: "cut-link", begin: cutting(func(r *round, from, to party) bool {
 		return (r.hits(from) && to == r.partner.party()) || (r.hits(to) && from == r.partner.party())
 	})},
-	{name: "cut-outgoing", begin: cutting(func(r *round, from, to party) bool { return r.hits(from) && (to != clients || r.clientsToo) })},
-	{name: "cut-incoming", begin: cutting(func(r *round, from, to party) bool { return r.hits(to) && (from != clients || r.clientsToo) })},
+	{name: "cut-outgoing", begin: cutting(func(r *round, from, to party) bool {
+		return r.hits(from) && (to != clients || r.clientsToo)
+	})},
+	{name: "cut-incoming", begin: cutting(func(r *round, from, to party) bool {
+		return r.hits(to) && (from != clients || r.clientsToo)
+	})},
 	{name: "damage", mild: true, level: chat.Teams, begin: (*storm).damage},
 	{name: "replace-dead", begin: func(s *storm, r *round) (func() error, error) {
 		return s.awaitMembers, errors.Join(s.end(syscall.SIGKILL, r.victim), s.join(r.partner, r.victim))
 	}},
-	{name: "replace-running", begin: func(s *storm, r *round) (func() error, error) { return s.awaitMembers, s.join(r.partner, r.victim) }},
-	{name: addFault, mild: true, begin: func(s *storm, r *round) (func() error, error) { // two, because one alone gets no vote
+	{name: "replace-running", begin: func(s *storm, r *round) (func() error, error) {
+		return s.awaitMembers, s.join(r.partner, r.victim)
+	}},
+	// two, because one alone gets no vote
+	{name: addFault, mild: true, begin: func(s *storm, r *round) (func() error, error) {
 		return s.awaitMembers, errors.Join(s.join(r.victim, nil), s.join(r.partner, nil))
 	}},
-	{name: removeFault, begin: func(s *storm, r *round) (func() error, error) { return s.awaitMembers, s.remove(r.victim, r.partner) }},
+	{name: removeFault, begin: func(s *storm, r *round) (func() error, error) {
+		return s.awaitMembers, s.remove(r.victim, r.partner)
+	}},
 }
 
 func allFaults() (list []*fault) {
@@ -86,7 +97,8 @@ func cutting(blocks func(r *round, from, to party) bool) func(*storm, *round) (f
 	}
 }
 
-// round is one fault with all that the seed chooses about it. The seed names servers by role, because who leads is up to them.
+// round is one fault with all that the seed chooses about it. The seed names servers by role, because who
+// leads is up to them.
 type round struct {
 	fault       *fault
 	lasts       time.Duration // at least
@@ -133,10 +145,13 @@ func schedule(seed uint64, kinds []*fault) iter.Seq[round] {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for pass := 0; ; pass++ {
 			for _, f := range shuffled(random, kinds) {
-				r := round{fault: f, lasts: 100*time.Millisecond + time.Duration(random.Int64N(2000))*time.Millisecond, leader: random.IntN(3) > 0,
-					pick: random.Uint64(), secondFault: random.IntN(4) == 0, clientsToo: random.IntN(2) == 0, reset: random.IntN(2) == 0}
+				r := round{fault: f, lasts: 100*time.Millisecond + time.Duration(random.Int64N(2000))*time.Millisecond,
+					leader: random.IntN(3) > 0,
+					pick:   random.Uint64(), secondFault: random.IntN(4) == 0, clientsToo: random.IntN(2) == 0,
+					reset: random.IntN(2) == 0}
 				if pass > 0 && random.IntN(10) == 0 {
-					r.lasts += 13 * time.Second // keepalive gives connections up, and leaders stop keeping their log for the absent
+					// keepalive gives connections up, and leaders stop keeping their log for the absent
+					r.lasts += 13 * time.Second
 				}
 				if !yield(r) {
 					return

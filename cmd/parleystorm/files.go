@@ -17,8 +17,8 @@ import (
 	"parley/realnet/client"
 )
 
-// The judge knows a file only as a line of a message. So the storm notes each file that was acknowledged, and compares every download
-// and every message with that. This file has what people do; copies.go looks at the servers' disks.
+// The judge knows a file only as a line of a message. So the storm notes each file that was acknowledged, and compares
+// every download and every message with that. This file has what people do; copies.go looks at the servers' disks.
 
 // sharedFile is an acknowledged file that a message has named.
 type sharedFile struct {
@@ -49,8 +49,8 @@ func contentOf(seed uint64, size int64) []byte {
 // direct says that the file is in a direct conversation, where the right to read it never changes.
 func (f *sharedFile) direct() bool { return !chat.IsRoom(f.message.to) }
 
-// fileWorkload is what people do beside their chat, from feature level chat.Teams on. A transfer can take seconds to leave a silent
-// server, and messages do not wait for that.
+// fileWorkload is what people do beside their chat, from feature level chat.Teams on. A transfer can take seconds to
+// leave a silent server, and messages do not wait for that.
 var fileWorkload = []operation{
 	{"share", 10, (*person).shareSome},
 	{"download", 12, (*person).downloadSome},
@@ -64,7 +64,8 @@ var fileWorkload = []operation{
 
 const (
 	maxFileThinking = 400 * time.Millisecond
-	maxShared       = 30 // messages with files that a person leaves standing. The directories of former servers stay, and must fit the disk
+	// messages with files that a person leaves standing. The directories of former servers stay, and must fit the disk
+	maxShared = 30
 )
 
 // handleFiles acts for a person beside its chat, on the same device.
@@ -73,7 +74,8 @@ func (p *person) handleFiles() {
 	p.work(p.fileWorkload, maxFileThinking)
 }
 
-// upload stores a new file, however long that takes. Most are small, and some have several parts. nil: the storm is over.
+// upload stores a new file, however long that takes. Most are small, and some have several parts. nil:
+// the storm is over.
 func (p *person) upload() *sharedFile {
 	size := 1 + p.random.Int64N(1<<p.random.IntN(19))
 	if p.random.IntN(40) == 0 {
@@ -84,7 +86,8 @@ func (p *person) upload() *sharedFile {
 
 func (p *person) uploadOf(size int64) *sharedFile {
 	f := &sharedFile{seed: p.random.Uint64(), by: p}
-	u := client.Upload{Name: p.text() + ".bin", Size: size, Content: bytes.NewReader(contentOf(f.seed, size)), Key: f.seed | 1}
+	u := client.Upload{Name: p.text() + ".bin", Size: size, Content: bytes.NewReader(contentOf(f.seed, size)),
+		Key: f.seed | 1}
 	err := p.persist(func() (err error) {
 		f.File, err = p.via().Upload(p.ctx, u)
 		return err
@@ -190,7 +193,8 @@ func (p *person) takeBack() bool {
 			f.fate.Store(fate)
 		}
 	}
-	p.sent = slices.DeleteFunc(p.sent, func(other message) bool { return other == m }) // one that is refused stands for good
+	// one that is refused stands for good
+	p.sent = slices.DeleteFunc(p.sent, func(other message) bool { return other == m })
 	decide(takingBack)
 	if !p.do(chat.Unsend{In: m.in, Seq: m.seq}) {
 		decide(named)
@@ -211,7 +215,8 @@ func (p *person) downloadSome() bool {
 	return len(list) > 0 && p.download(list[p.random.IntN(len(list))])
 }
 
-// download compares every byte, or demands that the refusal is right. It says whether the person got the file. Any goroutine may call it.
+// download compares every byte, or demands that the refusal is right. It says whether the person got the file. Any
+// goroutine may call it.
 func (p *person) download(f *sharedFile) bool {
 	wasTakenBack := f.fate.Load() == takenBack
 	var got bytes.Buffer
@@ -248,19 +253,22 @@ func (f *sharedFile) checkDownload(reader string, wasTakenBack bool, got []byte,
 	return nil
 }
 
-// checkFiles demands that a message has the files that were sent with it, and downloads those that nobody has yet. Nobody may give
-// commands any more.
+// checkFiles demands that a message has the files that were sent with it, and downloads those that nobody has yet.
+// Nobody may give commands any more.
 func (p *person) checkFiles(in chat.ConversationID, m *chat.Message) {
 	var got, want []chat.File
 	if m.Files != nil {
 		got = m.Files.List
 	}
-	files := slices.DeleteFunc(slices.Clone(p.filesOf(place{in, m.Seq})), func(f *sharedFile) bool { return f.fate.Load() != named })
+	files := slices.DeleteFunc(slices.Clone(p.filesOf(place{in, m.Seq})), func(f *sharedFile) bool {
+		return f.fate.Load() != named
+	})
 	for _, f := range files {
 		want = append(want, f.File)
 	}
 	if !slices.Equal(got, want) {
-		p.failf("message %d of conversation %d has the files\n  %+v\nand acknowledged were\n  %+v", m.Seq, in, got, want)
+		p.failf("message %d of conversation %d has the files\n  %+v\nand acknowledged were\n  %+v",
+			m.Seq, in, got, want)
 		return
 	}
 	for _, f := range files {

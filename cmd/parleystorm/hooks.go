@@ -22,9 +22,9 @@ import (
 	"parley/realnet/trust"
 )
 
-// Senders post to webhooks of #general, over HTTP and at all servers. Each repeats a post under one Idempotency-Key until a server
-// says "ok". That answer names no message, so the sender then looks for it, and tells the judge where it stands. In the end the
-// moderator must find each post there, and nowhere else.
+// Senders post to webhooks of #general, over HTTP and at all servers. Each repeats a post under one Idempotency-Key
+// until a server says "ok". That answer names no message, so the sender then looks for it, and tells the judge where it
+// stands. In the end the moderator must find each post there, and nowhere else.
 
 const (
 	senders           = 2
@@ -80,7 +80,8 @@ type hook struct {
 	read  uint64 // the sender's next post comes behind this message
 }
 
-// hookTransport uses no proxy. It keeps no connection, so that an attempt which is given up ends as a killed sender's does.
+// hookTransport uses no proxy. It keeps no connection, so that an attempt which is given up ends as a
+// killed sender's does.
 func hookTransport() *http.Transport { return &http.Transport{DisableKeepAlives: true} }
 
 // tellSenders gives them the addresses of the present members.
@@ -95,7 +96,8 @@ func (s *storm) tellSenders() {
 // startSenders is for the moderator, who may add webhooks to #general.
 func (p *person) startSenders() {
 	for i := range senders {
-		sender := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(p.random.Uint64(), 0)), said: (i + 1) * 1e8}
+		sender := &person{team: p.team, name: p.name, client: p.client,
+			random: rand.New(rand.NewPCG(p.random.Uint64(), 0)), said: (i + 1) * 1e8}
 		p.writers.Add(1)
 		p.done.Go(func() {
 			defer p.writers.Add(-1)
@@ -108,7 +110,9 @@ func (p *person) startSenders() {
 
 func (p *person) createHook() bool {
 	token, hash := trust.NewToken()
-	r := p.request(client.Request{Command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts", Hash: hash}})
+	r := p.request(
+		client.Request{Command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts", Hash: hash}},
+	)
 	if r.Code != "" {
 		p.failf("a webhook is refused with %s", r.Code)
 	}
@@ -187,7 +191,8 @@ func (p *person) attempt(address, text string, within time.Duration, want int) b
 }
 
 func (t *team) postToHook(ctx context.Context, url, text string) (status int, body string, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(fmt.Sprintf(`{"text": %q}`, text)))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url,
+		strings.NewReader(fmt.Sprintf(`{"text": %q}`, text)))
 	if err != nil {
 		return 0, "", err
 	}
@@ -219,8 +224,8 @@ func (t *team) countPosts() int {
 	return len(t.posts)
 }
 
-// checkPosts demands that the messages of #general have each acknowledged post in its place, and no other message of a program. Nobody
-// may post any more.
+// checkPosts demands that the messages of #general have each acknowledged post in its place, and no other message of a
+// program. Nobody may post any more.
 func (p *person) checkPosts(messages iter.Seq[chat.Message]) {
 	p.mu.Lock()
 	posts := maps.Clone(p.posts)
@@ -231,7 +236,8 @@ func (p *person) checkPosts(messages iter.Seq[chat.Message]) {
 		case posted && seq != m.Seq:
 			p.failf("the post %s is stored twice: as messages %d and %d", m.Body, seq, m.Seq)
 		case posted != m.Program:
-			p.failf("message %d, %q, is an acknowledged post: %t; it is marked as a program's: %t", m.Seq, m.Body, posted, m.Program)
+			p.failf("message %d, %q, is an acknowledged post: %t; it is marked as a program's: %t",
+				m.Seq, m.Body, posted, m.Program)
 		case posted:
 			found++
 		}

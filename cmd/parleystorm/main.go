@@ -65,7 +65,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	dir, err := os.MkdirTemp("", "parleystorm-")
 	if err != nil {
-		fmt.Fprintf(stderr, "parleystorm: make a directory for the servers: %v\nhint: set TMPDIR to one that you can write\n", err)
+		fmt.Fprintf(stderr,
+			"parleystorm: make a directory for the servers: %v\nhint: set TMPDIR to one that you can write\n", err)
 		return exitNotRun
 	}
 	code := 0
@@ -107,7 +108,8 @@ func parse(args []string, help io.Writer) (options, error) {
 	fl.SetOutput(io.Discard)
 	fl.Uint64Var(&o.seed, "seed", 0, "seed for the fault schedule (default: random)")
 	fl.DurationVar(&o.time, "time", time.Minute, "inject faults for this long, and until every kind has occurred")
-	fl.DurationVar(&o.patience, "patience", 3*time.Minute, "timeout for each step, such as a few commands from every user")
+	fl.DurationVar(&o.patience, "patience", 3*time.Minute,
+		"timeout for each step, such as a few commands from every user")
 	names := fl.String("faults", "", "inject only these comma-separated faults: "+faultNames(allFaults(), ", "))
 	fl.StringVar(&o.parleyd, "parleyd", "", "server `program` to test (default: build it from the current Go module)")
 	fl.BoolVar(&o.keep, "keep", false, "keep the history, logs and data even if the test passes")

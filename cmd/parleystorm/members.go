@@ -35,7 +35,8 @@ func (s *storm) newServer() (*server, error) {
 // initOpen is the command that begins a cluster without passwords and rates.
 func initOpen(first *server) []string {
 	return []string{"init", "--advertise", first.advertised,
-		"--auth", "open", "--registration", "open", "--login-policy", "exclusive", "--send-rate", "0", "--max-queue", "1000000"}
+		"--auth", "open", "--registration", "open", "--login-policy", "exclusive", "--send-rate", "0",
+		"--max-queue", "1000000"}
 }
 
 // found makes a cluster of three. begin gives the command that makes the first server.
@@ -62,14 +63,15 @@ func (s *storm) found(begin func(first *server) []string) error {
 	return s.awaitMembers()
 }
 
-// The exit codes of a program that has met a bug: that of Go's runtime, and EX_SOFTWARE. parleyd itself chooses neither.
+// The exit codes of a program that has met a bug: that of Go's runtime, and EX_SOFTWARE. parleyd itself
+// chooses neither.
 const (
 	parleydPanic = 2
 	parleydBug   = 70
 )
 
-// operate repeats a command of parleyd for a server's directory until it works: on a busy machine a server may seem to be down.
-// With noRetries, the first error fails the run.
+// operate repeats a command of parleyd for a server's directory until it works: on a busy machine a server may seem to
+// be down. With noRetries, the first error fails the run.
 func (s *storm) operate(at *server, stdin string, args ...string) (stdout string, err error) {
 	err = s.await("parleyd "+args[0]+" to work", func() (err error) {
 		stdout, err = s.parleydAt(at, stdin, slices.Concat(args, []string{"--data", at.dir})...)
@@ -96,7 +98,9 @@ func (s *storm) join(member, old *server) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.operate(v, token, "join", "--no-serve", "--listen", v.listen, "--advertise", v.advertised); err != nil {
+	if _, err := s.operate(
+		v, token, "join", "--no-serve", "--listen", v.listen, "--advertise", v.advertised,
+	); err != nil {
 		return err
 	}
 	if s.team != nil {

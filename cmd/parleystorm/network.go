@@ -19,8 +19,8 @@ type party uint64
 // clients are all who are no server: the people, and the commands of parleyd.
 const clients party = 0
 
-// network is the proxies at the servers' advertised addresses. A cut holds bytes back and tells nobody, as a broken cable does.
-// The proxies do not decrypt.
+// network is the proxies at the servers' advertised addresses. A cut holds bytes back and tells nobody, as a broken
+// cable does. The proxies do not decrypt.
 type network struct {
 	fail     func(error)
 	accepted atomic.Int64
@@ -97,8 +97,8 @@ func (n *network) cut(blocks func(from, to party) bool) {
 	n.held = false
 }
 
-// heal ends the cut, and says whether it held anything back. With reset the connections that it hit are closed, and what was held
-// back is lost.
+// heal ends the cut, and says whether it held anything back. With reset the connections that it hit are closed, and
+// what was held back is lost.
 func (n *network) heal(reset bool) (held bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -173,8 +173,8 @@ func (n *network) pass(c *connection, from, to party) bool {
 	return n.conns[c]
 }
 
-// dialer finds out who has made a connection. All come from 127.0.0.1, and TLS hides the rest, so it asks the kernel which
-// process has the socket.
+// dialer finds out who has made a connection. All come from 127.0.0.1, and TLS hides the rest, so it asks the kernel
+// which process has the socket.
 func (n *network) dialer(in net.Conn) party {
 	n.mu.Lock()
 	pids := maps.Clone(n.pids)

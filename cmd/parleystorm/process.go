@@ -79,7 +79,8 @@ func (p *process) running() bool {
 	}
 }
 
-// command returns a process that Ctrl+C does not reach, and that the kernel kills if the storm dies, even while it is frozen.
+// command returns a process that Ctrl+C does not reach, and that the kernel kills if the storm dies, even
+// while it is frozen.
 func (s *processes) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -123,12 +124,17 @@ func (s *processes) build() error {
 		_, err = s.output(cmd)
 	}
 	if err != nil {
-		return notRunError{fmt.Errorf("build parleyd: %w\nhint: run the storm in Parley's repository, or name a program with --parleyd", err)}
+		return notRunError{
+			fmt.Errorf(
+				"build parleyd: %w\nhint: run the storm in Parley's repository, or name a program with --parleyd", err,
+			),
+		}
 	}
 	return nil
 }
 
-// chooseServeFlags has servers delete files and purge erased texts while the storm still runs, and take webhooks. Releases lack all that.
+// chooseServeFlags has servers delete files and purge erased texts while the storm still runs, and take webhooks.
+// Releases lack all that.
 func (s *processes) chooseServeFlags() {
 	// A few people stand for many, so one may use all of a server's time.
 	s.serveFlags = strings.Fields("--share 100 --ballast 1MiB --metrics off")

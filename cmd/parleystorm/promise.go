@@ -33,7 +33,8 @@ type promise struct {
 	slowest time.Duration // of the answers that were promised
 }
 
-// give promises an answer to each request from now on, within the time; 0 ends the promise. It leaves out one person, or "".
+// give promises an answer to each request from now on, within the time; 0 ends the promise. It leaves out
+// one person, or "".
 func (p *promise) give(within time.Duration, away string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,7 +78,8 @@ func (t *team) expectAnswer(who string, request any) (answered func()) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.changes == changes && t.ctx.Err() == nil {
-			err := fmt.Errorf("%s has waited %v for the answer to a %T, while a majority was well", who, p.within, request)
+			err := fmt.Errorf("%s has waited %v for the answer to a %T, while a majority was well",
+				who, p.within, request)
 			t.fail(checkError{minorityIsEnough, err})
 		}
 	})

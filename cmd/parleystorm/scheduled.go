@@ -17,9 +17,10 @@ import (
 	"parley/realnet/client"
 )
 
-// People schedule messages and reminders. The judge decides that each comes at most once and with the right text, but it has no dates.
-// So the storm notes every acknowledged command, and in the end checks that each item came once, not early, or else still
-// waits, or has failed for a cause that people's moves can explain. It does not check how late one came.
+// People schedule messages and reminders. The judge decides that each comes at most once and with the right text, but
+// it has no dates. So the storm notes every acknowledged command, and in the end checks that each item came once, not
+// early, or else still waits, or has failed for a cause that people's moves can explain. It does not check how late one
+// came.
 
 const (
 	maxPlannerThinking = 400 * time.Millisecond
@@ -33,7 +34,9 @@ var plannerWorkload = slices.Concat([]operation{
 	{"schedule", 12, func(p *person) bool {
 		return p.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: p.anywhere().Name})
 	}},
-	{"remind", 2, func(p *person) bool { return p.schedule(chat.Schedule{Kind: chat.Reminder, To: p.anywhere().Name}) }},
+	{"remind", 2, func(p *person) bool {
+		return p.schedule(chat.Schedule{Kind: chat.Reminder, To: p.anywhere().Name})
+	}},
 	{"remind-me", 4, func(p *person) bool { return p.schedule(chat.Schedule{Kind: chat.Reminder}) }},
 	{"change-scheduled", 5, (*person).changeScheduled},
 	{"cancel", 3, func(p *person) bool { return p.manageScheduled(chat.CancelScheduled) }},
@@ -43,8 +46,11 @@ var plannerWorkload = slices.Concat([]operation{
 	{"cancel-secret", 1, func(p *person) bool {
 		secret := p.secret()
 		due := time.Now().Add(farAhead).UnixMilli()
-		r := p.request(client.Request{Command: chat.Schedule{Kind: chat.ScheduledMessage, To: p.name, Body: secret, Due: due}})
-		return r.Code == "" && p.forget(secret, p.do(chat.ManageScheduled{ID: chat.ScheduledID(r.Result.Seq), Op: chat.CancelScheduled}))
+		r := p.request(
+			client.Request{Command: chat.Schedule{Kind: chat.ScheduledMessage, To: p.name, Body: secret, Due: due}},
+		)
+		return r.Code == "" &&
+			p.forget(secret, p.do(chat.ManageScheduled{ID: chat.ScheduledID(r.Result.Seq), Op: chat.CancelScheduled}))
 	}},
 }, mentionWorkload, emojiWorkload)
 
@@ -191,7 +197,8 @@ func (p *person) manageScheduled(op chat.ScheduledOp) bool {
 	return true
 }
 
-// hasNothingDue reads the person's list. It says that all items there are far ahead or over, and that each failure was told.
+// hasNothingDue reads the person's list. It says that all items there are far ahead or over, and that
+// each failure was told.
 func (p *person) hasNothingDue() bool {
 	listed := map[chat.ScheduledID]chat.Scheduled{}
 	for q, more := (replica.ListScheduled{}), true; more; {
@@ -216,7 +223,8 @@ func (p *person) hasNothingDue() bool {
 		isNear := it.listed.State == chat.Pending && v.due < time.Now().Add(nearAhead).UnixMilli()
 		mayBeDropped := v.at != v.timedAt // a change of the text cancels a notice that is still due
 		if isNear || it.listed.State == chat.SentLate {
-			a.overdue[p.name] = fmt.Sprintf("item %d of %s is lost: it was due at %s, and still waits", it.id, p.name, dateText(v.due))
+			a.overdue[p.name] = fmt.Sprintf("item %d of %s is lost: it was due at %s, and still waits",
+				it.id, p.name, dateText(v.due))
 		} else if it.listed.State == chat.Failed && !mayBeDropped && !a.isTold(p.name, it) {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s has failed, and nobody has said so", it.id, p.name)
 		}
@@ -328,13 +336,15 @@ func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
 	case isKept && it.listed.Body != v.text:
 		return fmt.Errorf("has the text %q in its writer's list, and not %q", it.listed.Body, v.text)
 	case it.listed.State == chat.Failed && !it.mayFailWith(it.listed.Cause, it.listed.Label):
-		return fmt.Errorf("has failed with %s %q, which nobody has caused: it was for %q", it.listed.Cause, it.listed.Label, it.to)
+		return fmt.Errorf("has failed with %s %q, which nobody has caused: it was for %q",
+			it.listed.Cause, it.listed.Label, it.to)
 	}
 	return nil
 }
 
-// mayFailWith says whether people's moves can cause a refusal. They archive rooms, leave them, remove members, and let only owners
-// write. Nobody blocks, suspends or deletes a writer or a recipient, and the storm's limits are out of reach.
+// mayFailWith says whether people's moves can cause a refusal. They archive rooms, leave them, remove members, and let
+// only owners write. Nobody blocks, suspends or deletes a writer or a recipient, and the storm's limits are out of
+// reach.
 func (it *item) mayFailWith(cause chat.Code, label string) bool {
 	isOwnersOnly := cause == chat.NotAllowed && label == chat.OwnersOnlyLabel
 	return chat.IsRoom(it.to) && (cause == chat.NoSuchRoom || cause == chat.NotMember || isOwnersOnly)

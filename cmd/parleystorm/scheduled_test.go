@@ -10,7 +10,8 @@ import (
 	"parley/core/chat"
 )
 
-// The check of an item finds each way to break G23. It was made at position 10 as "a", and changed to "b" at 20, due at 5000.
+// The check of an item finds each way to break G23. It was made at position 10 as "a", and changed to "b"
+// at 20, due at 5000.
 func TestItemCheck(t *testing.T) {
 	right := delivery{30, "b", 5000, 5001}
 	for want, c := range map[string]struct {
@@ -40,7 +41,8 @@ func TestItemCheck(t *testing.T) {
 	}
 }
 
-// An item may fail only because of its room, and the servers must send something. Beside the failed item there is one that was sent at 30.
+// An item may fail only because of its room, and the servers must send something. Beside the failed item there is one
+// that was sent at 30.
 func TestFailedItems(t *testing.T) {
 	for _, c := range []struct {
 		to      string

@@ -114,7 +114,8 @@ func lastWords(path string) string {
 	return strings.Join(lines[max(0, len(lines)-4):], "\n")
 }
 
-// readLogs finds what leaves no other trace: a crash that a kill has overtaken, and wrong data that a server has repaired.
+// readLogs finds what leaves no other trace: a crash that a kill has overtaken, and wrong data that a
+// server has repaired.
 func (s *storm) readLogs() error {
 	for _, v := range s.servers {
 		text := v.newLines()

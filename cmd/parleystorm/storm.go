@@ -33,7 +33,8 @@ type storm struct {
 
 	level uint8         // the cluster's feature level
 	poll  time.Duration // between two looks at what the storm waits for
-	// backBy is when all waits after a fault fail, whatever the patience; zero: there is no such time. Only virtual time has one.
+	// backBy is when all waits after a fault fail, whatever the patience; zero: there is no such time. Only virtual
+	// time has one.
 	backBy time.Time
 	// noRetries requires operator commands to succeed at the first attempt.
 	noRetries bool
@@ -79,7 +80,8 @@ func runStorm(ctx context.Context, o options, dir string, out io.Writer) (err er
 	return err
 }
 
-// withComplaint puts what a server has logged before the storm's result, because it is closer to the cause than what it led to.
+// withComplaint puts what a server has logged before the storm's result, because it is closer to the
+// cause than what it led to.
 func (s *storm) withComplaint(err error) error {
 	if logged := s.readLogs(); logged != nil && (err == nil || !strings.Contains(err.Error(), logged.Error())) {
 		return errors.Join(logged, err)
@@ -229,7 +231,8 @@ func (s *storm) untilAllIsDone(trouble func() error) error {
 	return s.await("every operation to succeed and every kind of event to arrive", s.team.lacks)
 }
 
-// maxRetries is how many more rounds a kind of fault gets that has had no effect, such as a cut that no byte tried to cross.
+// maxRetries is how many more rounds a kind of fault gets that has had no effect, such as a cut that no
+// byte tried to cross.
 const maxRetries = 5
 
 // makeFaults follows the schedule until the time is over and each kind of fault has taken effect.
@@ -279,8 +282,8 @@ func (s *storm) awaitTeam() error {
 
 const pollEvery = 25 * time.Millisecond
 
-// await polls until obstacle returns nil. It is the only place where time can fail a storm. One poll uses at most a second of
-// the patience, and there are at least ten, so a storm that was itself suspended blames nobody.
+// await polls until obstacle returns nil. It is the only place where time can fail a storm. One poll uses at most a
+// second of the patience, and there are at least ten, so a storm that was itself suspended blames nobody.
 func (s *storm) await(what string, obstacle func() error) error {
 	for waited, polls := time.Duration(0), 0; ; polls++ {
 		begin := time.Now()
@@ -350,11 +353,13 @@ func (s *storm) printFigures(describe func(byName map[string]int) string) {
 	t := s.team
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s.figure("time", "%v; the slowest command took %v", time.Since(s.began).Round(time.Second), t.slowest.Round(time.Millisecond))
+	s.figure("time", "%v; the slowest command took %v",
+		time.Since(s.began).Round(time.Second), t.slowest.Round(time.Millisecond))
 	s.figure("faults", "%s", counts(s.happened))
 	s.figure("operations", "%s", describe(t.succeeded))
 	s.figure("events", "%s", counts(t.events))
-	s.figure("activities", "%d messages; %d reads of them were as the commands made them", len(t.attached), t.compared.Load())
+	s.figure("activities", "%d messages; %d reads of them were as the commands made them",
+		len(t.attached), t.compared.Load())
 	if t.moderator != nil {
 		s.figure("posts", "%d were acknowledged, and each is there once", len(t.posts))
 	}
@@ -362,7 +367,8 @@ func (s *storm) printFigures(describe func(byName map[string]int) string) {
 	for _, v := range s.servers {
 		starts += v.starts.Load()
 	}
-	s.figure("servers", "%d, started %d times; %d terms; %d TLS connections", len(s.servers), starts, s.term, s.connections())
+	s.figure("servers", "%d, started %d times; %d terms; %d TLS connections",
+		len(s.servers), starts, s.term, s.connections())
 }
 
 // judge has the judge and Porcupine decide the history.
@@ -377,20 +383,23 @@ func (s *storm) judge(ctx context.Context) error {
 		return fmt.Errorf("read the history: %w", err)
 	}
 	verdict := make(chan lin.Report, 1)
-	go func() { verdict <- lin.Check(history, lin.Options{}) }() // cannot be cancelled, and ends with the process at the latest
+	// cannot be cancelled, and ends with the process at the latest
+	go func() { verdict <- lin.Check(history, lin.Options{}) }()
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case r := <-verdict:
 		text := strings.TrimSpace(r.String())
 		if r.Verdict != lin.Pass {
-			return fmt.Errorf("the judge says %s\nTo see it: go run ./cmd/parley check --html out.html %s", text, file.Name())
+			return fmt.Errorf("the judge says %s\nTo see it: go run ./cmd/parley check --html out.html %s",
+				text, file.Name())
 		}
 		s.figure("judge", "%s", text)
 	}
 	second := crosscheck.Check(history, crosscheck.Options{Whole: true})
 	if second.Verdict == lin.Illegal {
-		return fmt.Errorf("%v\nTo see it: go run ./cmd/parley check --porcupine --html out.html %s", second, file.Name())
+		return fmt.Errorf("%v\nTo see it: go run ./cmd/parley check --porcupine --html out.html %s",
+			second, file.Name())
 	}
 	s.figure("porcupine", "%v", second)
 	return nil

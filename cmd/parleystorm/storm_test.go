@@ -54,10 +54,13 @@ func runFake(ctx context.Context, t *testing.T, how string) (code int, out strin
 
 // A server that panics, or just exits, fails the storm. The report has the cause, the seed and the place of the logs.
 func TestServerThatEndsFailsTheStorm(t *testing.T) {
-	for how, want := range map[string]string{"panic": "panic: an invariant is broken", "exit": "n1 ended without a cause (exit status 0)"} {
+	for how, want := range map[string]string{
+		"panic": "panic: an invariant is broken", "exit": "n1 ended without a cause (exit status 0)",
+	} {
 		code, out, logs := runFake(t.Context(), t, how)
 		reportsAll := len(logs) == 2 && strings.Contains(out, want) &&
-			strings.Contains(out, "again: go run ./cmd/parleystorm --seed 7") && strings.Contains(out, filepath.Dir(logs[0]))
+			strings.Contains(out, "again: go run ./cmd/parleystorm --seed 7") &&
+			strings.Contains(out, filepath.Dir(logs[0]))
 		if code != exitFailed || !reportsAll {
 			t.Errorf("%s: exit code %d, logs %v, and\n%s", how, code, logs, out)
 		}
@@ -84,10 +87,13 @@ func TestInterruptLeavesNothing(t *testing.T) {
 
 // Bad flags are refused before anything starts, and the error names the cause.
 func TestBadFlags(t *testing.T) {
-	for args, want := range map[string]string{"--seed x": "seed", "--time 2h": "several seeds", "--faults rain": `"rain"`,
-		"--faults add": "needs both", "--patience 0s": "at least", "now": "no flag", "--files -1": "at most", "--files 9 --faults kill": "own faults"} {
+	for args, want := range map[string]string{"--seed x": "seed", "--time 2h": "several seeds",
+		"--faults rain": `"rain"`,
+		"--faults add":  "needs both", "--patience 0s": "at least", "now": "no flag", "--files -1": "at most",
+		"--files 9 --faults kill": "own faults"} {
 		var out strings.Builder
-		if code := run(t.Context(), strings.Fields(args), &out, &out); code != exitUsage || !strings.Contains(out.String(), want) {
+		if code := run(t.Context(), strings.Fields(args), &out, &out); code != exitUsage ||
+			!strings.Contains(out.String(), want) {
 			t.Errorf("%s: exit code %d, and %s", args, code, &out)
 		}
 	}
@@ -170,7 +176,8 @@ func TestOneWayCut(t *testing.T) {
 	must(err)
 }
 
-// A storm lacks each operation that never succeeded, and makes no progress while one person gets no answers or no events.
+// A storm lacks each operation that never succeeded, and makes no progress while one person gets no
+// answers or no events.
 func TestTooLittle(t *testing.T) {
 	team := newTeam(t.Context(), workload, nil)
 	for _, op := range workload[1:] {
@@ -179,7 +186,8 @@ func TestTooLittle(t *testing.T) {
 	for _, kind := range expectedEvents[1:] {
 		team.count(team.events, kind)
 	}
-	if err := team.lacks(); err == nil || !strings.HasSuffix(err.Error(), "little: no operation direct, no event message") {
+	if err := team.lacks(); err == nil ||
+		!strings.HasSuffix(err.Error(), "little: no operation direct, no event message") {
 		t.Errorf("lacks %v", err)
 	}
 	ann := &person{name: "ann"}
@@ -194,7 +202,8 @@ func TestTooLittle(t *testing.T) {
 	}
 }
 
-// Each acknowledged post must be read once, in its place, and as a program's message. No other message may be a program's.
+// Each acknowledged post must be read once, in its place, and as a program's message. No other message
+// may be a program's.
 func TestCheckPosts(t *testing.T) {
 	first := chat.Message{Seq: 4, Body: "p1", Program: true}
 	second := chat.Message{Seq: 6, Body: "p2", Program: true}
@@ -206,7 +215,9 @@ func TestCheckPosts(t *testing.T) {
 		"a program's: false":          {first, {Seq: 6, Body: "p2"}},
 	} {
 		var failure error
-		ann := &person{name: "ann", team: newTeam(t.Context(), nil, func(err error) { failure = errors.Join(failure, err) })}
+		ann := &person{name: "ann", team: newTeam(t.Context(), nil, func(err error) {
+			failure = errors.Join(failure, err)
+		})}
 		ann.posts = map[string]uint64{"p1": 4, "p2": 6}
 		ann.checkPosts(slices.Values(read))
 		if (failure == nil) != (want == "") || !strings.Contains(fmt.Sprint(failure), want) {
@@ -215,12 +226,14 @@ func TestCheckPosts(t *testing.T) {
 	}
 }
 
-// A message must show what the acknowledged commands made, in the order of the log. A lost or repeated command fails the storm.
+// A message must show what the acknowledged commands made, in the order of the log. A lost or repeated
+// command fails the storm.
 func TestCheckActivity(t *testing.T) {
 	var failure error
 	ann := &person{name: "ann", team: newTeam(t.Context(), nil, func(err error) { failure = err })}
 	ann.attached[place{9, 1}] = []attachment{
-		{4, "ann", 1, chat.React{Emoji: "👍"}}, {1, "bob", 1, chat.React{Emoji: "🎉"}}, {2, "bob", 1, chat.React{Emoji: "👍"}},
+		{4, "ann", 1, chat.React{Emoji: "👍"}}, {1, "bob", 1, chat.React{Emoji: "🎉"}},
+		{2, "bob", 1, chat.React{Emoji: "👍"}},
 		{3, "bob", 1, chat.React{Emoji: "👍"}}, {5, "bob", 1, chat.React{Emoji: "🎉", Remove: true}},
 		{6, "cat", 1, chat.Pin{}}, {7, "bob", 1, chat.Pin{}}, {9, "ann", 5, chat.Send{}}, {8, "ann", 3, chat.Send{}},
 	}
@@ -271,7 +284,9 @@ func TestCheckDownload(t *testing.T) {
 	} {
 		f := &sharedFile{File: chat.File{Size: 100}, seed: 7, by: &person{name: "ann"}, message: message{to: c.to}}
 		f.fate.Store(c.after)
-		if got := fmt.Sprint(f.checkDownload(c.reader, c.before == takenBack, c.got, c.err)); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(
+			f.checkDownload(c.reader, c.before == takenBack, c.got, c.err),
+		); !strings.Contains(got, c.want) {
 			t.Errorf("%s reads what was sent to %s: got %s, want %s", c.reader, c.to, got, c.want)
 		}
 	}
@@ -302,7 +317,8 @@ func TestCheckFiles(t *testing.T) {
 func TestSpoiledCopyIsWrong(t *testing.T) {
 	c := fileCopy{&sharedFile{File: chat.File{ID: 300, Size: 1}, seed: 7}, &server{dir: t.TempDir()}}
 	for turn := range 4 {
-		err := errors.Join(os.MkdirAll(filepath.Dir(c.path()), 0o700), os.WriteFile(c.path(), contentOf(7, 1), 0o600), c.check(), c.spoil(turn))
+		err := errors.Join(os.MkdirAll(filepath.Dir(c.path()), 0o700), os.WriteFile(c.path(), contentOf(7, 1), 0o600),
+			c.check(), c.spoil(turn))
 		if err != nil || c.check() == nil {
 			t.Errorf("turn %d: %v, and then the check says %v", turn, err, c.check())
 		}
@@ -312,13 +328,19 @@ func TestSpoiledCopyIsWrong(t *testing.T) {
 // The search finds an erased word in any file, and does not pass if it cannot find the word that was kept.
 func TestSearchFindsErasedText(t *testing.T) {
 	for content, want := range map[string]string{
-		keptSecret + " secretann12x": "<nil>", keptSecret + "\x00secretann1x": `has the erased text "secretann1x"`, "": "cannot find",
+		keptSecret + " secretann12x": "<nil>", keptSecret + "\x00secretann1x": `has the erased text "secretann1x"`,
+		"": "cannot find",
 	} {
 		dir := t.TempDir()
-		if err := errors.Join(os.Mkdir(filepath.Join(dir, "sub"), 0o700), os.WriteFile(filepath.Join(dir, "sub", "file"), []byte(content), 0o600)); err != nil {
+		if err := errors.Join(
+			os.Mkdir(filepath.Join(dir, "sub"), 0o700),
+			os.WriteFile(filepath.Join(dir, "sub", "file"), []byte(content), 0o600),
+		); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := searchDirectory(dir, map[string]bool{"secretann1x": true}); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := searchDirectory(
+			dir, map[string]bool{"secretann1x": true},
+		); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("in %q: got %v, want %s", content, err, want)
 		}
 	}
@@ -334,8 +356,9 @@ func TestFirstDifference(t *testing.T) {
 		}
 		return c
 	}
-	for want, other := range map[string]contents{"<nil>": store("n2", "a", "b"), `n2 has message(body="c")`: store("n2", "a", "c"),
-		"n2 has no more rows": store("n2", "a"), "n1 has no more rows": store("n2", "a", "b", "c")} {
+	for want, other := range map[string]contents{"<nil>": store("n2", "a", "b"),
+		`n2 has message(body="c")`: store("n2", "a", "c"),
+		"n2 has no more rows":      store("n2", "a"), "n1 has no more rows": store("n2", "a", "b", "c")} {
 		if got := fmt.Sprint(firstDifference(store("n1", "a", "b"), other)); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
 		}

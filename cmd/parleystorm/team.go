@@ -31,15 +31,17 @@ var names = []string{"ann", "bob", "cat", "dan", "eve", "fay"}
 // maxThinking bounds the load: a person waits up to so long between two operations.
 const maxThinking = 40 * time.Millisecond
 
-// plannerStreams is the first of the random streams for what needs feature level chat.Everyday. The streams below are people's own.
+// plannerStreams is the first of the random streams for what needs feature level chat.Everyday. The streams below are
+// people's own.
 const plannerStreams = 100
 
 // team is the people, and what they have done.
 type team struct {
-	ctx          context.Context
-	stop         context.CancelFunc
-	fail         func(error)
-	keys         atomic.Pointer[realnet.ClusterKeys]         // with the addresses of the present members, for new devices
+	ctx  context.Context
+	stop context.CancelFunc
+	fail func(error)
+	// with the addresses of the present members, for new devices
+	keys         atomic.Pointer[realnet.ClusterKeys]
 	webs         atomic.Pointer[[]string]                    // where the present members take webhooks
 	hooks        *http.Transport                             // of the senders
 	equip        func(name string, cfg *client.Config) error // completes a new device
@@ -131,9 +133,11 @@ var firstOfGeneral = message{chat.Where{Name: "#general"}, 1, "#general"}
 
 func newTeam(ctx context.Context, workload []operation, fail func(error)) *team {
 	t := &team{fail: fail, workload: workload, rooms: []string{"#general"}, popular: []message{firstOfGeneral},
-		attached: map[place][]attachment{}, filesAt: map[place][]*sharedFile{}, succeeded: map[string]int{}, events: map[string]int{},
+		attached: map[place][]attachment{}, filesAt: map[place][]*sharedFile{}, succeeded: map[string]int{},
+		events:  map[string]int{},
 		secrets: map[string]bool{}, posts: map[string]uint64{}, hooks: hookTransport()}
-	t.agenda = agenda{seen: map[string]map[uint64]delivery{}, notices: map[string][]chat.Message{}, overdue: map[string]string{}}
+	t.agenda = agenda{seen: map[string]map[uint64]delivery{}, notices: map[string][]chat.Message{},
+		overdue: map[string]string{}}
 	t.roster = roster{mentions: map[string]mention{}, copies: map[readCopy]bool{}}
 	t.customEmoji = map[string]chat.FileID{}
 	t.equip = func(string, *client.Config) error { return nil }
@@ -175,7 +179,8 @@ func (t *team) add(name string, keys realnet.ClusterKeys, record func(client.Obs
 // newPerson gives a person its device, with the addresses and keys that an invite would have.
 func (t *team) newPerson(name string, keys realnet.ClusterKeys, record func(client.Observation)) (*person, error) {
 	invite := keys.Invitation(nil)
-	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil), Secret: secretOf(name), Record: record}
+	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil),
+		Secret: secretOf(name), Record: record}
 	copy(cfg.Device[:], name)
 	if err := t.equip(name, &cfg); err != nil {
 		return nil, err
@@ -333,7 +338,8 @@ func (p *person) live() {
 	}
 	p.done.Go(func() { p.read(feed) })
 	if len(p.fileWorkload) > 0 {
-		twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(p.random.Uint64(), 0)), said: 1e8}
+		twin := &person{team: p.team, name: p.name, client: p.client,
+			random: rand.New(rand.NewPCG(p.random.Uint64(), 0)), said: 1e8}
 		p.writers.Add(1)
 		p.done.Go(twin.handleFiles)
 	}
@@ -355,7 +361,8 @@ func (p *person) live() {
 // Only one twin of a person may be started this way, because two would write the same texts.
 func (p *person) startTwin(seed, stream uint64, do func(twin *person)) {
 	const firstText = 4e8 // beyond the numbers in the person's other texts
-	twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(seed, stream)), said: firstText}
+	twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(seed, stream)),
+		said: firstText}
 	p.writers.Add(1)
 	p.done.Go(func() {
 		defer p.writers.Add(-1)

@@ -14,8 +14,8 @@ import (
 	"parley/realnet/client"
 )
 
-// People mention a user group, while others change its members. All these commands are acknowledged with their positions. So in the
-// end the storm knows the members at each mention, and checks what each reader was told.
+// People mention a user group, while others change its members. All these commands are acknowledged with their
+// positions. So in the end the storm knows the members at each mention, and checks what each reader was told.
 
 const dutyGroup = "oncall"
 
@@ -33,7 +33,8 @@ var groupKeeperWorkload = []operation{
 		p.do(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: first, NewName: p.somebody()})
 		p.do(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: first, NewName: second})
 		p.do(chat.CreateBot{Name: second, Hash: chat.InviteHash(secretOf(second))})
-		return p.ask(replica.ListUserGroups{Only: second}) && p.do(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: second})
+		return p.ask(replica.ListUserGroups{Only: second}) &&
+			p.do(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: second})
 	}},
 }
 
@@ -79,7 +80,9 @@ func (p *person) startGroupKeeper(seed, stream uint64) {
 func (p *person) changeGroup() bool {
 	op := []chat.UserGroupOp{chat.AddToUserGroup, chat.RemoveFromUserGroup, chat.SetUserGroupMembers}[p.random.IntN(3)]
 	people := []string{p.somebody(), p.somebody()}
-	r := p.request(client.Request{Command: chat.ChangeUserGroup{Op: op, Name: dutyGroup, People: strings.Join(people, ",")}})
+	r := p.request(
+		client.Request{Command: chat.ChangeUserGroup{Op: op, Name: dutyGroup, People: strings.Join(people, ",")}},
+	)
 	p.roster.mu.Lock()
 	defer p.roster.mu.Unlock()
 	if r.Code == "" {
@@ -126,8 +129,8 @@ func (r *roster) membersAt(at uint64) map[string]bool {
 	return members
 }
 
-// check demands that each mention has reached the members of its moment, but for those of whom its writer was told. Nobody may give
-// commands any more. It returns how many copies said that they mention their reader.
+// check demands that each mention has reached the members of its moment, but for those of whom its writer was told.
+// Nobody may give commands any more. It returns how many copies said that they mention their reader.
 func (r *roster) check() (reached int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -135,7 +138,8 @@ func (r *roster) check() (reached int, err error) {
 	for text, m := range r.mentions {
 		members := r.membersAt(m.at)
 		if slices.ContainsFunc(m.unreached, func(name string) bool { return !members[name] || name == m.writer }) {
-			return 0, fmt.Errorf("the writer of %q is told that it did not reach %v, and the members were %v", text, m.unreached, members)
+			return 0, fmt.Errorf("the writer of %q is told that it did not reach %v, and the members were %v",
+				text, m.unreached, members)
 		}
 	}
 	for c := range r.copies {

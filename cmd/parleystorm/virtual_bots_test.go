@@ -20,8 +20,9 @@ import (
 
 // A bot in Socket Mode, and the check onceForBots. Package socketbot has the bot and the ledger.
 //
-// The history has nothing of the bot, so the people must see nothing of it. That is why its commands come from a second bot, the boss,
-// which has the Go client: a person would be in #general. The two talk only to each other, in rooms that no person names.
+// The history has nothing of the bot, so the people must see nothing of it. That is why its commands come from a second
+// bot, the boss, which has the Go client: a person would be in #general. The two talk only to each other, in rooms that
+// no person names.
 
 const (
 	botName   = "robot"
@@ -113,7 +114,9 @@ func (b *bots) count(what string) { b.c.team.count(b.c.team.succeeded, "bot-"+wh
 
 // botOperations lists what count must have seen after many seeds.
 func botOperations() (list []string) {
-	for _, what := range append(socketbot.Chores(), "socket", "disconnect", "envelope", "envelope-again", "answer", "retry", "backlog") {
+	for _, what := range append(
+		socketbot.Chores(), "socket", "disconnect", "envelope", "envelope-again", "answer", "retry", "backlog",
+	) {
 		list = append(list, "bot-"+what)
 	}
 	return list
@@ -262,7 +265,9 @@ func (b *bots) finish() error {
 	}
 	b.c.team.setPace(resting)
 	defer b.c.team.setPace(brisk)
-	if err := b.await("a socket to last", func() error { return b.bot.Note((*socketbot.Ledger).Unsettled) }); err != nil {
+	if err := b.await("a socket to last", func() error {
+		return b.bot.Note((*socketbot.Ledger).Unsettled)
+	}); err != nil {
 		return err
 	}
 	b.bot.Reconnect()
@@ -311,7 +316,8 @@ func (b *bots) compareAnswers() error {
 				}
 				number := socketbot.NumberIn(m.Body)
 				if at := (place{m.Conversation, m.ReplyTo}); at != b.places[number] {
-					return fmt.Errorf("number %d is answered in the thread of %v, want %v", number, at, b.places[number])
+					return fmt.Errorf("number %d is answered in the thread of %v, want %v",
+						number, at, b.places[number])
 				}
 				found = append(found, number)
 			}
@@ -333,8 +339,8 @@ func (b *bots) close() {
 	b.watching.Wait()
 }
 
-// leaveEnvelopes has the bot acknowledge only one of the two types of events: Hubot leaves out app_mention, and Bolt for Python
-// whatever no listener matches.
+// leaveEnvelopes has the bot acknowledge only one of the two types of events: Hubot leaves out app_mention, and Bolt
+// for Python whatever no listener matches.
 func (c *machines) leaveEnvelopes(r *round) (func() error, error) {
 	event := []string{socketbot.MentionEvent, socketbot.MessageEvent}[r.random().IntN(2)]
 	c.say("  %s acknowledges no %s", botName, event)

@@ -27,8 +27,8 @@ import (
 // degradedFault selects degraded runs in -faults.
 const degradedFault = "degraded"
 
-// degradedRun keeps a whole cluster under lasting conditions and requires progress meanwhile. It has a cluster of its own,
-// because the conditions may apply from the first start and the usual workload does not fit a thin link.
+// degradedRun keeps a whole cluster under lasting conditions and requires progress meanwhile. It has a cluster of its
+// own, because the conditions may apply from the first start and the usual workload does not fit a thin link.
 type degradedRun struct {
 	*machines
 	conditions
@@ -46,14 +46,16 @@ type degradedRun struct {
 
 func degradedPlan(k conditions) plan {
 	script := func(c *machines) error {
-		d := &degradedRun{machines: c, conditions: k, random: rand.New(rand.NewPCG(k.pick, 0)), broken: map[[2]party]bool{}}
+		d := &degradedRun{machines: c, conditions: k, random: rand.New(rand.NewPCG(k.pick, 0)),
+			broken: map[[2]party]bool{}}
 		err := d.run()
 		if errors.As(err, new(*waitError)) {
 			return checkError{slowIsNotDown, err}
 		}
 		return err
 	}
-	p := plan{linkDelay: healthyDelay, syncTime: healthyDelay, purgeAfter: 10 * time.Second, script: script, scriptLasts: night}
+	p := plan{linkDelay: healthyDelay, syncTime: healthyDelay, purgeAfter: 10 * time.Second,
+		script: script, scriptLasts: night}
 	if k.incident == disksFull {
 		p.ballast = 64 << 20 // the default
 	}
@@ -152,7 +154,8 @@ func (d *degradedRun) degrade() {
 	d.shape()
 }
 
-// shape applies the conditions and broken links to the network, and tells the webhook sender which servers it can reach.
+// shape applies the conditions and broken links to the network, and tells the webhook sender which
+// servers it can reach.
 func (d *degradedRun) shape() {
 	broken := maps.Clone(d.broken)
 	isSlow := d.isSlow.Load()
@@ -227,8 +230,8 @@ func (d *degradedRun) causeIncident(lagging *server) error {
 	return nil
 }
 
-// fillDisks fills all disks. In half of the runs, one follower fills up first and misses some commits, and then the largest
-// possible minority of the other servers dies, including the leader.
+// fillDisks fills all disks. In half of the runs, one follower fills up first and misses some commits, and then the
+// largest possible minority of the other servers dies, including the leader.
 func (d *degradedRun) fillDisks() (err error) {
 	d.isFull.Store(true)
 	d.team.someDiskFull.Store(true)
@@ -255,7 +258,8 @@ func (d *degradedRun) fillDisks() (err error) {
 	return err
 }
 
-// fill leaves that many bytes free. It adds the ballast's space when the server deletes that file, which is not on the platter.
+// fill leaves that many bytes free. It adds the ballast's space when the server deletes that file, which
+// is not on the platter.
 func (d *degradedRun) fill(m *machine, free int64) {
 	m.diskWasBad.Store(true)
 	m.disk.SetFree(free)
@@ -307,7 +311,8 @@ func (d *degradedRun) leaveBehind() (*server, error) {
 			return nil, err
 		}
 	}
-	erase := chat.Unsend{In: chat.Where{ID: last.Result.Conversation}, Seq: last.Result.Seq} // purging it compacts the log
+	// purging it compacts the log
+	erase := chat.Unsend{In: chat.Where{ID: last.Result.Conversation}, Seq: last.Result.Seq}
 	if err := d.awaitCall("a deletion", func() { p.do(erase) }); err != nil {
 		return nil, err
 	}

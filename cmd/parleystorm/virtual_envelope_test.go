@@ -12,7 +12,8 @@ import (
 	"parley/cmd/parleystorm/internal/virtual"
 )
 
-// conditions is a point in the operating envelope. All bounds of a degraded run derive from it, and none from Parley's timeouts.
+// conditions is a point in the operating envelope. All bounds of a degraded run derive from it, and none
+// from Parley's timeouts.
 type conditions struct {
 	syncs      []time.Duration // for each server
 	link       virtual.Link    // between servers
@@ -134,8 +135,8 @@ func (k conditions) timeToRespond() time.Duration {
 	return healthyFailover + 2*(k.roundTrip()+k.exchange())
 }
 
-// mostElections allows one election for each doubling that a healthy timeout needs to cover an exchange, and four more for
-// split votes and handovers.
+// mostElections allows one election for each doubling that a healthy timeout needs to cover an exchange, and four more
+// for split votes and handovers.
 func (k conditions) mostElections() uint64 {
 	return 4 + uint64(bits.Len64(uint64(2*k.exchange()/healthyFailover)))
 }
@@ -153,6 +154,6 @@ func (k conditions) timeToCatchUp(bytes int) time.Duration {
 // timeToStart allows a new process a dozen syncs to recover its store.
 func (k conditions) timeToStart() time.Duration { return 12 * slices.Max(k.syncs) }
 
-// timeToReroute is the extra time for a server outside the connected majority to serve again. It must notice a link that still
-// acknowledges data, and then needs four handshakes of two round trips each across two hops.
+// timeToReroute is the extra time for a server outside the connected majority to serve again. It must notice a link
+// that still acknowledges data, and then needs four handshakes of two round trips each across two hops.
 func (k conditions) timeToReroute() time.Duration { return 2*answerWithin + 16*k.roundTrip() }

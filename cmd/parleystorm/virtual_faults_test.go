@@ -49,9 +49,12 @@ var ownKinds = []kind{
 	{fault: fault{name: "slow-link", mild: true}, slows: true, ownBegin: (*machines).slowLink, target: someServers},
 	{fault: fault{name: "new-address"}, ownBegin: (*machines).newAddress, target: someServers, longest: time.Hour},
 	{fault: fault{name: "wrong-clock", mild: true}, ownBegin: (*machines).wrongClock, target: someServers},
-	{fault: fault{name: "restart-all"}, ownBegin: (*machines).restartAll, target: theCluster, longest: time.Second, planned: true},
-	{fault: fault{name: "rollout"}, ownBegin: (*machines).rollout, target: theCluster, longest: time.Minute, planned: true},
-	{fault: fault{name: "chores", mild: true}, ownBegin: (*machines).doChores, target: theCluster, longest: time.Second, planned: true},
+	{fault: fault{name: "restart-all"}, ownBegin: (*machines).restartAll, target: theCluster,
+		longest: time.Second, planned: true},
+	{fault: fault{name: "rollout"}, ownBegin: (*machines).rollout, target: theCluster,
+		longest: time.Minute, planned: true},
+	{fault: fault{name: "chores", mild: true}, ownBegin: (*machines).doChores, target: theCluster,
+		longest: time.Second, planned: true},
 	{fault: fault{name: "condemn"}, ownBegin: (*machines).condemn, target: oneServer, longest: time.Minute},
 	{fault: fault{name: "rot"}, ownBegin: (*machines).rot, target: oneServer, longest: time.Minute},
 	{fault: fault{name: "stuck-reader", mild: true}, ownBegin: (*machines).stuckReader, target: oneClient},
@@ -133,7 +136,9 @@ func (c *machines) powerCut(r *round) (func() error, error) {
 
 func (c *machines) stallDisk(r *round) (func() error, error) {
 	readsToo := r.random().IntN(2) == 0
-	return c.onEach(r, func(m *machine) func() bool { return m.troubleDisk(&diskTrouble{stalls: true, readsToo: readsToo}) })
+	return c.onEach(r, func(m *machine) func() bool {
+		return m.troubleDisk(&diskTrouble{stalls: true, readsToo: readsToo})
+	})
 }
 
 func (c *machines) slowDisk(r *round) (func() error, error) {
@@ -169,9 +174,12 @@ func (c *machines) failDisk(r *round) (func() error, error) {
 
 func (c *machines) slowLink(r *round) (func() error, error) {
 	random := r.random()
-	slow := virtual.Link{Delay: between(random, 5*time.Millisecond, time.Second), BytesPerSecond: 32 << 10 << random.IntN(10)}
+	slow := virtual.Link{Delay: between(random, 5*time.Millisecond, time.Second),
+		BytesPerSecond: 32 << 10 << random.IntN(10)}
 	c.say("  a packet takes %v, and a connection carries %d KiB a second", slow.Delay, slow.BytesPerSecond>>10)
-	c.shapeLinks(slow, func(from, to *virtual.Machine) bool { return r.all || r.hits(c.partyOf(from)) || r.hits(c.partyOf(to)) })
+	c.shapeLinks(slow, func(from, to *virtual.Machine) bool {
+		return r.all || r.hits(c.partyOf(from)) || r.hits(c.partyOf(to))
+	})
 	return c.endShape(r), nil
 }
 
@@ -182,7 +190,8 @@ func (c *machines) endShape(r *round) func() error {
 	}
 }
 
-// newAddress starts servers again at other addresses. The other machines cache the old ones, at most while the fault lasts.
+// newAddress starts servers again at other addresses. The other machines cache the old ones, at most
+// while the fault lasts.
 func (c *machines) newAddress(r *round) (func() error, error) {
 	random := r.random()
 	cachedFor := func(*virtual.Machine) time.Duration { return time.Duration(random.Int64N(int64(r.lasts))) }

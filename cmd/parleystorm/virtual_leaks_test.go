@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// The check nothingLeaks. When all clients have left and a calm time has passed, no server may hold more than one did before the first
-// client came. Which server leads has changed by then, so each is compared with the most that any had.
+// The check nothingLeaks. When all clients have left and a calm time has passed, no server may hold more than one did
+// before the first client came. Which server leads has changed by then, so each is compared with the most that any had.
 
-// calmFor lets the timeouts of connections pass. The longest is that of a follower to the leader: its stream ends after an idle
-// minute, and the leader closes the connection two minutes later.
+// calmFor lets the timeouts of connections pass. The longest is that of a follower to the leader: its stream ends after
+// an idle minute, and the leader closes the connection two minutes later.
 const calmFor = 5 * time.Minute
 
 // processLabel marks the goroutines of one run of a server. Those that they start inherit it.
@@ -84,7 +84,8 @@ func (c *machines) checkLeaks(before holdings) error {
 			return nil
 		}
 	}
-	return checkError{nothingLeaks, fmt.Errorf("%v after the last client has left,\n  %s", calmFor, strings.Join(excess, "\n  "))}
+	return checkError{nothingLeaks, fmt.Errorf("%v after the last client has left,\n  %s",
+		calmFor, strings.Join(excess, "\n  "))}
 }
 
 // beyond describes each thing of which there is more than before.
@@ -92,7 +93,8 @@ func (h holdings) beyond(before holdings, holder string) (excess []string) {
 	for _, what := range slices.Sorted(maps.Keys(h)) {
 		allowed := before[what]
 		if strings.HasPrefix(what, "goroutines in google.golang.org/grpc") {
-			allowed *= 2 // beside its two links to a peer, a server may keep a connection for files and one for forwarding
+			// beside its two links to a peer, a server may keep a connection for files and one for forwarding
+			allowed *= 2
 		}
 		if h[what] > allowed {
 			excess = append(excess, fmt.Sprintf("%s has %d %s, and had %d", holder, h[what], what, before[what]))

@@ -15,7 +15,8 @@ import (
 
 const slowIsNotDown = "slow is not down"
 
-// A cluster is steady after this long without an election or a late response, if each probe has completed enough operations.
+// A cluster is steady after this long without an election or a late response, if each probe has completed
+// enough operations.
 const (
 	steadyFor        = 40 * time.Second
 	steadyOperations = 4
@@ -27,8 +28,8 @@ func livenessError(format string, args ...any) error {
 	return checkError{slowIsNotDown, fmt.Errorf(format, args...)}
 }
 
-// requireSteady waits for a steady period and for a lagging server to catch up. Elections and late responses are allowed only
-// while the cluster adapts.
+// requireSteady waits for a steady period and for a lagging server to catch up. Elections and late responses are
+// allowed only while the cluster adapts.
 func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
 	k := d.conditions
 	began := time.Now()
@@ -50,7 +51,8 @@ func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
 			case p.pinned && time.Now().Before(d.reroutedBy):
 				isRerouting = true
 			default:
-				problem = errors.Join(problem, fmt.Errorf("%s takes %v, limit %v", p.name, took.Round(time.Millisecond), limit))
+				problem = errors.Join(problem,
+					fmt.Errorf("%s takes %v, limit %v", p.name, took.Round(time.Millisecond), limit))
 			}
 		}
 		if err := d.checkCatchUp(); err != nil {
@@ -71,7 +73,8 @@ func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
 	return nil
 }
 
-// leadershipProblem returns nil if the last known leader still leads in the same term. Otherwise it looks for the new leader.
+// leadershipProblem returns nil if the last known leader still leads in the same term. Otherwise it looks
+// for the new leader.
 func (d *degradedRun) leadershipProblem() error {
 	term := d.term
 	if d.lead != nil && d.leads(d.lead) && d.term == term {
@@ -121,7 +124,8 @@ func (d *degradedRun) checkCatchUp() error {
 		return livenessError("catch-up: %v has received %d bytes in %v (limit %v) for a snapshot of about %d",
 			u.server, received, elapsed, limit, bulkSize)
 	case u.goal != 0 && status.GetApplied() >= u.goal:
-		d.say("  %v has caught up after %v (limit %v) and %d bytes", u.server, elapsed, limit.Round(time.Second), received)
+		d.say("  %v has caught up after %v (limit %v) and %d bytes",
+			u.server, elapsed, limit.Round(time.Second), received)
 		d.catchUp = nil
 	case d.lead != nil:
 		status, _ = d.statusOf(d.lead) // without a goal, the next check asks again

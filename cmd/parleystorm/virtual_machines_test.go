@@ -40,7 +40,8 @@ const (
 	webPort     = ":443"
 )
 
-// machines is the platform in virtual time. Each server is the real parleyd on a machine of its own, and so is each person's device.
+// machines is the platform in virtual time. Each server is the real parleyd on a machine of its own, and so is each
+// person's device.
 type machines struct {
 	*storm
 	plan     plan
@@ -96,7 +97,8 @@ func (c *machines) makeCertificate() error {
 		return err
 	}
 	const year = 365 * 24 * time.Hour
-	cert := &x509.Certificate{DNSNames: []string{domain, "*." + domain}, NotBefore: time.Now().Add(-year), NotAfter: time.Now().Add(year)}
+	cert := &x509.Certificate{DNSNames: []string{domain, "*." + domain}, NotBefore: time.Now().Add(-year),
+		NotAfter: time.Now().Add(year)}
 	certDER, certErr := x509.CreateCertificate(rand.Reader, cert, cert, key.Public(), key)
 	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER})
@@ -152,7 +154,8 @@ func (c *machines) serveFlags(m *machine) []string {
 	if c.plan.logsInputs {
 		flags = append(flags, "--diary", m.server.dir+".inputs")
 	}
-	return append(flags, "--data", m.server.dir, "--purge-after", c.plan.purgeAfter.String(), "--metrics", m.Name+metricsPort,
+	return append(flags, "--data", m.server.dir, "--purge-after", c.plan.purgeAfter.String(),
+		"--metrics", m.Name+metricsPort,
 		"--web", m.Name+webPort, "--web-cert", c.certFile, "--web-url", "https://"+domain, "--web-name", m.Name)
 }
 
@@ -194,7 +197,8 @@ func (c *machines) end(signal syscall.Signal, servers ...*server) (err error) {
 	return errors.Join(err, c.stopServices(servers))
 }
 
-// strike kills servers at one instant. A blow wakes goroutines, also of the other servers, so all directories are copied first.
+// strike kills servers at one instant. A blow wakes goroutines, also of the other servers, so all directories are
+// copied first.
 func (c *machines) strike(servers []*server, blow func(*machine)) (err error) {
 	synctest.Wait()
 	for _, v := range servers {

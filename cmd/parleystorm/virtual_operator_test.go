@@ -35,8 +35,8 @@ func (c *machines) restartAll(*round) (func() error, error) {
 	return nothingToEnd, nil
 }
 
-// rollout does what Kubernetes does with the chart: a new pod has a new address, and the next one stops as soon as that is ready.
-// Only the servers cache the old address, because clients come through a Service.
+// rollout does what Kubernetes does with the chart: a new pod has a new address, and the next one stops as soon as that
+// is ready. Only the servers cache the old address, because clients come through a Service.
 func (c *machines) rollout(r *round) (func() error, error) {
 	random := r.random()
 	cachedFor := func(asker *virtual.Machine) time.Duration {
@@ -70,7 +70,8 @@ func (c *machines) askMonitor(v *server, path string) error {
 // probe returns nil if a port of the server answers a request from its own machine with 200.
 func (c *machines) probe(v *server, scheme, portAndPath string) error {
 	m := c.byServer[v]
-	transport := &http.Transport{DialContext: m.shell.DialContext, DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: c.trusted}}
+	transport := &http.Transport{DialContext: m.shell.DialContext, DisableKeepAlives: true,
+		TLSClientConfig: &tls.Config{RootCAs: c.trusted}}
 	client := http.Client{Transport: transport, Timeout: 4 * time.Second}
 	answer, err := client.Get(scheme + "://" + m.Name + portAndPath)
 	if err != nil {
@@ -85,7 +86,8 @@ func (c *machines) probe(v *server, scheme, portAndPath string) error {
 
 // chores are commands that must work at the first try. FILE stands for a new file, and SERVER for the round's partner.
 var chores = []string{
-	"lead SERVER", "verify", "health", "members", "set", "retention", "files", "invite", "invite list", "bot list", "room list",
+	"lead SERVER", "verify", "health", "members", "set", "retention", "files", "invite", "invite list",
+	"bot list", "room list",
 	"user list", "user devices ann", "backup create FILE", "backup verify FILE", "export FILE.zip --private",
 }
 
@@ -107,7 +109,8 @@ func (c *machines) doChores(r *round) (func() error, error) {
 	return nothingToEnd, errors.Join(c.askMonitor(r.victim, "/metrics"), c.askMonitor(r.victim, "/healthz"))
 }
 
-// whileStopped stops a server, checks its data as an operator would, and has it changed. It returns what starts the server again.
+// whileStopped stops a server, checks its data as an operator would, and has it changed. It returns what starts the
+// server again.
 func (c *machines) whileStopped(v *server, change func() error) (restart func() error, err error) {
 	if restart, err = c.down(syscall.SIGTERM, v); err != nil {
 		return nil, err
@@ -122,7 +125,8 @@ func (c *machines) whileStopped(v *server, change func() error) (restart func() 
 	return restart, change()
 }
 
-// onlyLacksFiles says that verify has found nothing but files that the server has not fetched yet. Only a majority must have a new one.
+// onlyLacksFiles says that verify has found nothing but files that the server has not fetched yet. Only a majority must
+// have a new one.
 func onlyLacksFiles(err error) bool {
 	text := err.Error()
 	noneIsDamaged := strings.Count(text, ": file ") == strings.Count(text, "no copy was found")
@@ -168,7 +172,8 @@ func (c *machines) rot(r *round) (func() error, error) {
 	}, err
 }
 
-// replaceUnlessItStarts follows the hint of a server whose damage cannot be repaired, because it may have forgotten its vote.
+// replaceUnlessItStarts follows the hint of a server whose damage cannot be repaired, because it may have
+// forgotten its vote.
 func (c *machines) replaceUnlessItStarts(v, member *server) error {
 	err := c.await(fmt.Sprintf("%v to start or to give up", v), func() (err error) {
 		if c.runs(v) {

@@ -15,10 +15,12 @@ var overlapping = strings.Fields(`freeze power disk-stall disk-slow disk-full di
 
 // shapesNetwork reports whether the fault sets the virtual network's shape, of which there is only one.
 func (k kind) shapesNetwork() bool {
-	return k.name == "isolate" || k.name == "slow-link" || strings.HasPrefix(k.name, "cut-") || strings.HasPrefix(k.name, "stuck-")
+	return k.name == "isolate" || k.name == "slow-link" || strings.HasPrefix(k.name, "cut-") ||
+		strings.HasPrefix(k.name, "stuck-")
 }
 
-// drawOverlap adds a second fault to one in five eligible rounds. It uses its own random stream, so it does not affect later rounds.
+// drawOverlap adds a second fault to one in five eligible rounds. It uses its own random stream, so it does not affect
+// later rounds.
 func (p *plannedRound) drawOverlap(kinds []kind) {
 	random := rand.New(rand.NewPCG(p.pick, 'o'))
 	hitsAll := p.all || p.kind.outage || p.kind.target == theCluster

@@ -24,8 +24,8 @@ import (
 	"parley/realnet/client"
 )
 
-// Two more people chat in a browser. Their commands, reads and files go through a page.Page, and everything else is as for the others:
-// the operations, the history, the promise, and the reading at the end.
+// Two more people chat in a browser. Their commands, reads and files go through a page.Page, and everything else is as
+// for the others: the operations, the history, the promise, and the reading at the end.
 
 // pagePush counts the events that pages get.
 const pagePush = "page-push"
@@ -73,8 +73,8 @@ func forPages(list []operation) []operation {
 	return list
 }
 
-// pages is the company of both. They finish with the people, because a feed can be drained only when nobody writes. So the team owns
-// their goroutines, and waits for them.
+// pages is the company of both. They finish with the people, because a feed can be drained only when nobody writes. So
+// the team owns their goroutines, and waits for them.
 type pages struct{ users []*pageUser }
 
 // pageUser is a person with a page.
@@ -115,7 +115,8 @@ func (u *pageUser) signIn(c *machines, visible bool) (*page.Page, error) {
 }
 
 func (u *pageUser) newBrowser(c *machines, number int, visible bool) *page.Page {
-	cfg := page.Config{URL: "https://" + domain, Transport: c.transport(u.name), Visible: visible, Seed: u.random.Uint64()}
+	cfg := page.Config{URL: "https://" + domain, Transport: c.transport(u.name), Visible: visible,
+		Seed: u.random.Uint64()}
 	cfg.Transport.TLSHandshakeTimeout = 30 * time.Second // as in Chromium. A handshake outlives its request
 	copy(cfg.Alias[:], fmt.Sprint(u.name, number))
 	cfg.Record = func(o client.Observation) {
@@ -166,7 +167,8 @@ func (u *pageUser) progress() func() error {
 }
 
 func (u *pageUser) live() {
-	twin := &person{team: u.team, name: u.name, page: u.page, random: rand.New(rand.NewPCG(u.random.Uint64(), 0)), said: 1e8}
+	twin := &person{team: u.team, name: u.name, page: u.page,
+		random: rand.New(rand.NewPCG(u.random.Uint64(), 0)), said: 1e8}
 	u.done.Go(func() {
 		defer u.writers.Add(-1)
 		twin.work(u.countingFetches(), maxFetchThinking)
@@ -202,7 +204,9 @@ func (p *person) browser() *page.Page { return p.page.(*page.Page) }
 
 // openConversation reads the newest messages, and puts them on the screen.
 func (p *person) openConversation() bool {
-	t := p.request(client.Request{Query: replica.History{With: p.anywhere().Name, Latest: true, WithoutReplies: true, Limit: 20}}).Thread
+	t := p.request(
+		client.Request{Query: replica.History{With: p.anywhere().Name, Latest: true, WithoutReplies: true, Limit: 20}},
+	).Thread
 	if t == nil || t.Conversation == 0 {
 		return false
 	}
@@ -237,9 +241,11 @@ func (p *person) wantJSON(path string, body map[string]any, want string) bool {
 func (p *person) highlight() bool {
 	word := p.text()
 	const dayMs = 24 * 3600 * 1000
-	filters := fmt.Sprintf(`{"search":{"from":%q,"in":"#general","since":0,"until":%d,"words":%q}}`, p.name, dayMs, word)
+	filters := fmt.Sprintf(`{"search":{"from":%q,"in":"#general","since":0,"until":%d,"words":%q}}`,
+		p.name, dayMs, word)
 	matches := fmt.Sprintf(`{"matches":[[[3,%d]],[]]}`, 3+len(word)) // the emoji has two units of UTF-16
-	return p.wantJSON("/api/filters", map[string]any{"words": word + " from:me in:#general before:today", "now": dayMs + 1}, filters) &&
+	return p.wantJSON("/api/filters",
+		map[string]any{"words": word + " from:me in:#general before:today", "now": dayMs + 1}, filters) &&
 		p.wantJSON("/api/matches", map[string]any{"words": word, "texts": []string{"👍 " + word, "none"}}, matches)
 }
 
@@ -288,7 +294,8 @@ func (p *person) wantPreview(path string, size image.Point) bool {
 	if !ok {
 		return false
 	}
-	if got, _, err := image.DecodeConfig(bytes.NewReader(a.Body)); err != nil || image.Pt(got.Width, got.Height) != size {
+	if got, _, err := image.DecodeConfig(bytes.NewReader(a.Body)); err != nil ||
+		image.Pt(got.Width, got.Height) != size {
 		p.failf("%s has %d×%d pixels and the error %v, want %v", path, got.Width, got.Height, err, size)
 	}
 	return p.wantBytes(path, http.Header{"If-None-Match": {a.Header.Get("ETag")}}, http.StatusNotModified, nil)
@@ -296,8 +303,8 @@ func (p *person) wantPreview(path string, size image.Point) bool {
 
 var linkWithHash = regexp.MustCompile(`"(/v/[^"]+)" integrity="sha256-([^"]+)"`)
 
-// loadPage gets index.html, and one of the files that it names by their hashes. It does not persist: the shared name may lead to a
-// server that hangs, and a browser then has the page from its service worker.
+// loadPage gets index.html, and one of the files that it names by their hashes. It does not persist: the shared name
+// may lead to a server that hangs, and a browser then has the page from its service worker.
 func (p *person) loadPage() bool {
 	index, err := p.browser().Load(p.ctx, "/", nil)
 	if err != nil {

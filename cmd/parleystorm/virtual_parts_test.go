@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// A seed always gives the same plan, with a few kinds. Over many seeds every kind is drawn but those that are off, and faults last
-// from milliseconds to hours.
+// A seed always gives the same plan, with a few kinds. Over many seeds every kind is drawn but those that are off, and
+// faults last from milliseconds to hours.
 func TestPlan(t *testing.T) {
 	kinds, _ := chooseKinds("")
 	describe := func(p plan) (text string) {
@@ -57,7 +57,8 @@ func TestPlan(t *testing.T) {
 	}
 	for _, seed := range fixedSeeds {
 		if length := drawPlan(seed, kinds).length(); length > 5*time.Minute {
-			t.Errorf("the faults of seed %d last %v, which is too long for each run of CI: choose another in fixedSeeds", seed, length)
+			t.Errorf("the faults of seed %d last %v, which is too long for each run of CI: choose another in fixedSeeds",
+				seed, length)
 		}
 	}
 	if slices.Min(lengths) > 10*time.Millisecond || slices.Max(lengths) < time.Hour {
@@ -114,7 +115,8 @@ func TestChosenSeeds(t *testing.T) {
 	}
 }
 
-// A late answer fails the storm, unless the promise has ended meanwhile, was given only later, or leaves that person out.
+// A late answer fails the storm, unless the promise has ended meanwhile, was given only later, or leaves
+// that person out.
 func TestPromise(t *testing.T) {
 	const within = 10 * time.Second
 	for name, c := range map[string]struct {
@@ -172,10 +174,12 @@ func TestTallyLacksAFault(t *testing.T) {
 	}
 }
 
-// BenchmarkRestingTeam measures how much faster than real time a storm runs whose clients rest for an hour: each acts about once
-// a minute. The founding, the last reading and the judge are included.
+// BenchmarkRestingTeam measures how much faster than real time a storm runs whose clients rest for an hour: each acts
+// about once a minute. The founding, the last reading and the judge are included.
 func BenchmarkRestingTeam(b *testing.B) {
-	rest := kind{fault: fault{name: "rest"}, ownBegin: func(*machines, *round) (func() error, error) { return nothingToEnd, nil }}
+	rest := kind{fault: fault{name: "rest"}, ownBegin: func(*machines, *round) (func() error, error) {
+		return nothingToEnd, nil
+	}}
 	p := plan{linkDelay: time.Millisecond, syncTime: time.Millisecond, purgeAfter: 30 * time.Second,
 		rounds: []plannedRound{{round: round{lasts: time.Hour}, kind: rest}}}
 	all := newTally()
@@ -186,7 +190,9 @@ func BenchmarkRestingTeam(b *testing.B) {
 	}
 	for b.Loop() {
 		// A bubble needs a testing.T.
-		if !testing.RunTests(func(_, _ string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: b.Name(), F: storm}}) {
+		if !testing.RunTests(
+			func(_, _ string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: b.Name(), F: storm}},
+		) {
 			b.Fatal("the storm has failed")
 		}
 	}

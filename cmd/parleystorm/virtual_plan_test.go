@@ -120,7 +120,8 @@ func drawRound(random *rand.Rand, k kind) plannedRound {
 	return r
 }
 
-// lengths says how many faults of 1,000 last how long. Most are about as long as Parley's timeouts, and hours cost the most.
+// lengths says how many faults of 1,000 last how long. Most are about as long as Parley's timeouts, and
+// hours cost the most.
 var lengths = []struct {
 	share    int
 	from, to time.Duration

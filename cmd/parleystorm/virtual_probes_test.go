@@ -31,7 +31,8 @@ type probe struct {
 
 const longestProbePause = 4 * time.Second
 
-// collect returns the operations completed since the last call, and the highest latency, including that of a pending operation.
+// collect returns the operations completed since the last call, and the highest latency, including that
+// of a pending operation.
 func (p *probe) collect() (done int, slowest time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,7 +91,9 @@ func (d *degradedRun) startProbes() error {
 	sender := d.team.people[0]
 	reader := d.team.people[1]
 	uploader := d.team.people[2]
-	d.startProbe(sender, &probe{name: "a send", requests: 1, do: func() bool { return sender.send(chat.General, sender.text()) }})
+	d.startProbe(sender, &probe{name: "a send", requests: 1, do: func() bool {
+		return sender.send(chat.General, sender.text())
+	}})
 	d.startProbe(reader, &probe{name: "a read", requests: 1, readOnly: true, do: func() bool {
 		return reader.ask(replica.History{With: chat.General, Latest: true, Limit: 3})
 	}})
@@ -126,7 +129,8 @@ func (p *person) sendAndReceive() bool {
 	return sent
 }
 
-// probeWebhook posts to the available servers in turn. Retries go to the same server, because a webhook has only one URL.
+// probeWebhook posts to the available servers in turn. Retries go to the same server, because a webhook
+// has only one URL.
 func (d *degradedRun) probeWebhook(p *person) error {
 	err := d.await("an administrator", func() error {
 		_, err := realnet.Operate(d.beside(d.servers[0]), d.servers[0].dir, chat.SetRole{Name: p.name, Admin: true})
@@ -150,7 +154,9 @@ func (d *degradedRun) probeWebhook(p *person) error {
 			}
 		}
 	}
-	d.startProbe(p, &probe{name: "a webhook post", requests: 3, pinned: true, do: func() bool { return p.post(deliver) }})
+	d.startProbe(p, &probe{name: "a webhook post", requests: 3, pinned: true, do: func() bool {
+		return p.post(deliver)
+	}})
 	return nil
 }
 

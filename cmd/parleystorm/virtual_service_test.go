@@ -37,9 +37,10 @@ type machine struct {
 	trouble    atomic.Pointer[diskTrouble]
 	syncing    chan struct{} // whoever waits here is woken in the middle of a sync
 	diskWasBad atomic.Bool   // it was full or has failed, and the cluster has not come back since
-	hasStalled atomic.Bool   // it has not answered for about as long as a save may take, and the cluster has not come back since
-	wasRotten  atomic.Bool   // the storm has changed a bit of its store, and the cluster has not come back since
-	clockSkew  atomic.Int64  // milliseconds
+	// it has not answered for about as long as a save may take, and the cluster has not come back since
+	hasStalled atomic.Bool
+	wasRotten  atomic.Bool  // the storm has changed a bit of its store, and the cluster has not come back since
+	clockSkew  atomic.Int64 // milliseconds
 
 	stopService context.CancelFunc
 	inactive    chan struct{}        // closed when the supervisor has ended
@@ -140,7 +141,8 @@ func (m *machine) live(service context.Context) (code int, err error) {
 		return 0, err
 	}
 	date := func() int64 { return time.Now().UnixMilli() + m.clockSkew.Load() }
-	ctx := host.With(service, host.Host{Network: l.sockets, Disk: m.disk.Process(m.storeDir()), Date: date, SharesProcess: true})
+	ctx := host.With(service,
+		host.Host{Network: l.sockets, Disk: m.disk.Process(m.storeDir()), Date: date, SharesProcess: true})
 	ctx, l.terminate = context.WithCancel(ctx)
 	l.dead, l.die = context.WithCancel(context.Background())
 	m.life.Store(l)
@@ -170,8 +172,8 @@ func (m *machine) cutOff(l *life) {
 	l.terminate()
 }
 
-// A goroutine cannot be killed. So a killed server is cut off, and then told to stop. What it does to its directory until it has
-// ended is undone, from a copy that was made at the kill.
+// A goroutine cannot be killed. So a killed server is cut off, and then told to stop. What it does to its directory
+// until it has ended is undone, from a copy that was made at the kill.
 
 func (m *machine) copyAtKill() string { return m.server.dir + ".killed" }
 
@@ -233,7 +235,8 @@ func copyDirectory(from, to string) error {
 	})
 }
 
-// checkExits returns an error for a process that has ended without a cause, or that needs a person although the manual asks for none.
+// checkExits returns an error for a process that has ended without a cause, or that needs a person although the manual
+// asks for none.
 func (m *machine) checkExits() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -252,7 +255,8 @@ func (m *machine) checkExits() error {
 	return nil
 }
 
-// mayNeedPerson is true of the one exit for which docs/operating/troubleshooting.md rightly asks for a person: damage cannot be repaired.
+// mayNeedPerson is true of the one exit for which docs/operating/troubleshooting.md rightly asks for a person: damage
+// cannot be repaired.
 func (m *machine) mayNeedPerson(e exit) bool {
 	rotten := m.wasRotten.Load() && strings.Contains(e.lastWords, "--instead-of "+m.server.String())
 	refusesStore := e.code == exitcode.Disk || e.code == exitcode.Config // damage can look like another version

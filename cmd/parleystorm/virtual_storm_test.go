@@ -15,9 +15,11 @@ import (
 
 // The bounds of the checks, in virtual time.
 const (
-	// answerWithin is how long a request may take while a majority is well. That is enough to notice a silent server and to move.
+	// answerWithin is how long a request may take while a majority is well. That is enough to notice a
+	// silent server and to move.
 	answerWithin = 10 * time.Second
-	// plannedWithin is that bound while an operator stops servers. They hand over first, so nobody has to notice anything.
+	// plannedWithin is that bound while an operator stops servers. They hand over first, so nobody has to
+	// notice anything.
 	plannedWithin = 3 * time.Second
 	// backWithin is how long after a fault's end all clients have made progress, and status is clean.
 	backWithin = 2 * time.Minute
@@ -138,7 +140,9 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 		return func() error { return c.endRound(r, end, p) }, err
 	}
 	if p.overlap != nil {
-		r.fault.beginSecond = func(r *round, other *server) (func() error, error) { return c.beginOverlap(p.overlap, r, other) }
+		r.fault.beginSecond = func(r *round, other *server) (func() error, error) {
+			return c.beginOverlap(p.overlap, r, other)
+		}
 	}
 	c.team.promise.give(p.answerWithin(len(c.members())), r.client)
 	if err := c.play(r); err != nil {
@@ -192,7 +196,8 @@ func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
 	return end()
 }
 
-// answerWithin is 0 for a round that may leave no majority, or only a slow one. Degraded runs bound the latency of those.
+// answerWithin is 0 for a round that may leave no majority, or only a slow one. Degraded runs bound the
+// latency of those.
 func (p plannedRound) answerWithin(members int) time.Duration {
 	p.fault = new(p.kind.fault)
 	p.fault.mild = p.kind.mild && !p.kind.slows

@@ -33,9 +33,11 @@ import (
 var (
 	seedFlag   = flag.String("seed", "", "run the storm of this seed in virtual time")
 	seedsFlag  = flag.String("seeds", "", "run one storm for each seed of a range, such as 1-100")
-	faultsFlag = flag.String("faults", "", "draw only these kinds, with commas. A leading + adds to the defaults, and - removes")
-	keepFlag   = flag.Bool("keep", false, "keep history, logs and data even if a storm passes")
-	stallFlag  = flag.Duration("stopped-after", 2*time.Minute, "fail if a second of virtual time takes so long in real time")
+	faultsFlag = flag.String("faults", "",
+		"draw only these kinds, with commas. A leading + adds to the defaults, and - removes")
+	keepFlag  = flag.Bool("keep", false, "keep history, logs and data even if a storm passes")
+	stallFlag = flag.Duration("stopped-after", 2*time.Minute,
+		"fail if a second of virtual time takes so long in real time")
 )
 
 // fixedSeeds are those of a run without -seed. They are short, and have many kinds between them.
@@ -106,7 +108,10 @@ func chosenSeeds(one, span string) (seeds []uint64, err error) {
 	first, badFirst := strconv.ParseUint(from, 10, 63)
 	last, badLast := strconv.ParseUint(to, 10, 63)
 	if badFirst != nil || badLast != nil || last < first || last-first >= 1e6 {
-		return nil, fmt.Errorf("%q is no seed and no range: want a number for -seed, or up to a million for -seeds, such as 1-100", one+span)
+		return nil, fmt.Errorf(
+			"%q is no seed and no range: want a number for -seed, or up to a million for -seeds, such as 1-100",
+			one+span,
+		)
 	}
 	for seed := first; seed <= last; seed++ {
 		seeds = append(seeds, seed)
@@ -170,7 +175,9 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 }
 
 // runBubble abandons the storm if it stops the clock, takes longer than limit, or leaves a goroutine behind.
-func (o *outcome) runBubble(t *testing.T, dir string, seed uint64, begins time.Time, storm func(), limit time.Duration) {
+func (o *outcome) runBubble(
+	t *testing.T, dir string, seed uint64, begins time.Time, storm func(), limit time.Duration,
+) {
 	defer watchClock(&o.watchdog, dir, seed)()
 	defer func() {
 		if deadlock := recover(); deadlock != nil {
@@ -229,7 +236,8 @@ func virtualCommand(seed uint64) string {
 	return command
 }
 
-// noteCrashesIn has a panic leave its stacks with the logs. A server's panic ends the whole process, so the report cannot come later.
+// noteCrashesIn has a panic leave its stacks with the logs. A server's panic ends the whole process, so the report
+// cannot come later.
 func noteCrashesIn(dir string, seed uint64) (stop func()) {
 	path := filepath.Join(dir, "crash.txt")
 	if file, err := os.Create(path); err == nil {
@@ -286,7 +294,8 @@ func (o *outcome) report(t *testing.T, whole bool) {
 	tell(t, text)
 }
 
-// tell prints what a person should see although the test passes. go test hides that without -v, so a terminal gets it directly.
+// tell prints what a person should see although the test passes. go test hides that without -v, so a
+// terminal gets it directly.
 func tell(t *testing.T, text string) {
 	if !testing.Verbose() && *seedFlag+*seedsFlag != "" {
 		if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
@@ -340,7 +349,9 @@ func (a *tally) lacks(kinds []kind) error {
 			return fmt.Errorf("the storms did too little: the fault %s had no effect in %d seeds", k.name, a.seeds)
 		}
 	}
-	operations := operationNames(workloadAt(chat.NewestLevel), erasingWorkload, fileWorkload, moderatorWorkload, senderWorkload,
+	operations := operationNames(workloadAt(chat.NewestLevel), erasingWorkload, fileWorkload,
+		moderatorWorkload, senderWorkload,
 		pageWorkload, fetchWorkload, plannerWorkload, groupKeeperWorkload)
-	return tooLittle(slices.Concat(operations, botOperations()), a.succeeded, slices.Concat(expectedEvents, []string{pagePush}), a.events)
+	return tooLittle(slices.Concat(operations, botOperations()), a.succeeded,
+		slices.Concat(expectedEvents, []string{pagePush}), a.events)
 }

@@ -48,17 +48,19 @@ var occurrences = []struct {
 
 const (
 	localLayout = "2006-01-02 15:04 -0700"
-	// awakeFor is how long the cluster runs before an occurrence, and after it. An idle hour would cost a minute of processor time.
+	// awakeFor is how long the cluster runs before an occurrence, and after it. An idle hour would cost a minute of
+	// processor time.
 	awakeFor = 15 * time.Second
 	// startsWithin is enough for a stopped cluster to elect a leader.
 	startsWithin = 10 * time.Second
 )
 
-// Weekly reminders keep their local time across the change to summer time, and each occurrence comes once. The weeks pass in virtual
-// time, while the servers are stopped.
+// Weekly reminders keep their local time across the change to summer time, and each occurrence comes once. The weeks
+// pass in virtual time, while the servers are stopped.
 func TestWeeklyReminderAcrossSummerTime(t *testing.T) {
 	p := plan{linkDelay: time.Millisecond, syncTime: time.Millisecond, purgeAfter: 30 * time.Second,
-		script: (*machines).remindWeekly, begins: time.Date(2027, 3, 20, 12, 0, 0, 0, time.UTC), scriptLasts: 17 * 24 * time.Hour}
+		script: (*machines).remindWeekly, begins: time.Date(2027, 3, 20, 12, 0, 0, 0, time.UTC),
+		scriptLasts: 17 * 24 * time.Hour}
 	result := runVirtual(t, 0, p)
 	if result.err != nil {
 		t.Fatalf("%v\n%s\nThe history, the logs and the data are in %s", result.err, &result.story, result.dir)

@@ -18,8 +18,8 @@ import (
 	"parley/realnet/client"
 )
 
-// operation is one thing that people do. do says whether it succeeded, which it must at least once in every storm. It need not be
-// careful: the judge decides refusals too. What the judge has no word for, do checks itself, with failf.
+// operation is one thing that people do. do says whether it succeeded, which it must at least once in every storm. It
+// need not be careful: the judge decides refusals too. What the judge has no word for, do checks itself, with failf.
 type operation struct {
 	name   string
 	weight int
@@ -34,10 +34,14 @@ var workload = []operation{
 	}},
 	{"burst", 4, (*person).burst},
 	{"impatient", 6, (*person).giveUp},
-	{"edit", 16, func(p *person) bool { m := p.message(); return p.do(chat.Edit{In: m.in, Seq: m.seq, Body: p.text()}) }},
+	{"edit", 16, func(p *person) bool {
+		m := p.message()
+		return p.do(chat.Edit{In: m.in, Seq: m.seq, Body: p.text()})
+	}},
 	{"unsend", 6, func(p *person) bool {
 		m := p.message()
-		return len(p.sent) > 0 && p.do(chat.Unsend{In: m.in, Seq: m.seq}) // firstOfGeneral may have the person's files: see takeBack
+		// firstOfGeneral may have the person's files: see takeBack
+		return len(p.sent) > 0 && p.do(chat.Unsend{In: m.in, Seq: m.seq})
 	}},
 	{"mark-read", 10, func(p *person) bool { m := p.message(); return p.do(chat.MarkRead{In: m.in, Seq: m.seq}) }},
 	{"mark-unread", 3, func(p *person) bool {
@@ -98,11 +102,13 @@ var teamsWorkload = []operation{
 	}},
 	{"thread", 8, func(p *person) bool {
 		m := p.subject()
-		return p.ask(replica.History{Conversation: m.in.ID, With: m.in.Name, Root: m.seq, Latest: p.random.IntN(2) == 0, Limit: 5})
+		return p.ask(replica.History{Conversation: m.in.ID, With: m.in.Name, Root: m.seq,
+			Latest: p.random.IntN(2) == 0, Limit: 5})
 	}},
 	{"without-replies", 8, func(p *person) bool {
 		m := p.subject()
-		return p.ask(replica.History{Conversation: m.in.ID, With: m.in.Name, WithoutReplies: true, After: m.seq - 1, Latest: p.random.IntN(2) == 0, Limit: 10})
+		return p.ask(replica.History{Conversation: m.in.ID, With: m.in.Name, WithoutReplies: true, After: m.seq - 1,
+			Latest: p.random.IntN(2) == 0, Limit: 10})
 	}},
 	{"group", 10, func(p *person) bool {
 		return p.send(p.somebody()+","+p.somebody()+","+p.name+","+p.somebody(), p.text())
@@ -111,12 +117,16 @@ var teamsWorkload = []operation{
 		return p.do(chat.SetNotifyLevel{In: p.anywhere(), Level: chat.NotifyLevel(p.random.IntN(4))})
 	}},
 	{"notify-settings", 2, func(p *person) bool {
-		return p.do(chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: p.random.IntN(2) == 0}})
+		return p.do(chat.SetNotify{Parts: chat.NotifyText,
+			Settings: chat.NotifySettings{HideText: p.random.IntN(2) == 0}})
 	}},
 	{"rename", 2, (*person).rename},
 	{"unarchive", 1, func(p *person) bool {
-		r := p.request(client.Request{Command: chat.ChangeRoom{Op: chat.ArchiveRoom, Room: chat.Where{Name: cmp.Or(p.ownRoom, "#none")}}})
-		return r.Code == "" && p.do(chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: chat.Where{ID: r.Result.Conversation}})
+		r := p.request(client.Request{
+			Command: chat.ChangeRoom{Op: chat.ArchiveRoom, Room: chat.Where{Name: cmp.Or(p.ownRoom, "#none")}},
+		})
+		return r.Code == "" &&
+			p.do(chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: chat.Where{ID: r.Result.Conversation}})
 	}},
 	{"share-history", 3, func(p *person) bool { return p.configure(chat.ConfigureRoom{Op: chat.ShareHistory}) }},
 	{"hide-history", 2, func(p *person) bool { return p.configure(chat.ConfigureRoom{Op: chat.HideHistory}) }},
@@ -125,7 +135,8 @@ var teamsWorkload = []operation{
 // upkeepWorkload needs feature level chat.Upkeep.
 var upkeepWorkload = []operation{
 	{"room-option", 2, func(p *person) bool {
-		return p.do(chat.SetRoomOption{Room: chat.Where{Name: cmp.Or(p.ownRoom, "#none")}, Option: chat.RoomOption(1 + p.random.IntN(2)), On: p.random.IntN(3) == 0})
+		return p.do(chat.SetRoomOption{Room: chat.Where{Name: cmp.Or(p.ownRoom, "#none")},
+			Option: chat.RoomOption(1 + p.random.IntN(2)), On: p.random.IntN(3) == 0})
 	}},
 	{"choice", 2, func(p *person) bool {
 		return p.do(chat.SetChoice{Key: "star:" + p.somebody(), Value: "1"[:p.random.IntN(2)]})
@@ -133,7 +144,8 @@ var upkeepWorkload = []operation{
 }
 
 // expectedEvents are the kinds that feeds must bring in every storm.
-var expectedEvents = []string{lin.PushMessage, lin.PushEdit, lin.PushRoomMessage, lin.PushRoomEdit, lin.PushJoined, lin.PushLeft}
+var expectedEvents = []string{lin.PushMessage, lin.PushEdit, lin.PushRoomMessage, lin.PushRoomEdit,
+	lin.PushJoined, lin.PushLeft}
 
 func chooseOperation(workload []operation, random *rand.Rand) operation {
 	var chosen operation
@@ -230,7 +242,8 @@ func (p *person) search() bool {
 		found := p.request(client.Request{Query: replica.Search{Words: word}}).Found
 		if found != nil && found.Indexed >= sent.Pos.Index {
 			if len(found.Hits) != 1 || found.Hits[0].Message.Body != word {
-				p.failf("%q is at position %d, and a search of an index up to %d finds %+v", word, sent.Pos.Index, found.Indexed, found.Hits)
+				p.failf("%q is at position %d, and a search of an index up to %d finds %+v",
+					word, sent.Pos.Index, found.Indexed, found.Hits)
 			}
 			return true
 		}
@@ -262,7 +275,8 @@ func (p *person) advertise() {
 	}
 }
 
-// rename gives the person's room a name that the server must bring into its normal form. Others go on using the old one for a while.
+// rename gives the person's room a name that the server must bring into its normal form. Others go on
+// using the old one for a while.
 func (p *person) rename() bool {
 	name := "#A\u0308" + p.text()
 	if !p.configure(chat.ConfigureRoom{Op: chat.RenameRoom, Name: name}) {

@@ -2,7 +2,8 @@ package chat
 
 import "testing"
 
-// At the limit of devices, a takeover ends the one that was idle longest, and that one is told why. Level Teams refuses it.
+// At the limit of devices, a takeover ends the one that was idle longest, and that one is told why. Level
+// Teams refuses it.
 func TestTakeoverEndsIdlestDevice(t *testing.T) {
 	w := atNewest(t, multi, devices(3))
 	takeover := Login{Name: "ada", Takeover: true}
@@ -27,7 +28,8 @@ func TestTakeoverEndsIdlestDevice(t *testing.T) {
 	equal(t, "closed before those with a lease", w.closed(), "phone")
 }
 
-// A room counts its guests. A plain member can remove only a guest, only one that it has added, and only from level Upkeep on.
+// A room counts its guests. A plain member can remove only a guest, only one that it has added, and only
+// from level Upkeep on.
 func TestInviterRemovesGuest(t *testing.T) {
 	w := atNewest(t)
 	ops := Where{Name: "#ops"}

@@ -7,7 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// Action is a line in the record of what administrators and operators did. It never has what somebody wrote in a message, and no erasure removes it.
+// Action is a line in the record of what administrators and operators did. It never has what somebody wrote in a
+// message, and no erasure removes it.
 type Action struct {
 	Index uint64 `json:"position"`
 	Date  int64  `json:"date_ms"`
@@ -51,7 +52,8 @@ func ActionOf(r row.Row) Action {
 var actionTable = &row.Table{
 	Name: "admin_action", Key: 1, Sequential: true, Later: true,
 	Columns: append(numberColumns("entry", "date"),
-		row.Column{Name: "account", Kind: row.Text}, row.Column{Name: "kind", Kind: row.Text}, row.Column{Name: "text", Kind: row.Text}),
+		row.Column{Name: "account", Kind: row.Text}, row.Column{Name: "kind", Kind: row.Text},
+		row.Column{Name: "text", Kind: row.Text}),
 }
 
 var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: (*mender).keepAtTeams}

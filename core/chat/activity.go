@@ -8,15 +8,17 @@ import (
 	"parley/core/row"
 )
 
-// A message's activity is all that people attach to it: reactions (reaction.go), a pin (pin.go), and the thread that begins with it
-// (replies.go). It is one row on disk, so it takes no memory, and readers get it in the same step as edits.
+// A message's activity is all that people attach to it: reactions (reaction.go), a pin (pin.go), and the thread that
+// begins with it (replies.go). It is one row on disk, so it takes no memory, and readers get it in the same step as
+// edits.
 //
-// Apply reads no rows. So the leader gives it the present row as evidence, and proposes only one command for a message at a time:
-// see core/replica/evidence.go.
+// Apply reads no rows. So the leader gives it the present row as evidence, and proposes only one command for a message
+// at a time: see core/replica/evidence.go.
 
 // Activity is what is attached to a message, as one account sees it.
 type Activity struct {
-	Changed uint64 // position of the last change. Of two Activities of a message, the one with the higher position is newer
+	// position of the last change. Of two Activities of a message, the one with the higher position is newer
+	Changed uint64
 
 	Reactions []Reaction // in the order of their first use
 	PinnedBy  string     // empty: the message is not pinned
@@ -50,7 +52,8 @@ type StoredActivity struct {
 	activity activity
 }
 
-// Activity gives what an account sees of a stored activity. The caller has checked that the account may read the message.
+// Activity gives what an account sees of a stored activity. The caller has checked that the account may
+// read the message.
 func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	a := &stored.activity
 	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, s.withoutErased(a.reactions))}
@@ -98,7 +101,8 @@ func (s *State) subjectIn(v view, ev Evidence) *subject {
 	return &subject{v, ev.Message, a, ev.Activity, string(a.appendTo(nil))}
 }
 
-// publicSubject is subject for a change that others see, which an archive or a block forbids. The message must have its text.
+// publicSubject is subject for a change that others see, which an archive or a block forbids. The message
+// must have its text.
 func (s *State) publicSubject(x execution, in Where, seq uint64) (*subject, Code) {
 	sub, code := s.subject(x, in, seq)
 	if code != OK {
@@ -137,7 +141,8 @@ func (a *activity) listRows(msg *Message) []row.Row {
 	return rows
 }
 
-// appendDifference appends the effects that turn one sorted list of rows into another. A row never changes under its key.
+// appendDifference appends the effects that turn one sorted list of rows into another. A row never
+// changes under its key.
 func appendDifference(effects []row.Effect, before, after []row.Row) []row.Effect {
 	compare := func(a, b row.Row) int {
 		return cmp.Or(cmp.Compare(a.Table.Name, b.Table.Name), row.CompareKeys(a.Table, a.Values, b.Values))
@@ -155,8 +160,8 @@ func appendDifference(effects []row.Effect, before, after []row.Row) []row.Effec
 	return effects
 }
 
-// Readers lists the members of a conversation who may read message seq, and are to hear of what an account does there now. A block
-// keeps that out of a direct conversation.
+// Readers lists the members of a conversation who may read message seq, and are to hear of what an account does there
+// now. A block keeps that out of a direct conversation.
 func (s *State) Readers(id ConversationID, seq uint64, of UID) (list []UID) {
 	if r := s.roomByID(id); r != nil {
 		for _, m := range r.members {
@@ -187,7 +192,8 @@ func decodeActivity(bytes string) (activity, error) {
 		return activity{}, nil
 	}
 	r := reader{rest: []byte(bytes)}
-	a := activity{changed: r.number(), reactions: r.reactions(), pinnedBy: UID(r.number()), threadOfReplies: r.threadOfReplies()}
+	a := activity{changed: r.number(), reactions: r.reactions(), pinnedBy: UID(r.number()),
+		threadOfReplies: r.threadOfReplies()}
 	return a, r.end()
 }
 
@@ -196,11 +202,15 @@ var (
 		Name: "activity", Key: 2, Later: true,
 		Columns: append(numberColumns("conversation", "seq", "message"), blobColumns("bytes")...),
 	}
-	// activityKeyTable repeats the keys of activityTable. Most messages have no activity, so a reader could not tell otherwise that one is lost.
-	activityKeyTable = &row.Table{Name: "activity_key", Key: 2, Later: true, Columns: numberColumns("conversation", "seq")}
+	// activityKeyTable repeats the keys of activityTable. Most messages have no activity, so a reader could not tell
+	// otherwise that one is lost.
+	activityKeyTable = &row.Table{Name: "activity_key", Key: 2, Later: true,
+		Columns: numberColumns("conversation", "seq")}
 
-	activityState    = &table{Table: activityTable, forget: outlivesAccounts, learn: (*mender).learnActivity, salvage: (*mender).activities}
-	activityKeyState = &table{Table: activityKeyTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the activities
+	activityState = &table{Table: activityTable, forget: outlivesAccounts, learn: (*mender).learnActivity,
+		salvage: (*mender).activities}
+	// with the activities
+	activityKeyState = &table{Table: activityKeyTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
 func (a *StoredActivity) row() row.Row {
@@ -218,14 +228,16 @@ func activityOf(r row.Row) (a StoredActivity, err error) {
 		return a, err
 	}
 	v := r.Values
-	a = StoredActivity{Conversation: ConversationID(v[0].Int), Seq: uint64(v[1].Int), Message: uint64(v[2].Int), Bytes: v[3].Str}
+	a = StoredActivity{Conversation: ConversationID(v[0].Int), Seq: uint64(v[1].Int),
+		Message: uint64(v[2].Int), Bytes: v[3].Str}
 	if a.activity, err = decodeActivity(a.Bytes); err != nil {
 		return a, fmt.Errorf("activity of message %d of conversation %d: %w", a.Seq, a.Conversation, err)
 	}
 	return a, nil
 }
 
-// ActivityRanges asks for the activities of the messages from…to of a conversation. The first range has the activities themselves.
+// ActivityRanges asks for the activities of the messages from…to of a conversation. The first range has
+// the activities themselves.
 func ActivityRanges(id ConversationID, from, to uint64) []row.Range {
 	rows := row.Range{Table: activityTable, Eq: int64(id), From: int64(from), To: int64(to)}
 	keys := rows
@@ -233,7 +245,8 @@ func ActivityRanges(id ConversationID, from, to uint64) []row.Range {
 	return []row.Range{rows, keys}
 }
 
-// ActivitiesOf takes the rows of ActivityRanges out of a list, and sorts them by message. It fails if an activity is missing.
+// ActivitiesOf takes the rows of ActivityRanges out of a list, and sorts them by message. It fails if an
+// activity is missing.
 func ActivitiesOf(rows []row.Row) (list []StoredActivity, others []row.Row, err error) {
 	var wanted []row.Row
 	there := map[rowKey]bool{}

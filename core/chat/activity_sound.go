@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// The part of Sound that is about activities. Only reactions, pins and followers are taken from their rows. All that counts or
-// finds replies is made anew from the messages, so it agrees with them.
+// The part of Sound that is about activities. Only reactions, pins and followers are taken from their rows. All that
+// counts or finds replies is made anew from the messages, so it agrees with them.
 
 func (m *mender) learnActivity(r row.Row) {
 	if a, err := activityOf(r); err == nil {
@@ -28,7 +28,8 @@ func (m *mender) activities(rows []row.Row) {
 	for _, index := range slices.Sorted(maps.Keys(byMessage)) {
 		a := byMessage[index]
 		msg := m.messages[index]
-		stored := StoredActivity{Conversation: msg.Conversation, Seq: msg.Seq, Message: index, Bytes: string(a.appendTo(nil))}
+		stored := StoredActivity{Conversation: msg.Conversation, Seq: msg.Seq, Message: index,
+			Bytes: string(a.appendTo(nil))}
 		m.cold = append(append(m.cold, stored.row(), stored.keyRow()), a.listRows(msg)...)
 		m.s.markActive(m.s.threadOf(msg.Conversation))
 		m.s.level = max(m.s.level, Teams)

@@ -12,10 +12,13 @@ func inThread(to string, root uint64) Send {
 
 // A reaction is one emoji, and nothing else. realnet/emoji tries all that have a name.
 func TestReactionIsOneEmoji(t *testing.T) {
-	for _, emoji := range []string{"👍", "👍🏿", "❤", "❤\ufe0f", "1\ufe0f\u20e3", "#\u20e3", "🇩🇪", "👩🏽\u200d❤\ufe0f\u200d💋\u200d👨🏿", "\U0001faff"} {
+	for _, emoji := range []string{
+		"👍", "👍🏿", "❤", "❤\ufe0f", "1\ufe0f\u20e3", "#\u20e3", "🇩🇪", "👩🏽\u200d❤\ufe0f\u200d💋\u200d👨🏿", "\U0001faff",
+	} {
 		equal(t, fmt.Sprintf("%+q is valid", emoji), validEmoji(emoji), true)
 	}
-	for _, text := range []string{"", "a", "1", ":tada:", "👍👍", "👍 ", "👍a", "🇩🇪🇩🇪", "\ufe0f", "\u200d", "👍\u200d", "\u200d👍", "👍\u202e", "👍\xff",
+	for _, text := range []string{"", "a", "1", ":tada:", "👍👍", "👍 ", "👍a", "🇩🇪🇩🇪", "\ufe0f", "\u200d", "👍\u200d",
+		"\u200d👍", "👍\u202e", "👍\xff",
 		"<b>", "開", "👍" + strings.Repeat("\u200d👍", 9)} {
 		equal(t, fmt.Sprintf("%+q is valid", text), validEmoji(text), false)
 	}
@@ -39,13 +42,15 @@ func TestReactionsAreBounded(t *testing.T) {
 	w.must(dev("ada"), react)
 }
 
-// At its daily limit an account adds no reaction and renames no room. It can still take a reaction away, pin and follow.
+// At its daily limit an account adds no reaction and renames no room. It can still take a reaction away,
+// pin and follow.
 func TestReactionsCountAgainstTheDailyLimit(t *testing.T) {
 	w := withLimits(t, "daily-bytes", "200", "max-reactions", "1")
 	w.send("ada", General, "hi")
 	w.inRoom("bob", "#ops", CreateRoom)
 	w.must(dev("bob"), React{In: general, Seq: 1, Emoji: "👍"})
-	equal(t, "limit", w.refused(dev("eve"), React{In: general, Seq: 1, Emoji: "🎉"}, TooManyReactions).Label, "max-reactions=1")
+	equal(t, "limit", w.refused(dev("eve"), React{In: general, Seq: 1, Emoji: "🎉"}, TooManyReactions).Label,
+		"max-reactions=1")
 	w.refused(dev("bob"), React{In: general, Seq: 1, Emoji: "🎉"}, DailyLimit)
 	w.refused(dev("bob"), ConfigureRoom{RenameRoom, Where{Name: "#ops"}, "#infra"}, DailyLimit)
 	for _, cmd := range []Command{React{general, 1, "👍", true}, Pin{In: general, Seq: 1}, Follow{In: general, Seq: 1}} {
@@ -86,7 +91,8 @@ func TestMarkThreadUnread(t *testing.T) {
 	equal(t, "following and unread", fmt.Sprint(a.Following, a.Unread), "true 4")
 }
 
-// However many replies stand between them, the unread messages of the conversation itself are counted exactly up to 200.
+// However many replies stand between them, the unread messages of the conversation itself are counted
+// exactly up to 200.
 func TestUnreadWithoutRepliesIsExactUpTo200(t *testing.T) {
 	w := withLimits(t)
 	w.every = 1000
@@ -109,7 +115,8 @@ func TestOlderEntriesMentionOnlyNames(t *testing.T) {
 	w := withRooms(t)
 	w.send("bob", General, "hi")
 	w.must(dev("ada"), Send{To: General, Body: "@channel @here @eve", ReplyTo: 1})
-	equal(t, "mentions", fmt.Sprint(w.summary("bob", general).Mentions, w.summary("eve", general).Mentions, len(w.store.rows(mentionTable))), "0 1 0")
+	equal(t, "mentions", fmt.Sprint(w.summary("bob", general).Mentions, w.summary("eve", general).Mentions,
+		len(w.store.rows(mentionTable))), "0 1 0")
 	w.refused(dev("ada"), Send{To: "bob,eve", Body: "hi"}, NoSuchUser)
 }
 
@@ -135,7 +142,8 @@ func TestCommandWithoutItsMessageIsRetried(t *testing.T) {
 	w.operated(SetRole{Name: "ada", Admin: true}, OK)
 	w.send("bob", General, "hi")
 	for _, cmd := range []Command{
-		React{general, 1, "👍", false}, Pin{general, 1, false}, Follow{general, 1, false}, MarkThread{general, 1, 1, false},
+		React{general, 1, "👍", false}, Pin{general, 1, false}, Follow{general, 1, false},
+		MarkThread{general, 1, 1, false},
 		inThread(General, 1),
 		Edit{general, 1, "ho"}, RemoveMessage{general, 1}, ReportMessage{general, 1, ""},
 	} {

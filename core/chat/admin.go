@@ -13,8 +13,8 @@ type audited interface {
 	audit(out *Outcome) string
 }
 
-// Audit says what an administrator or an operator did with a command that had this outcome: "suspended eve". It is empty for other
-// commands, and for one that was refused or had nothing to do.
+// Audit says what an administrator or an operator did with a command that had this outcome: "suspended eve". It is
+// empty for other commands, and for one that was refused or had nothing to do.
 func Audit(cmd Command, out *Outcome) string {
 	if c, ok := cmd.(audited); ok && out.Result.Code == OK {
 		return c.audit(out)
@@ -137,11 +137,13 @@ func (c Resume) apply(s *State, x execution) {
 
 func (c Resume) audit(*Outcome) string { return "resumed " + c.Name }
 
-// ResetPassword gives an account the credential in the evidence, and closes its devices. From level Teams on its invites end.
+// ResetPassword gives an account the credential in the evidence, and closes its devices. From level Teams
+// on its invites end.
 type ResetPassword struct{ Name string }
 
 func (ResetPassword) info() Info {
-	return Info{Kind: 14, Name: "resetpassword", Level: Administrators, From: FromAdmins, Rate: Unlimited, SetsPassword: true}
+	return Info{Kind: 14, Name: "resetpassword", Level: Administrators, From: FromAdmins,
+		Rate: Unlimited, SetsPassword: true}
 }
 
 func (c ResetPassword) appendTo(b []byte) []byte { return appendText(b, c.Name) }
@@ -220,15 +222,16 @@ func (s *State) deleteUser(at Stamp, c DeleteUser, out *Outcome) {
 	s.removeAccount(at, a, out)
 }
 
-// removeAccount ends somebody else's account. The hooks of one that is suspended end with it, or they could write again.
+// removeAccount ends somebody else's account. The hooks of one that is suspended end with it, or they
+// could write again.
 func (s *State) removeAccount(at Stamp, a *account, out *Outcome) {
 	s.endHooks(func(p *program) bool { return a.suspended && p.maker == a.uid })
 	s.setSuspended(a, false)
 	s.endAccount(at, a, out)
 }
 
-// target finds the account that a command names, or refuses. It is never the caller's own: the last administrator would be
-// locked out, and a device could change its password without knowing it.
+// target finds the account that a command names, or refuses. It is never the caller's own: the last administrator would
+// be locked out, and a device could change its password without knowing it.
 func (s *State) target(by UID, name string, out *Outcome) *account {
 	a := s.names[fold(name)]
 	switch {
@@ -283,7 +286,8 @@ type Account struct {
 	HasToken  bool   `json:"has_token,omitempty"` // it is a bot that can log in
 	Unclaimed bool   `json:"unclaimed,omitempty"` // it is a person's, and has no password yet
 
-	// TokenHolder is who got a bot's token: a name as it is shown, or "an operator". It is not known of a token from below level Upkeep.
+	// TokenHolder is who got a bot's token: a name as it is shown, or "an operator". It is not known of a token from
+	// below level Upkeep.
 	TokenHolder string `json:"token_holder,omitempty"`
 	FileBytes   int64  `json:"file_bytes,omitempty"` // what counts against file-quota
 
@@ -312,7 +316,8 @@ func (s *State) isUnclaimed(a *account) bool {
 func (s *State) Accounts(from string, limit int) (list []Account) {
 	i, _ := slices.BinarySearchFunc(s.byKey, fold(from), compareKey)
 	for _, a := range s.byKey[i:min(i+limit, len(s.byKey))] {
-		shown := Account{Name: a.name, UID: a.uid, Admin: a.admin, Suspended: a.suspended, Online: a.holder() != nil, Queued: a.queued()}
+		shown := Account{Name: a.name, UID: a.uid, Admin: a.admin, Suspended: a.suspended, Online: a.holder() != nil,
+			Queued: a.queued()}
 		shown.Recreated = a.recreated
 		shown.Guest = a.isGuest()
 		shown.Bot = a.program

@@ -2,14 +2,16 @@ package chat
 
 import "fmt"
 
-// RoomOverview is what administrators and operators see of every room. It has nothing that was written there, not even the topic.
+// RoomOverview is what administrators and operators see of every room. It has nothing that was written
+// there, not even the topic.
 type RoomOverview struct {
-	ID       ConversationID `json:"id"`
-	Name     string         `json:"name"`
-	Owners   []string       `json:"owners"` // the oldest accounts among them, up to MaxShownOwners. From level Upkeep on, none that is suspended
-	Members  int            `json:"members"`
-	Private  bool           `json:"private"`
-	Archived bool           `json:"archived"`
+	ID   ConversationID `json:"id"`
+	Name string         `json:"name"`
+	// the oldest accounts among them, up to MaxShownOwners. From level Upkeep on, none that is suspended
+	Owners   []string `json:"owners"`
+	Members  int      `json:"members"`
+	Private  bool     `json:"private"`
+	Archived bool     `json:"archived"`
 
 	RetentionSec int64 `json:"retention_sec,omitempty"` // its own, as in SetRetention
 	Importing    bool  `json:"importing,omitempty"`     // nobody can read it until its import is finished
@@ -34,7 +36,8 @@ func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, 
 
 // overview describes a room. The account but, which may be nil, is left out of its owners.
 func (s *State) overview(r *room, but *account) RoomOverview {
-	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private, Archived: r.archived, RetentionSec: r.retention}
+	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private,
+		Archived: r.archived, RetentionSec: r.retention}
 	shown.Importing = r.importing
 	for _, m := range r.members {
 		if s.countsAsOwner(m) && m.account != but && len(shown.Owners) < s.sizes.ShownOwners {
@@ -44,8 +47,8 @@ func (s *State) overview(r *room, but *account) RoomOverview {
 	return shown
 }
 
-// ManageRoom lets an operator do what an administrator may do to a room without an owner: make one of its members the owner, or
-// archive it. That leaves no notice, as an operator has no account. If it is done already, nothing happens.
+// ManageRoom lets an operator do what an administrator may do to a room without an owner: make one of its members the
+// owner, or archive it. That leaves no notice, as an operator has no account. If it is done already, nothing happens.
 type ManageRoom struct {
 	Room  ConversationID
 	Owner string // empty: archive the room

@@ -9,7 +9,8 @@ import (
 func TestOperatorManagesAnAbandonedRoom(t *testing.T) {
 	w := administeredAt(t, Teams)
 	w.join("cat", founding)
-	id := w.must(dev("bob"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#ops"}, Private: true, Topic: "secret"}).Conversation
+	id := w.must(dev("bob"),
+		ChangeRoom{Op: CreateRoom, Room: Where{Name: "#ops"}, Private: true, Topic: "secret"}).Conversation
 	w.must(dev("bob"), ChangeRoom{Op: InviteMember, Room: Where{ID: id}, User: "cat"})
 	manage := func(owner string, want Code, audit string) {
 		t.Helper()

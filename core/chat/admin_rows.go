@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// Invites, roles and suspensions are rows among the settings, as blocks are, so that stores of every version have the same
-// tables. Numbers in names are hexadecimal. A row whose value would be 0 is not there.
+// Invites, roles and suspensions are rows among the settings, as blocks are, so that stores of every version have the
+// same tables. Numbers in names are hexadecimal. A row whose value would be 0 is not there.
 const (
 	invitePrefix    = "invite:"      // then hash:by:expires; the value is guests<<62 | admins<<32 | uses
 	inviteOnlyName  = "invite_only"  // 1
@@ -99,7 +99,9 @@ func (s *State) adminRows() (rows []row.Row) {
 
 func isAdminRow(r row.Row) bool {
 	prefixes := []string{invitePrefix, inviteOnlyName, longestBodyName, operatorSeqName, rolePrefix, suspendedPrefix}
-	return fits(r, settingTable) == nil && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(r.Values[0].Str, p) })
+	return fits(r, settingTable) == nil && slices.ContainsFunc(prefixes, func(p string) bool {
+		return strings.HasPrefix(r.Values[0].Str, p)
+	})
 }
 
 // splitAdmin takes these rows from among the settings.
@@ -114,14 +116,17 @@ func splitAdmin(settings []row.Row) (admin, rest []row.Row) {
 	return admin, rest
 }
 
-// loadAdmin takes in these rows, once the accounts are there. It goes on after a bad one, so a damaged store keeps the others.
+// loadAdmin takes in these rows, once the accounts are there. It goes on after a bad one, so a damaged
+// store keeps the others.
 func (s *State) loadAdmin(rows []row.Row) (err error) {
 	for _, r := range slices.Backward(rows) { // invites last: they need their administrators
 		if bad := s.loadAdminRow(r.Values[0].Str, r.Values[1].Int); bad != nil {
 			err = fmt.Errorf("setting %q: %w", r.Values[0].Str, bad)
 		}
 	}
-	if err == nil && !slices.EqualFunc(rows, s.adminRows(), func(a, b row.Row) bool { return slices.Equal(a.Values, b.Values) }) {
+	if err == nil && !slices.EqualFunc(rows, s.adminRows(), func(a, b row.Row) bool {
+		return slices.Equal(a.Values, b.Values)
+	}) {
 		return errors.New("the rows of invites and roles are not in their form or order")
 	}
 	return err

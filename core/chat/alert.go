@@ -8,8 +8,9 @@ import (
 	"parley/core/row"
 )
 
-// Alert is an unread message that waits to be sent to the subscriptions of an account. Apply makes it with the message, so it is as
-// durable. It goes when the message is read or taken back, when the account leaves, or when all subscriptions are Through.
+// Alert is an unread message that waits to be sent to the subscriptions of an account. Apply makes it with the message,
+// so it is as durable. It goes when the message is read or taken back, when the account leaves, or when all
+// subscriptions are Through.
 type Alert struct {
 	Message      uint64 // its position
 	Time         int64  // when it was said, in cluster time
@@ -20,8 +21,8 @@ type Alert struct {
 	Reasons      Reasons
 }
 
-// An account keeps so many alerts, and so many of them for one conversation or thread. A notification shows only the newest message of
-// a conversation. The others serve if that is taken back.
+// An account keeps so many alerts, and so many of them for one conversation or thread. A notification shows only the
+// newest message of a conversation. The others serve if that is taken back.
 const (
 	MaxAlerts        = 256
 	MaxAlertsInPlace = 16
@@ -44,7 +45,8 @@ func (s *State) Notifies(dev DeviceID, alert *Alert, now int64) bool {
 
 func (s *State) wants(a *account, alert *Alert) bool {
 	v, code := s.memberView(a, Where{ID: alert.Conversation})
-	return code == OK && alert.Seq >= v.first() && !s.Blocks(a.uid, alert.Author) && a.notifyLevel(alert.Conversation).Notifies(alert.Reasons)
+	return code == OK && alert.Seq >= v.first() && !s.Blocks(a.uid, alert.Author) &&
+		a.notifyLevel(alert.Conversation).Notifies(alert.Reasons)
 }
 
 // updateAlerts follows what an entry has done to messages and read marks.
@@ -148,8 +150,9 @@ func (s *State) addAlert(a *account, alert Alert) {
 	s.alertCount++
 }
 
-// leastNeeded chooses the message that goes from a full list: the first that has a newer one in its conversation, if there is one.
-// Two stay, or steady writing would keep all from becoming due: the oldest, and the oldest that no subscription has passed.
+// leastNeeded chooses the message that goes from a full list: the first that has a newer one in its conversation, if
+// there is one. Two stay, or steady writing would keep all from becoming due: the oldest, and the oldest that no
+// subscription has passed.
 func (n *notifying) leastNeeded(alerts []Alert) uint64 {
 	var through, first uint64
 	for _, sub := range n.subscriptions {
@@ -160,7 +163,9 @@ func (n *notifying) leastNeeded(alerts []Alert) uint64 {
 		if alerts[i-1].Message <= through && through < alert.Message {
 			continue
 		}
-		if slices.ContainsFunc(alerts[i+1:], func(newer Alert) bool { return newer.Conversation == alert.Conversation }) {
+		if slices.ContainsFunc(alerts[i+1:], func(newer Alert) bool {
+			return newer.Conversation == alert.Conversation
+		}) {
 			return alert.Message
 		}
 		first = cmp.Or(first, alert.Message)
@@ -308,7 +313,8 @@ func (s *State) loadAlertOf(uid UID, alert Alert) error {
 	in, isMember := s.livingMember(uid, alert.Conversation)
 	hasMessage := isMember && alert.Seq != 0 && alert.Seq <= in.thread.last
 	if !hasMessage || len(in.viewer.notifying().subscriptions) == 0 || in.viewer.alert(alert.Message) != nil {
-		return fmt.Errorf("account %d cannot wait for message %d of conversation %d", uid, alert.Seq, alert.Conversation)
+		return fmt.Errorf("account %d cannot wait for message %d of conversation %d",
+			uid, alert.Seq, alert.Conversation)
 	}
 	alert.Reasons.InRoom = in.inRoom()
 	n := in.viewer.editNotifying()

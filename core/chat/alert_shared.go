@@ -7,7 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// From level Upkeep on, the alerts of a message that notifies several accounts are stored as one row. In memory each account has its own.
+// From level Upkeep on, the alerts of a message that notifies several accounts are stored as one row. In memory each
+// account has its own.
 
 // sharedAlert names the accounts that still have an alert for such a message. It goes with the last of them.
 type sharedAlert struct {

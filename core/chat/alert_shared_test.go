@@ -7,7 +7,9 @@ import (
 
 // An @channel has one row for all its alerts, which follows each of them. Below level Upkeep each has its own.
 func TestAlertsOfOneMessageShareARow(t *testing.T) {
-	for level, rows := range map[uint8][]string{Teams: {"3+0", "3+0", "2+0", "1+0", "0+0"}, Upkeep: {"0+1", "0+1", "0+1", "0+1", "0+0"}} {
+	for level, rows := range map[uint8][]string{
+		Teams: {"3+0", "3+0", "2+0", "1+0", "0+0"}, Upkeep: {"0+1", "0+1", "0+1", "0+1", "0+0"},
+	} {
 		w := withFiles(t)
 		general := Where{Name: General}
 		w.at.Level = level
@@ -37,7 +39,8 @@ func TestAlertsOfOneMessageShareARow(t *testing.T) {
 					mentioned = append(mentioned, alert.Reasons.Mentioned)
 				}
 			}
-			got := fmt.Sprintf("%d+%d %v", len(w.store.rows(alertTable)), len(w.store.rows(sharedAlertTable)), mentioned)
+			got := fmt.Sprintf("%d+%d %v", len(w.store.rows(alertTable)),
+				len(w.store.rows(sharedAlertTable)), mentioned)
 			equal(t, fmt.Sprintf("level %d, after %T", level, step.does), got, rows[i]+" "+step.mentioned)
 		}
 	}

@@ -2,8 +2,8 @@ package chat
 
 import "slices"
 
-// Belongings is what others would miss, or what would stay open, if an account went. It has nothing that anybody wrote, and does not
-// tell an outsider who is in a private room.
+// Belongings is what others would miss, or what would stay open, if an account went. It has nothing that anybody wrote,
+// and does not tell an outsider who is in a private room.
 type Belongings struct {
 	UID       UID
 	Name      string
@@ -12,10 +12,11 @@ type Belongings struct {
 	Suspended bool
 	Deleted   bool
 
-	Rooms     []RoomOverview // the active ones that it owns. Their Owners are the others
-	Hooks     []Hook
-	Bots      []string // whose token it got
-	OtherBots []string // whose token was made below level Upkeep, so that it may have got it. Only for administrators and operators
+	Rooms []RoomOverview // the active ones that it owns. Their Owners are the others
+	Hooks []Hook
+	Bots  []string // whose token it got
+	// whose token was made below level Upkeep, so that it may have got it. Only for administrators and operators
+	OtherBots []string
 	Invites   []OpenInvite
 	Devices   []Device
 	More      bool // a list is cut short
@@ -24,7 +25,8 @@ type Belongings struct {
 	Groups     int // open ones, which its deletion closes
 	Reports    int // open ones, by it or about it, which its erasure closes
 
-	// WithTo names those Rooms that have the next owner as a member, and WithoutTo those that do not: see CheckHandover.
+	// WithTo names those Rooms that have the next owner as a member, and WithoutTo those that do not: see
+	// CheckHandover.
 	WithTo, WithoutTo []string
 
 	UserGroups []string // of which it is a member or a manager
@@ -33,8 +35,8 @@ type Belongings struct {
 // maxBelongings bounds each list of Belongings.
 const maxBelongings = 1000
 
-// Belongings describes the last account that has or had a name, at a cluster time. The asker is that account, an administrator, or
-// with 0 an operator.
+// Belongings describes the last account that has or had a name, at a cluster time. The asker is that account, an
+// administrator, or with 0 an operator.
 func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code) {
 	by := s.byUID(asker)
 	bearers := s.bearers(name)
@@ -48,7 +50,9 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	a := bearers[len(bearers)-1]
 	b := &Belongings{
 		UID: a.uid, Name: a.name, Admin: a.admin, Suspended: a.suspended, Deleted: a.ended != 0,
-		LastAdmin:  s.isHumanAdmin(a) && !slices.ContainsFunc(s.byKey, func(o *account) bool { return o != a && s.administers(o) }),
+		LastAdmin: s.isHumanAdmin(a) && !slices.ContainsFunc(s.byKey, func(o *account) bool {
+			return o != a && s.administers(o)
+		}),
 		ResetLinks: count(s.resets, func(l *resetLink) bool { return l.by == a.uid && now < l.expires }),
 		Groups:     count(a.rooms, func(m *membership) bool { return m.room.isOpenGroup() }),
 		Reports:    count(s.reports, func(r *report) bool { return seesAll && (r.by == a.uid || r.author == a.uid) }),

@@ -9,7 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// leaver is a world in which the administrator lea has one of everything. bob is in her private room, and cy is an administrator who is not.
+// leaver is a world in which the administrator lea has one of everything. bob is in her private room, and cy is an
+// administrator who is not.
 type leaver struct {
 	*world
 	lea, hook UID
@@ -25,7 +26,8 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 	w.internal(SetPushKey{Key: testPushKey, Epoch: 1})
 	w.must(dev("old"), Signup{Name: "lea"})
 	w.lea = w.login(dev("lea"), "lea").UID
-	for _, cmd := range []Command{SetRole{Name: "lea", Admin: true}, SetRole{Name: "cy", Admin: true}, CreateReset{"lea", InviteHash{3}, dayNs},
+	for _, cmd := range []Command{SetRole{Name: "lea", Admin: true}, SetRole{Name: "cy", Admin: true},
+		CreateReset{"lea", InviteHash{3}, dayNs},
 		ImportAccount{Source: "U1", Name: "lea", Role: AsMember, Existing: w.lea}} {
 		w.operated(cmd, OK)
 	}
@@ -36,10 +38,14 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 	rude := w.send("bob", "#board", "rude").Seq
 	odd := w.send("bob", "#board", "odd").Seq
 	for _, cmd := range []Command{
-		EndDevices{Device: dev("old")}, CreateBot{"digest", botHash}, CreateInvite{Hash: InviteHash{4}, Uses: 1, LifeNs: dayNs}, CreateReset{"bob", InviteHash{5}, dayNs},
-		Send{To: "bob,cy", Body: "lunch"}, sharing("bob", "a.png", w.upload("lea", "a.png", 1)), Block{"ada"}, SetProfile{Parts: ProfileTitle, Title: "CFO"},
-		subscription("lea"), SetNotify{Parts: NotifyText, Settings: NotifySettings{HideText: true}}, SetNotifyLevel{w.board, NotifyEverything},
-		RemoveMessage{w.board, rude}, ReportMessage{In: w.board, Seq: odd}, React{In: w.board, Seq: odd, Emoji: "👍"}, Pin{In: w.board, Seq: hers},
+		EndDevices{Device: dev("old")}, CreateBot{"digest", botHash},
+		CreateInvite{Hash: InviteHash{4}, Uses: 1, LifeNs: dayNs}, CreateReset{"bob", InviteHash{5}, dayNs},
+		Send{To: "bob,cy", Body: "lunch"}, sharing("bob", "a.png", w.upload("lea", "a.png", 1)), Block{"ada"},
+		SetProfile{Parts: ProfileTitle, Title: "CFO"},
+		subscription("lea"), SetNotify{Parts: NotifyText, Settings: NotifySettings{HideText: true}},
+		SetNotifyLevel{w.board, NotifyEverything},
+		RemoveMessage{w.board, rude}, ReportMessage{In: w.board, Seq: odd}, React{In: w.board, Seq: odd, Emoji: "👍"},
+		Pin{In: w.board, Seq: hers},
 	} {
 		w.must(dev("lea"), cmd)
 	}
@@ -72,14 +78,18 @@ var accountChanges = []struct {
 }{
 	{"member", func(UID) []Command { return []Command{SetRole{Name: "lea"}} }},
 	{"guest", func(UID) []Command { return []Command{SetRole{Name: "lea", Guest: true}} }},
-	{"administrator again", func(UID) []Command { return []Command{SetRole{Name: "lea"}, SetRole{Name: "lea", Admin: true}} }},
+	{"administrator again", func(UID) []Command {
+		return []Command{SetRole{Name: "lea"}, SetRole{Name: "lea", Admin: true}}
+	}},
 	{"password", func(UID) []Command { return []Command{SetPassword{"lea", "new"}} }},
 	{"suspended", func(UID) []Command { return []Command{Suspend{"lea"}} }},
 	{"resumed", func(UID) []Command { return []Command{Suspend{"lea"}, Resume{"lea"}} }},
 	{"offboarded", func(lea UID) []Command { return []Command{Offboard{Name: "lea", UID: lea, To: "bob"}} }},
 	{"deleted by herself", func(UID) []Command { return []Command{DeleteAccount{}} }},
 	{"deleted", func(lea UID) []Command { return []Command{DeleteUser{Name: "lea", UID: lea}} }},
-	{"suspended and deleted", func(lea UID) []Command { return []Command{Suspend{"lea"}, DeleteUser{Name: "lea", UID: lea}} }},
+	{"suspended and deleted", func(lea UID) []Command {
+		return []Command{Suspend{"lea"}, DeleteUser{Name: "lea", UID: lea}}
+	}},
 	{"offboarded and deleted", func(lea UID) []Command {
 		return []Command{Offboard{Name: "lea", UID: lea, To: "bob"}, DeleteUser{Name: "lea", UID: lea}}
 	}},
@@ -87,8 +97,8 @@ var accountChanges = []struct {
 	{"erased", func(lea UID) []Command { return []Command{EraseUser{"lea", lea}} }},
 }
 
-// fates says what holds after each change: + it does, - it does not. Without a function, the fact is that a row has lea's uid in the
-// named column. The columns are in the order of accountChanges:
+// fates says what holds after each change: + it does, - it does not. Without a function, the fact is that a row has
+// lea's uid in the named column. The columns are in the order of accountChanges:
 //
 //	member, guest, administrator again, password | suspended, resumed, offboarded | four deletions | two erasures
 var fates = []struct {
@@ -108,25 +118,39 @@ var fates = []struct {
 	{"++++ +++ ++++ ++", "imported_account", "account", nil},
 	{"++++ +++ ++++ --", "erased_account", "she is not erased", func(w *leaver) bool { return !w.s.IsErased(w.lea) }},
 	{"--++ ++- ---- --", "setting", "she is an administrator", func(w *leaver) bool { return w.s.byUID(w.lea).admin }},
-	{"---- --- ---- --", "setting", "her invite is open", func(w *leaver) bool { return len(w.s.Invites(w.at.Time)) > 0 }},
-	{"++++ +++ ---- --", "setting", "she blocks ada", func(w *leaver) bool { return w.s.byUID(w.lea).blocks(w.s.recipient("ada")) }},
+	{"---- --- ---- --", "setting", "her invite is open", func(w *leaver) bool {
+		return len(w.s.Invites(w.at.Time)) > 0
+	}},
+	{"++++ +++ ---- --", "setting", "she blocks ada", func(w *leaver) bool {
+		return w.s.byUID(w.lea).blocks(w.s.recipient("ada"))
+	}},
 	{"++++ -+- ---- --", "setting", "the directory has her as active", func(w *leaver) bool {
 		p, listed := w.s.Person(w.uid("bob"), "lea")
 		return listed && !p.Suspended
 	}},
-	{"++++ +++ ++++ ++", "admin_action", "the record names her", func(w *leaver) bool { return w.stores(actionTable, "account", row.S("lea")) }},
+	{"++++ +++ ++++ ++", "admin_action", "the record names her", func(w *leaver) bool {
+		return w.stores(actionTable, "account", row.S("lea"))
+	}},
 	{"--++ -+- ---- --", "warning", "she is warned", func(w *leaver) bool {
 		w.operated(Warn{Topic: fmt.Sprint(w.at.Index), Text: "the disk is full"}, OK)
-		return slices.ContainsFunc(w.out.Events, func(e Event) bool { return e.Account == w.lea && e.Kind == MessageEvent })
+		return slices.ContainsFunc(w.out.Events, func(e Event) bool {
+			return e.Account == w.lea && e.Kind == MessageEvent
+		})
 	}},
 
 	{"++++ +++ ---- --", "membership", "account", nil},
 	{"++++ +++ ++++ ++", "membership_maker", "maker", nil},
 	{"++++ +++ ++++ ++", "room_creator", "account", nil},
 	{"++++ +++ ---- --", "read_mark", "account", nil},
-	{"++++ -++ ---+ --", "membership", "her room has an owner", func(w *leaver) bool { return !w.s.manages(w.s.recipient("cy"), w.s.room(w.board)) }},
-	{"++++ +++ ++++ ++", "room", "bob reads her room, and cy does not", func(w *leaver) bool { return w.reads("bob") && !w.reads("cy") }},
-	{"++++ +++ ---- --", "room", "her group is open", func(w *leaver) bool { return w.s.room(Where{Name: "bob,cy,lea"}) != nil }},
+	{"++++ -++ ---+ --", "membership", "her room has an owner", func(w *leaver) bool {
+		return !w.s.manages(w.s.recipient("cy"), w.s.room(w.board))
+	}},
+	{"++++ +++ ++++ ++", "room", "bob reads her room, and cy does not", func(w *leaver) bool {
+		return w.reads("bob") && !w.reads("cy")
+	}},
+	{"++++ +++ ---- --", "room", "her group is open", func(w *leaver) bool {
+		return w.s.room(Where{Name: "bob,cy,lea"}) != nil
+	}},
 	{"++++ +++ ++++ ++", "conversation", "high", nil},
 	{"++++ -+- ---- --", "feed", "a message to her needs no warning", func(w *leaver) bool {
 		r := w.do(dev("bob"), Send{To: "lea", Body: "urgent"})
@@ -134,10 +158,14 @@ var fates = []struct {
 	}},
 
 	{"++++ +++ ++++ ++", "message", "author", nil},
-	{"++++ +++ ++++ --", "message", "her text is stored", func(w *leaver) bool { return w.stores(messageTable, "body", row.S("payroll")) }},
+	{"++++ +++ ++++ --", "message", "her text is stored", func(w *leaver) bool {
+		return w.stores(messageTable, "body", row.S("payroll"))
+	}},
 	{"++++ +++ ++++ --", "pin", "it is pinned", func(w *leaver) bool { return len(w.store.rows(pinTable)) > 0 }},
 	{"++++ +++ ++++ --", "activity", "her reaction is stored", func(w *leaver) bool {
-		return slices.ContainsFunc(w.store.rows(activityTable), func(r row.Row) bool { return strings.Contains(r.Values[3].Str, "👍") })
+		return slices.ContainsFunc(w.store.rows(activityTable), func(r row.Row) bool {
+			return strings.Contains(r.Values[3].Str, "👍")
+		})
 	}},
 	{"++++ +++ ++++ ++", "followed", "account", nil},
 	{"++++ +++ ++++ ++", "mention", "account", nil},
@@ -151,7 +179,9 @@ var fates = []struct {
 		return slices.Equal(b.UserGroups, []string{"finance"})
 	}},
 	{"++++ +++ ++++ --", "file", "owner", nil},
-	{"++++ +++ ---- --", "file", "her upload waits", func(w *leaver) bool { return w.stores(fileTable, "name", row.S("unsent.png")) }},
+	{"++++ +++ ---- --", "file", "her upload waits", func(w *leaver) bool {
+		return w.stores(fileTable, "name", row.S("unsent.png"))
+	}},
 	{"++++ +++ ++++ ++", "removal", "account", nil},
 	{"++++ +++ ++++ --", "report", "account", nil},
 	{"++++ +++ ++++ --", "report", "author", nil},
@@ -170,10 +200,13 @@ var fates = []struct {
 		return len(list) == 1 && !list[0].MakerSuspended
 	}},
 	{"++++ ++- +++- ++", "post", "her bot posts", func(w *leaver) bool { return w.posts(botHash) }},
-	{"++++ ++- +++- ++", "device", "it is signed in", func(w *leaver) bool { return w.s.devices[dev("digest")] != nil }},
+	{"++++ ++- +++- ++", "device", "it is signed in", func(w *leaver) bool {
+		return w.s.devices[dev("digest")] != nil
+	}},
 	{"++++ ++- +++- ++", "program", "administrators are told that she has its token", func(w *leaver) bool {
 		b, _ := w.s.Belongings(w.uid("cy"), "lea", w.at.Time)
-		return slices.Equal(b.Bots, []string{"digest"}) && strings.HasPrefix(w.s.Accounts("digest", 1)[0].TokenHolder, "lea")
+		return slices.Equal(b.Bots, []string{"digest"}) &&
+			strings.HasPrefix(w.s.Accounts("digest", 1)[0].TokenHolder, "lea")
 	}},
 }
 
@@ -208,7 +241,8 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	}
 	check := func(w *leaver, when string, want func(after string) bool) {
 		for _, f := range fates {
-			got := (f.holds != nil && f.holds(w)) || (f.holds == nil && w.stores(byName[f.table], f.fact, row.I(int64(w.lea))))
+			got := (f.holds != nil && f.holds(w)) ||
+				(f.holds == nil && w.stores(byName[f.table], f.fact, row.I(int64(w.lea))))
 			if got != want(strings.ReplaceAll(f.after, " ", "")) {
 				t.Errorf("%s: table %s, %q is %t", when, f.table, f.fact, got)
 			}
@@ -244,7 +278,9 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "bot_delivery")    // see TestNoteDelivery
 	delete(byName, "restored_member") // see TestRestoredMembersReadNoMore
 	for name, table := range byName {
-		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool { return c.Name == "account" || c.Name == "maker" || c.Name == "owner" })
+		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool {
+			return c.Name == "account" || c.Name == "maker" || c.Name == "owner"
+		})
 		if namesAccount || !slices.Contains(impersonalTables, name) {
 			t.Errorf("what happens to the table %s when somebody leaves? Give lea a row in withLeaver, and add a line to fates. "+
 				"If others depend on it, add it to Belongings and Offboard. If no account owns its rows, list it in impersonalTables", name)

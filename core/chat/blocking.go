@@ -10,8 +10,8 @@ import (
 )
 
 // Who blocks an account gets no events of what it says, on no device. The conversation has those messages all the same,
-// where the history shows them, and their author is told what everybody is told. docs/reference/protocol.md lists what still gives a
-// block away. In the other direction nothing is sent either, for no answer would come.
+// where the history shows them, and their author is told what everybody is told. docs/reference/protocol.md lists what
+// still gives a block away. In the other direction nothing is sent either, for no answer would come.
 
 // maxBlocked is how many accounts one may block, unless that limit is set.
 const maxBlocked = 1000
@@ -115,7 +115,9 @@ func (s *State) Blocked(uid UID) []string {
 	if a == nil {
 		return nil
 	}
-	list := slices.SortedFunc(slices.Values(a.extras().blocked), func(a, b *account) int { return strings.Compare(a.key, b.key) })
+	list := slices.SortedFunc(slices.Values(a.extras().blocked), func(a, b *account) int {
+		return strings.Compare(a.key, b.key)
+	})
 	names := make([]string, len(list))
 	for i, other := range list {
 		names[i] = other.name
@@ -123,12 +125,13 @@ func (s *State) Blocked(uid UID) []string {
 	return names
 }
 
-// A block is a row among the settings, as the level is, so that stores of every version have the same tables. Its name is
-// blockPrefix and both uids, in hexadecimal so that they sort; its value is 1.
+// A block is a row among the settings, as the level is, so that stores of every version have the same tables. Its name
+// is blockPrefix and both uids, in hexadecimal so that they sort; its value is 1.
 const blockPrefix = "block:"
 
 func blockRow(a, other UID) row.Row {
-	return row.Row{Table: settingTable, Values: []row.Value{row.S(fmt.Sprintf("%s%016x:%016x", blockPrefix, uint64(a), uint64(other))), row.I(1)}}
+	return row.Row{Table: settingTable,
+		Values: []row.Value{row.S(fmt.Sprintf("%s%016x:%016x", blockPrefix, uint64(a), uint64(other))), row.I(1)}}
 }
 
 func isBlock(r row.Row) bool {
@@ -136,7 +139,9 @@ func isBlock(r row.Row) bool {
 }
 
 func (s *State) flushBlocks(eff []row.Effect) []row.Effect {
-	slices.SortFunc(s.changed.blocks, func(a, b [2]UID) int { return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1])) })
+	slices.SortFunc(s.changed.blocks, func(a, b [2]UID) int {
+		return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1]))
+	})
 	for _, pair := range slices.Compact(s.changed.blocks) {
 		e := row.Effect{Op: row.Put, Row: blockRow(pair[0], pair[1])}
 		if !s.byUID(pair[0]).blocks(s.byUID(pair[1])) {
@@ -171,7 +176,8 @@ func (s *State) loadBlocks(rows []row.Row) error {
 		a := s.byUID(UID(pair[0]))
 		other := s.byUID(UID(pair[1]))
 		switch {
-		case !slices.Equal(r.Values, blockRow(UID(pair[0]), UID(pair[1])).Values) || (i > 0 && rows[i-1].Values[0].Str >= r.Values[0].Str):
+		case !slices.Equal(r.Values, blockRow(UID(pair[0]), UID(pair[1])).Values) ||
+			(i > 0 && rows[i-1].Values[0].Str >= r.Values[0].Str):
 			return fmt.Errorf("block %q of %d is not in its form or place", r.Values[0].Str, r.Values[1].Int)
 		case !a.isLiving() || !other.isLiving() || a == other:
 			return fmt.Errorf("block %q is not between two living accounts", r.Values[0].Str)

@@ -20,7 +20,8 @@ const (
 
 const tokenPrefix = "$token$"
 
-// TokenCredential is what a bot has in place of a password's hash. A token is too long to guess, so it needs no salt and no slow hash.
+// TokenCredential is what a bot has in place of a password's hash. A token is too long to guess, so it needs no salt
+// and no slow hash.
 func TokenCredential(hash InviteHash) string { return fmt.Sprintf("%s%x", tokenPrefix, hash[:]) }
 
 // TokenOf reads a TokenCredential. The password fits if this is its SHA-256.
@@ -75,14 +76,16 @@ func (CreateBot) audit(out *Outcome) string {
 	return "made the bot " + out.Name
 }
 
-// SetBotToken replaces a bot's token, or with a zero hash revokes it. That closes its devices. If it is so already, nothing happens.
+// SetBotToken replaces a bot's token, or with a zero hash revokes it. That closes its devices. If it is so already,
+// nothing happens.
 type SetBotToken struct {
 	Name string
 	Hash InviteHash
 }
 
 func (SetBotToken) info() Info {
-	return Info{Kind: 61, Name: "setbottoken", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 61, Name: "setbottoken", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c SetBotToken) appendTo(b []byte) []byte { return append(appendText(b, c.Name), c.Hash[:]...) }

@@ -1,9 +1,10 @@
 package chat
 
-// A bot can give some commands with its token alone, inside a Post. They run as if one of its devices had given them, but take no
-// lease and fence nobody. So any number of servers and devices can act for one bot at once.
+// A bot can give some commands with its token alone, inside a Post. They run as if one of its devices had given them,
+// but take no lease and fence nobody. So any number of servers and devices can act for one bot at once.
 
-// BotOf returns the bot whose token has this hash. It refuses any other token with NoSuchHook, and a suspended bot with Suspended.
+// BotOf returns the bot whose token has this hash. It refuses any other token with NoSuchHook, and a
+// suspended bot with Suspended.
 func (s *State) BotOf(hash InviteHash) (UID, Code) {
 	switch p := s.programs.byHash[hash]; {
 	case p == nil || p.room != 0:
@@ -62,7 +63,8 @@ func (s *State) applyCarried(x execution, p *program, c *Post) {
 	record(x.at, p.account.name, cmd, x.out)
 }
 
-// WaitingFile returns the stored file that an account has uploaded under a key, as long as no message names it. nil: there is none.
+// WaitingFile returns the stored file that an account has uploaded under a key, as long as no message names it. nil:
+// there is none.
 func (s *State) WaitingFile(owner UID, key uint64) *File {
 	for _, f := range s.files.waiting {
 		if f.owner == owner && f.upload == key && f.State == FileStored {
@@ -92,7 +94,8 @@ type PlacedFile struct {
 	Seq          uint64
 }
 
-// FindFile describes a file that an account may read, unless it is a photo or an emoji, or its bytes are still on their way.
+// FindFile describes a file that an account may read, unless it is a photo or an emoji, or its bytes are
+// still on their way.
 func (s *State) FindFile(uid UID, id FileID) (PlacedFile, bool) {
 	f := s.files.byID(id)
 	if !s.MayReadFile(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {

@@ -35,7 +35,8 @@ type EnvelopePlace struct {
 
 // Compare returns -1, 0 or 1, as cmp.Compare does.
 func (p EnvelopePlace) Compare(other EnvelopePlace) int {
-	return cmp.Or(cmp.Compare(p.After, other.After), cmp.Compare(p.Seq, other.Seq), cmp.Compare(bit(p.Mention), bit(other.Mention)))
+	return cmp.Or(cmp.Compare(p.After, other.After), cmp.Compare(p.Seq, other.Seq),
+		cmp.Compare(bit(p.Mention), bit(other.Mention)))
 }
 
 // Envelope is one event of Socket Mode. It points at its message, so erasure need not know of it.
@@ -54,15 +55,18 @@ type BotDelivery struct {
 
 // Find returns the open envelope at a place.
 func (d BotDelivery) Find(place EnvelopePlace) (e Envelope, found bool) {
-	i, found := slices.BinarySearchFunc(d.Open, place, func(e Envelope, p EnvelopePlace) int { return e.Place.Compare(p) })
+	i, found := slices.BinarySearchFunc(d.Open, place, func(e Envelope, p EnvelopePlace) int {
+		return e.Place.Compare(p)
+	})
 	if found {
 		e = d.Open[i]
 	}
 	return e, found
 }
 
-// merge returns the delivery after a note, and how many envelopes the note newly gives up. cursor is that of the sockets'
-// device. An envelope stays open only while all who know of it say so. So notes may come twice, late, and from several sockets.
+// merge returns the delivery after a note, and how many envelopes the note newly gives up. cursor is that of the
+// sockets' device. An envelope stays open only while all who know of it say so. So notes may come twice, late, and from
+// several sockets.
 func (d BotDelivery) merge(c NoteDelivery, cursor uint64) (merged BotDelivery, givenUp uint64) {
 	isNew := func(p EnvelopePlace) bool { return p.Compare(d.Through) > 0 && p.After >= cursor }
 	merged.Through = slices.MaxFunc([]EnvelopePlace{d.Through, c.Delivery.Through}, EnvelopePlace.Compare)
@@ -115,8 +119,8 @@ type GivenUp struct {
 
 func (g GivenUp) isValid() bool { return BotRefusal{Error: g.Event, Channel: g.Channel}.isValid() }
 
-// NoteDelivery is the command with which a server stores what one socket of a bot knows. An envelope stays open only while all
-// notes that know of it say so.
+// NoteDelivery is the command with which a server stores what one socket of a bot knows. An envelope stays open only
+// while all notes that know of it say so.
 type NoteDelivery struct {
 	Device   DeviceID // of the bot's sockets
 	Delivery BotDelivery
@@ -128,7 +132,8 @@ type NoteDelivery struct {
 }
 
 func (NoteDelivery) info() Info {
-	return Info{Kind: 145, Name: "notedelivery", Level: Everyday, From: FromOperators, Rate: Unlimited, Background: true}
+	return Info{Kind: 145, Name: "notedelivery", Level: Everyday, From: FromOperators,
+		Rate: Unlimited, Background: true}
 }
 
 func (c NoteDelivery) appendTo(b []byte) []byte {
@@ -141,7 +146,8 @@ func (c NoteDelivery) appendTo(b []byte) []byte {
 }
 
 func (NoteDelivery) decode(r *reader) Command {
-	return NoteDelivery{r.device(), r.botDelivery(), readList(r, 3, r.envelopePlace), r.text(), r.text(), unzigzag(r.number())}
+	return NoteDelivery{r.device(), r.botDelivery(), readList(r, 3, r.envelopePlace), r.text(), r.text(),
+		unzigzag(r.number())}
 }
 
 func (p EnvelopePlace) appendTo(b []byte) []byte {
@@ -174,7 +180,8 @@ func (c NoteDelivery) isValid(feedLength uint64) bool {
 		return found
 	}
 	hasValidLists := c.Delivery.isValid(feedLength) && arePlacesUpTo(c.Delivery.Through, c.GivenUp)
-	return hasValidLists && !slices.ContainsFunc(c.GivenUp, isOpen) && GivenUp{Event: c.Event, Channel: c.Channel}.isValid()
+	return hasValidLists && !slices.ContainsFunc(c.GivenUp, isOpen) &&
+		GivenUp{Event: c.Event, Channel: c.Channel}.isValid()
 }
 
 func (c NoteDelivery) apply(s *State, x execution) {
@@ -190,7 +197,8 @@ func (c NoteDelivery) apply(s *State, x execution) {
 		r.delivery = string(merged.appendTo(nil))
 		if givenUp > 0 {
 			last := c.GivenUp[len(c.GivenUp)-1]
-			r.givenUp = GivenUp{r.givenUp.Count + givenUp, strings.Clone(c.Event), strings.Clone(c.Channel), last.Seq, c.Date}
+			r.givenUp = GivenUp{r.givenUp.Count + givenUp, strings.Clone(c.Event),
+				strings.Clone(c.Channel), last.Seq, c.Date}
 		}
 		s.deliveries.put(s, r)
 	}
@@ -215,10 +223,12 @@ func (s *State) deliveryRecord(bot UID) deliveryRecord {
 	return r
 }
 
-var deliveryTable = &row.Table{Name: "bot_delivery", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(deliveryRecord))}
+var deliveryTable = &row.Table{Name: "bot_delivery", Key: 1, Hot: true, Later: true,
+	Columns: columnsOf(new(deliveryRecord))}
 
 var deliveryState = func() *table {
-	t := rowSetTable(deliveryTable, func(s *State) *rowSet[deliveryRecord] { return &s.deliveries }, readIf((*State).canHaveDelivery))
+	t := rowSetTable(deliveryTable, func(s *State) *rowSet[deliveryRecord] { return &s.deliveries },
+		readIf((*State).canHaveDelivery))
 	t.salvage = salvagedAt(Everyday, t.loadRow)
 	return t
 }()

@@ -24,7 +24,8 @@ func TestUpgradeStoresLegacySettings(t *testing.T) {
 		newer := w.operated(CreateBot{"newer", InviteHash{9}}, OK).UID
 		w.internal(Raise{Level: Safeguards}) // a retry by another leader
 		s := w.reload()
-		got := [3]LegacySet{s.botOptions.legacy(s, w.uid("digest")), s.botOptions.legacy(s, w.hook), s.botOptions.legacy(s, newer)}
+		got := [3]LegacySet{s.botOptions.legacy(s, w.uid("digest")), s.botOptions.legacy(s, w.hook),
+			s.botOptions.legacy(s, newer)}
 		equal(t, fmt.Sprintf("from level %d without %q", c.from, c.off), got, [3]LegacySet{c.bot, c.hook, 0})
 	}
 }

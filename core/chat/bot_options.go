@@ -74,7 +74,8 @@ type SetBotOption struct {
 }
 
 func (c SetBotOption) info() Info {
-	return Info{Kind: 143, Name: "setbotoption", Level: c.Option.level(), From: FromAdmins | FromOperators, Rate: Unlimited}
+	return Info{Kind: 143, Name: "setbotoption", Level: c.Option.level(),
+		From: FromAdmins | FromOperators, Rate: Unlimited}
 }
 
 func (c SetBotOption) appendTo(b []byte) []byte {

@@ -17,11 +17,13 @@ func withRobo(t *testing.T) *world {
 	return w
 }
 
-// Only a bot with a window has its repeats swallowed. The window begins with the stored post, by whichever server's clock.
+// Only a bot with a window has its repeats swallowed. The window begins with the stored post, by
+// whichever server's clock.
 func TestRepeatWindow(t *testing.T) {
 	w := withRobo(t)
 	post := func(sum uint64, second int64) uint64 {
-		return w.operated(Post{Hash: roboHash, Key: DerivedKey(sum, w.at.Index, second*1000), To: "ada", Body: "hi"}, OK).Seq
+		return w.operated(Post{Hash: roboHash, Key: DerivedKey(sum, w.at.Index, second*1000), To: "ada", Body: "hi"},
+			OK).Seq
 	}
 	equal(t, "without a window", [2]uint64{post(1, 100), post(1, 100)}, [2]uint64{1, 2})
 	w.operated(SetBotOption{"robo", BotRepeatWindow, 60}, OK)
@@ -48,12 +50,14 @@ func TestBotRecordEndsWithItsBot(t *testing.T) {
 
 	w.operated(SetBotToken{Name: "robo"}, OK)
 	shown := w.reload().Accounts("robo", 1)[0]
-	equal(t, "shown", [2]any{shown.Options, shown.LastRefusal}, [2]any{BotOptions{EditEvents: true, LegacyMentions: true, LegacyRetries: true}, refusal})
+	equal(t, "shown", [2]any{shown.Options, shown.LastRefusal},
+		[2]any{BotOptions{EditEvents: true, LegacyMentions: true, LegacyRetries: true}, refusal})
 	w.operated(DeleteUser{Name: "robo", UID: shown.UID}, OK)
 	equal(t, "records", len(w.reload().bots), 0)
 }
 
-// A bot has legacy-api from the start if the state tells that it is older than level Continuity. The upgrade keeps that.
+// A bot has legacy-api from the start if the state tells that it is older than level Continuity. The
+// upgrade keeps that.
 func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 	for _, c := range []struct {
 		made, upgraded uint8

@@ -69,7 +69,8 @@ func (s *State) botWithToken(hash InviteHash) (botRecord, bool) {
 	return botRecord{}, false
 }
 
-// IsWorthNoting says whether a refusal should go into the log. A bot that keeps failing in one way costs an entry a minute.
+// IsWorthNoting says whether a refusal should go into the log. A bot that keeps failing in one way costs
+// an entry a minute.
 func (s *State) IsWorthNoting(c NoteRefusal) bool {
 	b, found := s.botWithToken(c.Hash)
 	last := b.refusal

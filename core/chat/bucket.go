@@ -26,8 +26,8 @@ func (b Bucket) Place() string {
 	return strings.TrimSuffix(path, "/") + "/" + b.Folder + b.URL[len(path):]
 }
 
-// SetBucket is an operator's: files move to this bucket, or with an empty URL back to the disks. The Folder of the first one is kept for
-// ever. If that is the bucket already, for the same Epoch, nothing happens.
+// SetBucket is an operator's: files move to this bucket, or with an empty URL back to the disks. The Folder of the
+// first one is kept for ever. If that is the bucket already, for the same Epoch, nothing happens.
 type SetBucket struct {
 	URL    string
 	Folder string
@@ -91,7 +91,8 @@ func (s *State) BucketSince(since uint64) Bucket {
 // bucketTable keeps earlier buckets too, because files are read from there until they have moved.
 var bucketTable = &row.Table{
 	Name: "bucket", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("since", "epoch"), row.Column{Name: "url", Kind: row.Text}, row.Column{Name: "folder", Kind: row.Text}),
+	Columns: append(numberColumns("since", "epoch"), row.Column{Name: "url", Kind: row.Text},
+		row.Column{Name: "folder", Kind: row.Text}),
 }
 
 var bucketState = &table{
@@ -115,7 +116,8 @@ func (b Bucket) row() row.Row {
 // BucketsOf reads the buckets from among rows of any tables.
 func BucketsOf(rows []row.Row) ([]Bucket, error) {
 	var s State
-	err := loadAll(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return r.Table != bucketTable }), bucketTable, s.loadBucket)
+	err := loadAll(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return r.Table != bucketTable }),
+		bucketTable, s.loadBucket)
 	return s.files.buckets, err
 }
 

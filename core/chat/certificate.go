@@ -53,8 +53,8 @@ type Certificate struct {
 	validations validations
 }
 
-// validations are the cluster times at which the CA last validated or refused a name, the newest first; 0: never. Let's Encrypt
-// allows five failures an hour.
+// validations are the cluster times at which the CA last validated or refused a name, the newest first; 0: never. Let's
+// Encrypt allows five failures an hour.
 type validations [5]int64
 
 func (v *validations) add(time int64) {
@@ -102,7 +102,8 @@ type BeginOrder struct {
 }
 
 func (c BeginOrder) info() Info {
-	return Info{Kind: 45, Name: "beginorder", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true, Background: true}
+	return Info{Kind: 45, Name: "beginorder", Level: Teams, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true, Background: true}
 }
 
 func (c BeginOrder) appendTo(b []byte) []byte {
@@ -112,8 +113,9 @@ func (c BeginOrder) appendTo(b []byte) []byte {
 }
 
 func (BeginOrder) decode(r *reader) Command {
-	return BeginOrder{Name: r.text(), Server: r.number(), Order: r.number(), DateMs: unzigzag(r.number()), Addresses: r.text(),
-		Up: r.number(), Down: r.number(), BadRecords: r.flag()}
+	return BeginOrder{Name: r.text(), Server: r.number(), Order: r.number(), DateMs: unzigzag(r.number()),
+		Addresses: r.text(),
+		Up:        r.number(), Down: r.number(), BadRecords: r.flag()}
 }
 
 func (c BeginOrder) audit(*Outcome) string {
@@ -128,7 +130,8 @@ func (c BeginOrder) apply(s *State, x execution) {
 	cert := s.domain.Certificate(c.Name)
 	switch {
 	case cert.Open && cert.Order == c.Order: // a repeat
-	case c.Name != s.domain.Name && c.Name != s.domain.ServerName(c.Server), c.Order == cert.Order, s.domain.Wait(c, x.at.Time) > 0:
+	case c.Name != s.domain.Name && c.Name != s.domain.ServerName(c.Server), c.Order == cert.Order,
+		s.domain.Wait(c, x.at.Time) > 0:
 		x.out.Result.Code = OrderNotDue
 	default:
 		cert.Name = c.Name
@@ -157,8 +160,8 @@ func (d *Domain) with(cert Certificate) *Domain {
 	return next
 }
 
-// withoutEnded drops what nobody renews: the certificates of removed servers and of earlier domains, once they have ended. One
-// server's date alone is not believed, so the certificate's life must also have passed in cluster time.
+// withoutEnded drops what nobody renews: the certificates of removed servers and of earlier domains, once they have
+// ended. One server's date alone is not believed, so the certificate's life must also have passed in cluster time.
 func (d *Domain) withoutEnded(now, dateMs int64) *Domain {
 	d.Certificates = slices.DeleteFunc(d.Certificates, func(c Certificate) bool {
 		return c.NotAfterMs < dateMs && time.Duration(now-c.Time) > max(c.life(), 24*time.Hour)
@@ -170,7 +173,8 @@ func (d *Domain) withoutEnded(now, dateMs int64) *Domain {
 const OrderWithin = 90 * time.Second
 
 // retryPauses follow the first, second and further failures in a row.
-var retryPauses = [...]time.Duration{15 * time.Second, 2 * time.Minute, 10 * time.Minute, 50 * time.Minute, time.Hour, 2 * time.Hour, 4 * time.Hour}
+var retryPauses = [...]time.Duration{15 * time.Second, 2 * time.Minute, 10 * time.Minute, 50 * time.Minute, time.Hour,
+	2 * time.Hour, 4 * time.Hour}
 
 // Wait says how long after the cluster time now an order is due. It is 0 or less if one is due.
 func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
@@ -199,8 +203,9 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 	return max(wait, time.Duration(cert.HoldNs)-since)
 }
 
-// retryWait is the part of Wait that depends on failures. Of five validations in an hour, the last is kept for when something has
-// changed: the name's addresses, the servers that are up, or an operator's word. Two are kept while the records look bad.
+// retryWait is the part of Wait that depends on failures. Of five validations in an hour, the last is kept for when
+// something has changed: the name's addresses, the servers that are up, or an operator's word. Two are kept while the
+// records look bad.
 func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
 	again := next.Server == c.Server // another server's resolver may have other answers
 	changed := again && ((next.Addresses != "" && next.Addresses != c.Addresses) || next.Up > c.Up)
@@ -236,7 +241,8 @@ func milliseconds(ms int64) time.Duration {
 	return time.Duration(min(max(ms, -1e12), 1e12)) * time.Millisecond
 }
 
-// UpdateOrder is the next step of an open order. With a Chain or an Error it ends the order. Otherwise it publishes Token.
+// UpdateOrder is the next step of an open order. With a Chain or an Error it ends the order. Otherwise it
+// publishes Token.
 type UpdateOrder struct {
 	Name  string
 	Order uint64
@@ -252,7 +258,8 @@ type UpdateOrder struct {
 }
 
 func (c UpdateOrder) info() Info {
-	return Info{Kind: 46, Name: "updateorder", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true, Background: true,
+	return Info{Kind: 46, Name: "updateorder", Level: Teams, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true, Background: true,
 		Bytes: len(c.Chain) + len(c.Key) + len(c.Error)}
 }
 
@@ -264,7 +271,8 @@ func (c UpdateOrder) appendTo(b []byte) []byte {
 
 func (UpdateOrder) decode(r *reader) Command {
 	return UpdateOrder{Name: r.text(), Order: r.number(), Token: r.text(), Chain: r.text(), Key: r.text(),
-		NotBeforeMs: unzigzag(r.number()), NotAfterMs: unzigzag(r.number()), Error: r.text(), Away: r.flag(), HoldNs: unzigzag(r.number())}
+		NotBeforeMs: unzigzag(r.number()), NotAfterMs: unzigzag(r.number()), Error: r.text(), Away: r.flag(),
+		HoldNs: unzigzag(r.number())}
 }
 
 func (c UpdateOrder) audit(*Outcome) string {
@@ -331,7 +339,8 @@ func (c *Certificate) end(now int64, how UpdateOrder) {
 type RenewCertificates struct{}
 
 func (RenewCertificates) info() Info {
-	return Info{Kind: 47, Name: "renewcertificates", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 47, Name: "renewcertificates", Level: Teams, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 func (RenewCertificates) appendTo(b []byte) []byte { return b }
 func (RenewCertificates) decode(*reader) Command   { return RenewCertificates{} }

@@ -23,7 +23,8 @@ func withDomain(t *testing.T) *world {
 func (w *world) issue(name string, order uint64) {
 	w.t.Helper()
 	for _, cmd := range []Command{
-		BeginOrder{Name: name, Server: 1, Order: order}, UpdateOrder{Name: name, Order: order, Chain: "chain", Key: "k", NotAfterMs: 90 * 86400e3},
+		BeginOrder{Name: name, Server: 1, Order: order},
+		UpdateOrder{Name: name, Order: order, Chain: "chain", Key: "k", NotAfterMs: 90 * 86400e3},
 	} {
 		if code := w.operate(cmd).Code; code != OK {
 			w.t.Fatalf("%+v: %s", cmd, code)
@@ -36,7 +37,8 @@ func TestDomainNames(t *testing.T) {
 	for _, name := range []string{"chat.example.com", "a-1.b.xn--p1ai", "1.example"} {
 		equal(t, name, SetDomain{Name: name}.Check(), nil)
 	}
-	for _, name := range []string{"chat", "10.0.0.1", "*.example.com", "a..b", "a.b:443", "a.b/c", "-a.b", "A.b", "é.fr", "a b.c", "a_b.c", "a.b\n",
+	for _, name := range []string{"chat", "10.0.0.1", "*.example.com", "a..b", "a.b:443", "a.b/c", "-a.b", "A.b",
+		"é.fr", "a b.c", "a_b.c", "a.b\n",
 		strings.Repeat("a", 64) + ".com", strings.Repeat("a.", 120) + "com"} {
 		equal(t, name, withDomain(t).operate(SetDomain{Name: name, AccountKey: "key"}).Code, BadDomain)
 	}
@@ -49,14 +51,16 @@ func TestChangingTheDomain(t *testing.T) {
 	before := w.s.Domain()
 	w.operate(SetDomain{Name: "other.test", AccountKey: "second"})
 	d := w.reload().Domain()
-	equal(t, "new name", fmt.Sprint(d.Name, d.Directory, d.AccountKey, d.Certificate(testDomain).Chain), "other.testhttps://ca.testkeychain")
+	equal(t, "new name", fmt.Sprint(d.Name, d.Directory, d.AccountKey, d.Certificate(testDomain).Chain),
+		"other.testhttps://ca.testkeychain")
 	equal(t, "what others still read", before.Name, testDomain)
 
 	w.operate(SetDomain{Name: testDomain, AccountKey: "third"})
 	equal(t, "back at the first name", w.operate(BeginOrder{Name: testDomain, Server: 1, Order: 2}).Code, OrderNotDue)
 	w.operate(BeginOrder{Name: "n1." + testDomain, Server: 1, Order: 3})
 	w.operate(SetDomain{Name: testDomain, Directory: "https://next.test", AccountKey: "fourth"})
-	equal(t, "an order at the old CA", w.operate(UpdateOrder{Name: "n1." + testDomain, Order: 3, Chain: "late"}).Code, OrderEnded)
+	equal(t, "an order at the old CA",
+		w.operate(UpdateOrder{Name: "n1." + testDomain, Order: 3, Chain: "late"}).Code, OrderEnded)
 	equal(t, "new CA", w.s.Domain().AccountKey+w.s.Domain().Certificate(testDomain).Chain, "fourthchain")
 	w.issue(testDomain, 4)
 
@@ -94,7 +98,8 @@ func TestOneOrderAtATime(t *testing.T) {
 	equal(t, "validations", w.reload().Domain().Certificate(testDomain).validations[1], 0)
 }
 
-// orderer runs the orders for the shared name on a clock that jumps to the next one, with the rows loaded anew after each.
+// orderer runs the orders for the shared name on a clock that jumps to the next one, with the rows loaded
+// anew after each.
 type orderer struct {
 	*world
 	now         time.Duration
@@ -116,7 +121,8 @@ func (o *orderer) begin(c BeginOrder) time.Duration {
 	o.order++
 	ahead := c.DateMs
 	from := o.now
-	for c.Name, c.Order = testDomain, o.order; ; o.now += max(time.Second, o.s.Domain().Wait(c, int64(o.now))/2).Truncate(time.Second) {
+	for c.Name, c.Order = testDomain,
+		o.order; ; o.now += max(time.Second, o.s.Domain().Wait(c, int64(o.now))/2).Truncate(time.Second) {
 		c.DateMs = o.now.Milliseconds() + ahead
 		if o.s.Domain().Wait(c, int64(o.now)) <= 0 {
 			break
@@ -140,14 +146,16 @@ func (o *orderer) end(c UpdateOrder) {
 }
 
 func (o *orderer) succeed(life time.Duration) {
-	o.end(UpdateOrder{Chain: "chain", Key: "key", NotBeforeMs: o.now.Milliseconds(), NotAfterMs: (o.now + life).Milliseconds()})
+	o.end(UpdateOrder{Chain: "chain", Key: "key", NotBeforeMs: o.now.Milliseconds(),
+		NotAfterMs: (o.now + life).Milliseconds()})
 }
 
 const day = 24 * time.Hour
 
-// Each letter is how an order goes: s and S succeed for a minute and for 90 days, f fails its validation, a finds the CA away, h is
-// told to hold for a day, and the servers of d and z die and freeze. Before an order, c changes the addresses, u brings a server up,
-// b makes the records look bad or good, r is an operator's renew, and + puts the clock a year ahead.
+// Each letter is how an order goes: s and S succeed for a minute and for 90 days, f fails its validation, a finds the
+// CA away, h is told to hold for a day, and the servers of d and z die and freeze. Before an order, c changes the
+// addresses, u brings a server up, b makes the records look bad or good, r is an operator's renew, and + puts the clock
+// a year ahead.
 // The result lists the pause before each order.
 func TestPausesBetweenOrders(t *testing.T) {
 	for script, want := range map[string]string{
@@ -202,8 +210,8 @@ func TestPausesBetweenOrders(t *testing.T) {
 	}
 }
 
-// For two years, most orders fail or lose their server, while addresses change and operators are impatient. No hour has more than
-// five validations, and the name is never without a certificate.
+// For two years, most orders fail or lose their server, while addresses change and operators are impatient. No hour has
+// more than five validations, and the name is never without a certificate.
 func TestYearsOfOrders(t *testing.T) {
 	tier.Slow(t)
 	for seed := range uint64(8) {
@@ -211,8 +219,10 @@ func TestYearsOfOrders(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for o.now < 730*day {
 			server := 1 + random.Uint64N(3)
-			o.begin(BeginOrder{Server: server, Up: 1 + random.Uint64N(3), Down: random.Uint64N(4), Addresses: fmt.Sprint(random.IntN(2))})
-			if cert := o.s.Domain().Certificate(testDomain); cert.Chain != "" && cert.NotAfterMs < o.now.Milliseconds() {
+			o.begin(BeginOrder{Server: server, Up: 1 + random.Uint64N(3), Down: random.Uint64N(4),
+				Addresses: fmt.Sprint(random.IntN(2))})
+			if cert := o.s.Domain().Certificate(testDomain); cert.Chain != "" &&
+				cert.NotAfterMs < o.now.Milliseconds() {
 				t.Fatalf("seed %d: the certificate has ended at %v", seed, o.now)
 			}
 			how := random.IntN(12)

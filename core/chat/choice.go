@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// Choice is a small value that an account's devices share, such as a star on a conversation. Servers give it no meaning, and no erasure
-// looks into it. So it may name a message by its number, but must not hold its text.
+// Choice is a small value that an account's devices share, such as a star on a conversation. Servers give it no
+// meaning, and no erasure looks into it. So it may name a message by its number, but must not hold its text.
 type Choice struct{ Key, Value string }
 
 // The bounds of an account's choices.
@@ -31,7 +31,8 @@ const (
 )
 
 func (c Choice) wellFormed() bool {
-	return c.Key != "" && len(c.Key) <= maxChoiceKey && len(c.Value) <= maxChoiceValue && printableASCII(strings.ReplaceAll(c.Key+c.Value, " ", ""))
+	return c.Key != "" && len(c.Key) <= maxChoiceKey && len(c.Value) <= maxChoiceValue &&
+		printableASCII(strings.ReplaceAll(c.Key+c.Value, " ", ""))
 }
 
 // storedChoice is a Choice with the entry that added its key. It is never changed.
@@ -42,7 +43,8 @@ type storedChoice struct {
 
 func compareChoice(c *storedChoice, entry uint64) int { return cmp.Compare(c.entry, entry) }
 
-// SetChoice changes one choice of the caller, or with an empty Value removes it. The others stay, so devices do not overwrite each other.
+// SetChoice changes one choice of the caller, or with an empty Value removes it. The others stay, so devices do not
+// overwrite each other.
 type SetChoice struct{ Key, Value string }
 
 func (SetChoice) info() Info {
@@ -85,7 +87,8 @@ func (a *account) putChoice(entry uint64, c Choice) {
 		e.choices = without(e.choices, entry, compareChoice)
 	}
 	if c.Value != "" {
-		e.choices = insert(e.choices, &storedChoice{entry, Choice{strings.Clone(c.Key), strings.Clone(c.Value)}}, entry, compareChoice)
+		e.choices = insert(e.choices, &storedChoice{entry, Choice{strings.Clone(c.Key), strings.Clone(c.Value)}},
+			entry, compareChoice)
 	}
 }
 
@@ -99,7 +102,8 @@ func (s *State) Choices(uid UID) (list []Choice) {
 
 var choiceTable = &row.Table{
 	Name: "choice", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "entry"), row.Column{Name: "name", Kind: row.Text}, row.Column{Name: "value", Kind: row.Text}),
+	Columns: append(numberColumns("account", "entry"), row.Column{Name: "name", Kind: row.Text},
+		row.Column{Name: "value", Kind: row.Text}),
 }
 
 var choiceState = &table{

@@ -46,7 +46,8 @@ func TestColumnsDescribeWriteAndRead(t *testing.T) {
 	}
 
 	v := sampleRow{7, 1<<64 - 1, -60, true, "ops", "\xff", []byte("png"), [2]byte{'a', 'b'}}
-	written := []row.Value{row.I(7), row.I(-1), row.I(-60), row.I(1), row.S("ops"), row.S("\xff"), row.S("png"), row.S("ab")}
+	written := []row.Value{row.I(7), row.I(-1), row.I(-60), row.I(1), row.S("ops"), row.S("\xff"),
+		row.S("png"), row.S("ab")}
 	if got := v.row().Values; !slices.Equal(got, written) {
 		t.Errorf("the row is %v, want %v", got, written)
 	}
@@ -75,7 +76,8 @@ func TestWritingARowOnlyReadsTheValue(t *testing.T) {
 	equal(t, "the rows are equal", slices.Equal(own.Values, (<-other).Values), true)
 }
 
-// Rows that no account owns are loaded, salvaged and flushed like others, and stay when an account with their number goes.
+// Rows that no account owns are loaded, salvaged and flushed like others, and stay when an account with
+// their number goes.
 func TestRowSetHoldsUnownedRows(t *testing.T) {
 	var set rowSet[sampleRow]
 	samples := unownedRowSetTable(sampleTable, Continuity, func(*State) *rowSet[sampleRow] { return &set },

@@ -8,7 +8,8 @@ import (
 // Command is what a client, an operator or the leader itself asks of the chat; the set is closed.
 // EncodeCommand and DecodeCommand give it canonical bytes, and InfoOf describes it.
 //
-// A command and these methods stand in the file of its feature. Input logs store the names of the types, so those never change.
+// A command and these methods stand in the file of its feature. Input logs store the names of the types,
+// so those never change.
 type Command interface {
 	info() Info
 	// appendTo appends the bytes that follow the kind, and decode reads them. See encode.go for the forms of values.
@@ -31,12 +32,14 @@ var commands = []Command{
 	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},
 	SignIn{}, Prove{}, LinkProvider{}, Unlink{}, ApproveDevice{}, CreateSinglePassword{},
 	AddFactor{}, RemoveFactor{}, ResetFactors{},
-	SetProvider{}, MoveProvider{}, CreateRescue{}, EndProviderSession{}, SetClaimAddress{}, Refreshed{}, RefreshFailed{},
+	SetProvider{}, MoveProvider{}, CreateRescue{}, EndProviderSession{}, SetClaimAddress{},
+	Refreshed{}, RefreshFailed{},
 	DropFile{}, SetPhoto{}, LoseFiles{}, SetBucket{}, ReserveFile{}, StoreFiles{}, ExpireFiles{},
 	AddEmoji{}, RemoveEmoji{},
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},
 	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{},
-	RemoveMessage{}, ReportMessage{}, DismissReport{}, DeleteRoom{}, EraseUser{}, SetRetention{}, ExpireMessages{}, DeleteErased{}, BlankErased{},
+	RemoveMessage{}, ReportMessage{}, DismissReport{}, DeleteRoom{}, EraseUser{}, SetRetention{}, ExpireMessages{},
+	DeleteErased{}, BlankErased{},
 	AgeImports{}, ExpireImported{},
 	CreateHook{}, RevokeHook{}, CreateBot{}, SetBotToken{}, Post{}, SetBotOption{}, NoteRefusal{}, NoteDelivery{},
 	RecordImport{}, ImportAccount{}, BeginImport{}, ImportMessage{}, FinishImport{}, RecordExport{},
@@ -63,13 +66,15 @@ var byKind = func() (list [256]Command) {
 // Info is what other layers need to know of a command. They ask InfoOf instead of listing types.
 // Every command sets the first five fields: their zero values are invalid.
 type Info struct {
-	Kind  byte   // the first of its bytes. Kinds 64 to 127 are the leader's own. None is ever used again
-	Name  string // one word in lower case, for logs
-	Level uint8  // no entry of a lower feature level may hold it. A new command, or a new field, has the level that brought it
+	Kind byte   // the first of its bytes. Kinds 64 to 127 are the leader's own. None is ever used again
+	Name string // one word in lower case, for logs
+	// no entry of a lower feature level may hold it. A new command, or a new field, has the level that brought it
+	Level uint8
 	From  Senders
 	Rate  Rate
 
-	// Bytes counts the texts that may be longer than a name. They count against the server's memory while the command waits.
+	// Bytes counts the texts that may be longer than a name. They count against the server's memory while
+	// the command waits.
 	Bytes int
 	// In is the conversation that the command names. In a room it costs an event for each member, unless it is Quiet.
 	In    Where
@@ -82,15 +87,18 @@ type Info struct {
 
 	ChecksPassword bool // the leader verifies the caller's password first
 	SetsPassword   bool // the leader hashes a new one first
-	// FirstContact says that a new device may begin with the command. Token is then that device's, and the last of the bytes.
+	// FirstContact says that a new device may begin with the command. Token is then that device's, and
+	// the last of the bytes.
 	FirstContact bool
 	Token        Token
 	WhenFenced   bool // a device may give it after another one has taken over
 
-	WhenDiskIsShort bool // it passes while the disk is short of space, because it frees space, or needs little and cannot wait
+	// it passes while the disk is short of space, because it frees space, or needs little and cannot wait
+	WhenDiskIsShort bool
 	Background      bool // programs give it without being asked, so it never raises the feature level
 
-	// With NeedsActivity the leader also reads the activity of message Seq, which the command may change: see activity.go.
+	// With NeedsActivity the leader also reads the activity of message Seq, which the command may change:
+	// see activity.go.
 	NeedsActivity bool
 
 	Ways Ways // the proofs that it takes beside a password, or in its place

@@ -7,11 +7,11 @@ import (
 	"unicode/utf8"
 )
 
-// A custom emoji is a file with a use of its own, as a photo is. The file's name is the emoji's, and its owner is who added it.
-// Texts and reactions hold only :name:, so they show whichever picture has that name when they are read.
+// A custom emoji is a file with a use of its own, as a photo is. The file's name is the emoji's, and its owner is who
+// added it. Texts and reactions hold only :name:, so they show whichever picture has that name when they are read.
 //
-// Apply can neither decode a picture nor know the names of the standard emoji, which grow with Unicode. The server that takes the
-// upload checks both, and vouches for them by the file's type: see EmojiType.
+// Apply can neither decode a picture nor know the names of the standard emoji, which grow with Unicode. The server that
+// takes the upload checks both, and vouches for them by the file's type: see EmojiType.
 
 // The limits of custom emoji.
 const (
@@ -26,7 +26,8 @@ const (
 	// BadEmojiName means that the custom emoji's name is invalid.
 	// Rejected: use up to 100 bytes of lowercase letters in any script, digits, `_`, `-`, `+` and `'`.
 	BadEmojiName Code = "E_BAD_EMOJI_NAME"
-	// EmojiTaken means that an emoji with this name already exists. `Result.Label` is `standard` if it is a standard emoji.
+	// EmojiTaken means that an emoji with this name already exists. `Result.Label` is `standard` if it is
+	// a standard emoji.
 	// Rejected: choose another name, or remove the custom emoji first.
 	EmojiTaken Code = "E_EMOJI_TAKEN"
 	// NoSuchEmoji means that no custom emoji has this name.
@@ -47,8 +48,9 @@ func (f *File) EmojiMediaType() (mediaType string, forEmoji bool) {
 	return strings.CutSuffix(f.Type, emojiMark)
 }
 
-// ValidEmojiName says whether a name, without its colons, has the form of a custom emoji's. Beyond ASCII it takes every visible
-// character, because Apply knows no Unicode tables. The server that takes the upload allows only letters and digits there.
+// ValidEmojiName says whether a name, without its colons, has the form of a custom emoji's. Beyond ASCII it takes every
+// visible character, because Apply knows no Unicode tables. The server that takes the upload allows only letters and
+// digits there.
 func ValidEmojiName(name string) bool {
 	isForeign := func(r rune) bool {
 		if r >= utf8.RuneSelf {
@@ -114,7 +116,8 @@ func (c AddEmoji) audit(*Outcome) string { return "added the emoji :" + c.Name +
 type RemoveEmoji struct{ Name string }
 
 func (RemoveEmoji) info() Info {
-	return Info{Kind: 242, Name: "removeemoji", Level: Everyday, From: FromAccounts | FromOperators, Rate: Marking, WhenDiskIsShort: true}
+	return Info{Kind: 242, Name: "removeemoji", Level: Everyday, From: FromAccounts | FromOperators, Rate: Marking,
+		WhenDiskIsShort: true}
 }
 
 func (c RemoveEmoji) appendTo(b []byte) []byte { return appendText(b, c.Name) }
@@ -182,7 +185,8 @@ type EmojiSet struct{ s *State }
 // Emoji gives the custom emoji.
 func (s *State) Emoji() EmojiSet { return EmojiSet{s} }
 
-// Version is a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again, even after a restore.
+// Version is a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again, even
+// after a restore.
 func (e EmojiSet) Version() uint64 { return e.s.files.emoji.version }
 
 // After lists up to limit emoji whose names come after a name, in order.

@@ -18,7 +18,8 @@ func withEmoji(t failer) *world {
 	return w
 }
 
-// emojiUpload stores a picture of 100 bytes that a server has checked, after the changes. Without an owner it is an operator's.
+// emojiUpload stores a picture of 100 bytes that a server has checked, after the changes. Without an
+// owner it is an operator's.
 func (w *world) emojiUpload(owner, name string, changes ...func(*ReserveFile)) AddEmoji {
 	c := w.reservation("ada", name, 100)
 	c.Owner = 0
@@ -54,7 +55,9 @@ func TestAddEmojiRefusals(t *testing.T) {
 	w.refused(dev("ada"), AddEmoji{"plain", w.upload("ada", "plain", 1)}, BadFile)
 	w.refused(dev("ada"), w.emojiUpload("ada", "wide", func(c *ReserveFile) { c.Width = MaxEmojiSide + 1 }), BadFile)
 	w.refused(dev("ada"), w.emojiUpload("ada", "heavy", func(c *ReserveFile) { c.Size = MaxEmojiBytes + 1 }), BadFile)
-	for _, name := range []string{"", "Party", "a b", "a:b", "a,b", "a.b", "a\u202e", "\xff", strings.Repeat("a", MaxEmojiName+1)} {
+	for _, name := range []string{
+		"", "Party", "a b", "a:b", "a,b", "a.b", "a\u202e", "\xff", strings.Repeat("a", MaxEmojiName+1),
+	} {
 		w.refused(dev("ada"), AddEmoji{name, party.File}, BadEmojiName)
 	}
 	for _, name := range []string{"party", "+1-ish", "o'clock", "了解", strings.Repeat("a", MaxEmojiName)} {
@@ -65,7 +68,8 @@ func TestAddEmojiRefusals(t *testing.T) {
 	equal(t, "limit", w.refused(dev("bob"), w.emojiUpload("bob", "more"), Quota).Label, "cluster-emoji=5")
 }
 
-// Members add emoji unless the setting forbids it. They remove their own, and administrators and operators all. Guests only look.
+// Members add emoji unless the setting forbids it. They remove their own, and administrators and
+// operators all. Guests only look.
 func TestEmojiRights(t *testing.T) {
 	w := withEmoji(t)
 	add := w.emojiUpload("ada", "a")
@@ -158,7 +162,8 @@ func TestSoundEmojiStands(t *testing.T) {
 	w.must(dev("ada"), w.emojiUpload("ada", "a"))
 	all := w.store.all()
 	for i, gone := range all {
-		rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index, Rows: slices.Delete(slices.Clone(all), i, i+1)})
+		rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index,
+			Rows: slices.Delete(slices.Clone(all), i, i+1)})
 		stands(t, rows)
 		if files, _ := FilesOf(rows); gone.Table != fileTable && (len(files) != 1 || StoredLevel(rows) != Everyday) {
 			t.Errorf("without %s: %d files at level %d", storeKey(gone), len(files), StoredLevel(rows))

@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// The daily limit bounds what one account adds to every server's disk. Apply counts, so the count survives whatever the rows
-// survive, and the refusal is a recorded answer that no client repeats.
+// The daily limit bounds what one account adds to every server's disk. Apply counts, so the count survives whatever the
+// rows survive, and the refusal is a recorded answer that no client repeats.
 
 // DailyLimit means that the text would exceed the account's `daily-bytes` limit.
 // Rejected: wait up to 24 hours for the limit to reset, or ask for a higher limit. Clients do not retry.
@@ -18,11 +18,13 @@ const (
 	dayNs = 24 * 3600 * second
 	// rowBytes is about what a message's rows take beside its text.
 	rowBytes = 128
-	// eventBytes is about what each feed stores of a message. An abandoned device keeps that for months. A listed mention takes as much.
+	// eventBytes is about what each feed stores of a message. An abandoned device keeps that for months. A listed
+	// mention takes as much.
 	eventBytes = 10
 )
 
-// dayOfHooks is added to the uid of an account for the day that its hooks share. That one outlives the account, as they do.
+// dayOfHooks is added to the uid of an account for the day that its hooks share. That one outlives the
+// account, as they do.
 const dayOfHooks UID = 1 << 62
 
 // writingDay begins with the first text that an account writes after its last day has ended.
@@ -31,8 +33,8 @@ type writingDay struct {
 	bytes int64
 }
 
-// dailyCost is what a command counts for if it succeeds. What adds no text is free, so an account at its limit can still take
-// messages back, leave and archive. Other limits bound what these commands store.
+// dailyCost is what a command counts for if it succeeds. What adds no text is free, so an account at its limit can
+// still take messages back, leave and archive. Other limits bound what these commands store.
 func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 	if at.Level < Teams || info.Rate != Writing || s.settings.SendPerSec == 0 {
 		return 0
@@ -72,13 +74,15 @@ func (s *State) dayWith(x execution, uid UID, cost int64) (day writingDay, ok bo
 // keepDay counts a command that has succeeded.
 func (s *State) keepDay(uid UID, day writingDay, out *Outcome) {
 	if out.Result.Code == OK {
-		day.bytes += eventBytes * int64(len(out.Events)+s.reachedMembers(out)) // known only now, so the last text of a day may overdraw
+		// known only now, so the last text of a day may overdraw
+		day.bytes += eventBytes * int64(len(out.Events)+s.reachedMembers(out))
 		s.days[uid] = day
 		s.touchRow(writingDayTable, rowKey{uint64(uid)})
 	}
 }
 
-var writingDayTable = &row.Table{Name: "writing_day", Key: 1, Hot: true, Later: true, Columns: numberColumns("account", "since", "bytes")}
+var writingDayTable = &row.Table{Name: "writing_day", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("account", "since", "bytes")}
 
 var writingDayState = &table{
 	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere, // when they are loaded

@@ -19,8 +19,8 @@ type Device struct {
 	Current bool     // it is the one that asks
 }
 
-// Devices lists the devices of the account called name, the newest login first. asker is an open device, or nil for an operator.
-// An empty name means the asker's account. Fenced devices are left out: only the password lets them back in.
+// Devices lists the devices of the account called name, the newest login first. asker is an open device, or nil for an
+// operator. An empty name means the asker's account. Fenced devices are left out: only the password lets them back in.
 func (s *State) Devices(asker *DeviceID, name string, now int64) (owner string, list []Device, code Code) {
 	var caller *device
 	if asker != nil {
@@ -55,8 +55,9 @@ func (s *State) deviceOwner(caller *device, name string) (*account, Code) {
 	return a, OK
 }
 
-// EndDevices closes one device of an account, or all but the caller. Result.Discarded counts those that were logged in. A device that
-// the account does not have is no error, so the command can be repeated. The caller ends itself with Logout.
+// EndDevices closes one device of an account, or all but the caller. Result.Discarded counts those that were logged in.
+// A device that the account does not have is no error, so the command can be repeated. The caller ends itself with
+// Logout.
 type EndDevices struct {
 	Name   string   // empty: the caller's own account. Only administrators and operators may name another
 	Device DeviceID // unless All
@@ -64,7 +65,8 @@ type EndDevices struct {
 }
 
 func (EndDevices) info() Info {
-	return Info{Kind: 19, Name: "enddevices", Level: Teams, From: FromAccounts | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 19, Name: "enddevices", Level: Teams, From: FromAccounts | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c EndDevices) appendTo(b []byte) []byte {
@@ -207,7 +209,8 @@ func (e *endedDevice) row() row.Row {
 }
 
 func (s *State) loadEnded(v []row.Value) error {
-	e := endedDevice{key: rowKey{uint64(v[0].Int), uint64(v[1].Int)}, owner: UID(v[2].Int), time: v[3].Int, by: strings.Clone(v[5].Str)}
+	e := endedDevice{key: rowKey{uint64(v[0].Int), uint64(v[1].Int)}, owner: UID(v[2].Int), time: v[3].Int,
+		by: strings.Clone(v[5].Str)}
 	i, found := slices.BinarySearchFunc(s.ended, e.key, compareEnded)
 	if found || !s.byUID(e.owner).isLiving() || len(v[4].Str) != len(e.id) || len(e.by) > 2*maxLabel {
 		return fmt.Errorf("no living account %d whose device entry %d can have ended", v[2].Int, v[0].Int)

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// The lists of devices and accounts say who is online, idle and suspended. The simulator's model leaves these fields out.
+// The lists of devices and accounts say who is online, idle and suspended. The simulator's model leaves
+// these fields out.
 func TestListsShowPresenceAndSuspension(t *testing.T) {
 	w := withFiles(t)
 	for _, c := range []struct {
@@ -15,7 +16,8 @@ func TestListsShowPresenceAndSuspension(t *testing.T) {
 	}{
 		{"the signup", func() {}, "suspended false; online true, idle 0 s"},
 		{"a command in the same hour", func() { w.must(dev("cy"), Void{}) }, "suspended false; online true, idle 1 s"},
-		{"the lease", func() { w.at.Time += seenNs; w.internal(Expire{w.s.Lapsed(w.at.Time)}) }, "suspended false; online false, idle 3602 s"},
+		{"the lease", func() { w.at.Time += seenNs; w.internal(Expire{w.s.Lapsed(w.at.Time)}) },
+			"suspended false; online false, idle 3602 s"},
 		{"a later command", func() { w.must(dev("cy"), Void{}) }, "suspended false; online true, idle 0 s"},
 		{"a suspension", func() { w.operated(Suspend{"cy"}, OK) }, "suspended true"},
 		{"its end", func() { w.operated(Resume{"cy"}, OK) }, "suspended false"},
@@ -32,7 +34,9 @@ func TestListsShowPresenceAndSuspension(t *testing.T) {
 
 // For a week, a device that was away learns who has ended it. The note goes with the account.
 func TestEndedDeviceIsToldByWhom(t *testing.T) {
-	for from, want := range map[string]string{"ada": "the administrator ada", "phone": `your device "phone"`, "": "an operator"} {
+	for from, want := range map[string]string{
+		"ada": "the administrator ada", "phone": `your device "phone"`, "": "an operator",
+	} {
 		w := withFiles(t)
 		end := EndDevices{Name: "cy", Device: dev("cy")}
 		w.operated(SetRole{Name: "ada", Admin: true}, OK)

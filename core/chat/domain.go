@@ -8,16 +8,17 @@ import (
 	"parley/core/row"
 )
 
-// Domain is the name under which a cluster serves its page, with the certificates that it gets by ACME (RFC 8555). It has private
-// keys, so no query gives it to a client. It never changes: a command makes a new one, and so other goroutines may read it.
+// Domain is the name under which a cluster serves its page, with the certificates that it gets by ACME (RFC 8555). It
+// has private keys, so no query gives it to a client. It never changes: a command makes a new one, and so other
+// goroutines may read it.
 type Domain struct {
 	Name       string // that all servers share. Each also has one below it: see ServerName
 	Directory  string // the URL of the CA's directory
 	Root       string // PEM: what the CA's own TLS certificate may be signed by, besides the system's roots
 	AccountKey string
 
-	// Since is the position of the entry that set this Name, or of a later ConfirmRestore. A cluster that was restored from a
-	// backup which holds that entry has inherited the domain.
+	// Since is the position of the entry that set this Name, or of a later ConfirmRestore. A cluster that was restored
+	// from a backup which holds that entry has inherited the domain.
 	Since uint64
 
 	// Certificates has an item for each name that was ordered. Those of an earlier Name stay until they end.
@@ -27,7 +28,8 @@ type Domain struct {
 // Domain is nil if the cluster has none.
 func (s *State) Domain() *Domain { return s.domain }
 
-// Inherited says that the domain is that of a cluster whose history this one shares up to the position fork. 0: there is no such cluster.
+// Inherited says that the domain is that of a cluster whose history this one shares up to the position fork. 0: there
+// is no such cluster.
 func (d *Domain) Inherited(fork uint64) bool { return d != nil && fork != 0 && d.Since <= fork }
 
 // ServerName is the name of one server.
@@ -46,8 +48,8 @@ const (
 	NoDomain Code = "E_NO_DOMAIN"
 )
 
-// SetDomain gives the cluster a domain, changes it, or with an empty Name forgets it and all its keys. An empty Directory keeps the
-// present CA. AccountKey is taken only if the CA is new.
+// SetDomain gives the cluster a domain, changes it, or with an empty Name forgets it and all its keys. An empty
+// Directory keeps the present CA. AccountKey is taken only if the CA is new.
 type SetDomain struct{ Name, Directory, Root, AccountKey string }
 
 func (c SetDomain) info() Info {
@@ -81,8 +83,12 @@ func (c SetDomain) Check() error {
 	switch {
 	case c.Name == "":
 		return nil
-	case len(c.Name) > maxDomainName || len(labels) < 2 || slices.ContainsFunc(labels, badLabel) || strings.Trim(labels[len(labels)-1], "0123456789") == "":
-		return fmt.Errorf("the domain is %.80q, want a DNS name such as chat.example.com, without a port, a path or a wildcard", c.Name)
+	case len(c.Name) > maxDomainName || len(labels) < 2 || slices.ContainsFunc(labels, badLabel) ||
+		strings.Trim(labels[len(labels)-1], "0123456789") == "":
+		return fmt.Errorf(
+			"the domain is %.80q, want a DNS name such as chat.example.com, without a port, a path or a wildcard",
+			c.Name,
+		)
 	case len(c.Directory) > maxPEM || len(c.Root) > maxPEM || len(c.AccountKey) > maxPEM:
 		return fmt.Errorf("the CA's address and its root may have %d bytes each", maxPEM)
 	}
@@ -90,7 +96,8 @@ func (c SetDomain) Check() error {
 }
 
 func badLabel(label string) bool {
-	return label == "" || len(label) > 63 || strings.Trim(label, "-") != label || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != ""
+	return label == "" || len(label) > 63 || strings.Trim(label, "-") != label ||
+		strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != ""
 }
 
 func (c SetDomain) apply(s *State, x execution) {
@@ -102,7 +109,8 @@ func (c SetDomain) apply(s *State, x execution) {
 	case s.domain == nil && c.Directory == "":
 		s.putDomain(&Domain{Name: c.Name, Directory: LetsEncrypt, AccountKey: c.AccountKey, Since: x.at.Index})
 	case s.domain == nil:
-		s.putDomain(&Domain{Name: c.Name, Directory: c.Directory, Root: c.Root, AccountKey: c.AccountKey, Since: x.at.Index})
+		s.putDomain(&Domain{Name: c.Name, Directory: c.Directory, Root: c.Root, AccountKey: c.AccountKey,
+			Since: x.at.Index})
 	default:
 		s.putDomain(s.domain.changedBy(c, x.at.Index))
 	}
@@ -160,7 +168,8 @@ func (s *State) putDomain(next *Domain) {
 // domainTable has one row, or none.
 var domainTable = &row.Table{
 	Name: "domain", Key: 1, Hot: true, Later: true,
-	Columns: slices.Concat(numberColumns("id"), blobColumns("name", "directory", "root", "account_key"), numberColumns("since")),
+	Columns: slices.Concat(numberColumns("id"), blobColumns("name", "directory", "root", "account_key"),
+		numberColumns("since")),
 }
 
 func blobColumns(names ...string) (list []row.Column) {
@@ -181,7 +190,8 @@ func (s *State) domainRow(rowKey) (row.Row, bool) {
 	if d == nil {
 		return row.Row{}, false
 	}
-	values := []row.Value{row.I(0), row.S(d.Name), row.S(d.Directory), row.S(d.Root), row.S(d.AccountKey), row.I(int64(d.Since))}
+	values := []row.Value{row.I(0), row.S(d.Name), row.S(d.Directory), row.S(d.Root), row.S(d.AccountKey),
+		row.I(int64(d.Since))}
 	return row.Row{Table: domainTable, Values: values}, true
 }
 

@@ -8,8 +8,9 @@ import (
 	"parley/core/row"
 )
 
-// The newest text of an edited message is a row of the edit table. The message's own row has ReplacedBody then, or below level Teams the
-// first text, which the chain covers. Unsend empties both. Apply reads no rows, so what it needs of the message comes as evidence.
+// The newest text of an edited message is a row of the edit table. The message's own row has ReplacedBody then, or
+// below level Teams the first text, which the chain covers. Unsend empties both. Apply reads no rows, so what it needs
+// of the message comes as evidence.
 
 // Edit gives one's own message another text.
 type Edit struct {
@@ -56,7 +57,8 @@ func (c Unsend) apply(s *State, x execution) {
 	s.revise(x, Edit{In: c.In, Seq: c.Seq}, true)
 }
 
-// unsent is a message that has lost its text, for as long as an edit could be allowed or evidence from before could be under way.
+// unsent is a message that has lost its text, for as long as an edit could be allowed or evidence from
+// before could be under way.
 type unsent struct {
 	index uint64
 	time  int64 // when it was said; from level Teams on, when it lost its text
@@ -93,7 +95,9 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	out.Result = Result{Conversation: msg.Conversation, Seq: msg.Seq, Date: at.Date}
 
 	out.Effects = append(appendEdit(out.Effects, at, &msg),
-		row.Effect{Op: row.Insert, Row: numberRow(editLogTable, at.Index, msg.Index, uint64(msg.Conversation), msg.Seq)})
+		row.Effect{
+			Op: row.Insert, Row: numberRow(editLogTable, at.Index, msg.Index, uint64(msg.Conversation), msg.Seq),
+		})
 	if msg.Unsent() {
 		s.unsend(x, v, msg)
 	} else if at.Level >= Teams {
@@ -119,7 +123,8 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
 	edit := numberRow(editTable, uint64(msg.Conversation), msg.Seq, at.Index, msg.Index)
 	edit.Values[4].Str = msg.Body
-	return append(effects, row.Effect{Op: row.Put, Row: edit}, row.Effect{Op: row.Put, Row: editedRow(edit, msg.RemovedBy != "")})
+	return append(effects, row.Effect{Op: row.Put, Row: edit},
+		row.Effect{Op: row.Put, Row: editedRow(edit, msg.RemovedBy != "")})
 }
 
 // unsend erases the first text of a message, and what is attached to it. Its thread stays.
@@ -139,7 +144,8 @@ func (s *State) unsend(x execution, v view, msg Message) {
 	s.dropLayout(&msg, x.out)
 }
 
-// ReplacedBody stands in the row of an edited message in place of its first text. Only a reader who may not get the present text sees it.
+// ReplacedBody stands in the row of an edited message in place of its first text. Only a reader who may not get the
+// present text sees it.
 const ReplacedBody = "[This message was edited. Its earlier text is erased.]"
 
 // Replaced gives the message with ReplacedBody.
@@ -214,7 +220,8 @@ func (s *State) wasJustUnsent(message uint64) bool {
 }
 
 func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
-	e := Event{Kind: EditEvent, Index: msg.Edited, Conversation: msg.Conversation, From: msg.Seq, To: msg.Seq, Said: msg.Index}
+	e := Event{Kind: EditEvent, Index: msg.Edited, Conversation: msg.Conversation, From: msg.Seq,
+		To: msg.Seq, Said: msg.Index}
 	if v.room != nil {
 		s.touchRoom(v.room)
 		for _, m := range v.room.members {
@@ -237,9 +244,9 @@ func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
 	}
 }
 
-// FollowsEdits says whether the feed of an account may show a message with a text that is newer than its event. It may not once
-// the account has left a private room, or blocks its partner. Deleting an account ends the blocks against it, so a deleted
-// partner counts as blocked.
+// FollowsEdits says whether the feed of an account may show a message with a text that is newer than its event. It may
+// not once the account has left a private room, or blocks its partner. Deleting an account ends the blocks against it,
+// so a deleted partner counts as blocked.
 func (s *State) FollowsEdits(uid UID, msg *Message) bool {
 	a := s.byUID(uid)
 	author := s.byUID(msg.Author)
@@ -298,20 +305,24 @@ func (s *State) touchUnsent(index uint64) { s.touchRow(unsentTable, rowKey{index
 var (
 	editTable = &row.Table{
 		Name: "edit", Key: 2, Later: true,
-		Columns: append(numberColumns("conversation", "seq", "index", "message"), row.Column{Name: "body", Kind: row.Text}),
+		Columns: append(numberColumns("conversation", "seq", "index", "message"),
+			row.Column{Name: "body", Kind: row.Text}),
 	}
-	// editedTable repeats the keys of editTable. Most messages have no edit, so a reader could not tell otherwise that one is lost.
-	// For the same reason the index is negative if the message must have a row in removalTable.
-	editedTable = &row.Table{Name: "edited", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "index", "message")}
+	// editedTable repeats the keys of editTable. Most messages have no edit, so a reader could not tell otherwise that
+	// one is lost. For the same reason the index is negative if the message must have a row in removalTable.
+	editedTable = &row.Table{Name: "edited", Key: 2, Later: true,
+		Columns: numberColumns("conversation", "seq", "index", "message")}
 	// editLogTable lets the search index find what has changed since a position.
 	editLogTable = &row.Table{
 		Name: "edit_log", Key: 1, Sequential: true, Later: true,
 		Columns: numberColumns("index", "message", "conversation", "seq"),
 	}
 
-	editState    = &table{Table: editTable, forget: outlivesAccounts, learn: (*mender).learnRevision, salvage: (*mender).revisions}
-	editLogState = &table{Table: editLogTable, forget: outlivesAccounts, learn: (*mender).learnRevision, salvage: (*mender).revisions}
-	editedState  = &table{Table: editedTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the edits
+	editState = &table{Table: editTable, forget: outlivesAccounts, learn: (*mender).learnRevision,
+		salvage: (*mender).revisions}
+	editLogState = &table{Table: editLogTable, forget: outlivesAccounts, learn: (*mender).learnRevision,
+		salvage: (*mender).revisions}
+	editedState = &table{Table: editedTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the edits
 )
 
 func (m *mender) learnRevision(r row.Row) {
@@ -333,7 +344,8 @@ func (m *mender) revisions(rows []row.Row) {
 		if err != nil || m.s.threadOf(rev.Conversation) == nil || m.isSwept(rev.Conversation, rev.Seq) {
 			continue
 		}
-		if msg := m.messages[rev.Message]; msg != nil && msg.Body == lostBody && rev.Body != "" && m.mayHoldErasedAuthors() {
+		if msg := m.messages[rev.Message]; msg != nil && msg.Body == lostBody && rev.Body != "" &&
+			m.mayHoldErasedAuthors() {
 			continue // nothing says who wrote it, so it may be an erased account
 		}
 		m.s.threadOf(rev.Conversation).edited = true
@@ -376,7 +388,8 @@ func RevisionRanges(id ConversationID, from, to uint64) []row.Range {
 	return []row.Range{edits, EditedRange(edits), RemovalRange(edits)}
 }
 
-// RevisionsOf reads the rows of EditRanges, their EditedRanges and RemovalRanges, and sorts them by message. It fails if a row is missing.
+// RevisionsOf reads the rows of EditRanges, their EditedRanges and RemovalRanges, and sorts them by message. It fails
+// if a row is missing.
 func RevisionsOf(rows []row.Row) ([]Revision, error) {
 	var list, wanted, removed []Revision
 	removedBy := map[uint64]UID{}
@@ -444,12 +457,14 @@ func RevisionOf(r row.Row) (Revision, error) {
 		return Revision{Index: n(0), Message: n(1), Conversation: ConversationID(n(2)), Seq: n(3)}, nil
 	}
 	if r.Table == editedTable && fits(r, editedTable) == nil {
-		return Revision{Conversation: ConversationID(n(0)), Seq: n(1), Index: uint64(max(r.Values[2].Int, -r.Values[2].Int)), Message: n(3)}, nil
+		return Revision{Conversation: ConversationID(n(0)), Seq: n(1),
+			Index: uint64(max(r.Values[2].Int, -r.Values[2].Int)), Message: n(3)}, nil
 	}
 	if err := fits(r, editTable); err != nil {
 		return Revision{}, err
 	}
-	return Revision{Conversation: ConversationID(n(0)), Seq: n(1), Index: n(2), Message: n(3), Body: r.Values[4].Str}, nil
+	return Revision{Conversation: ConversationID(n(0)), Seq: n(1), Index: n(2), Message: n(3), Body: r.Values[4].Str},
+		nil
 }
 
 // MessageIndex is the position of the message that an event shows, 0 if it shows none.

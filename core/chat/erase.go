@@ -104,8 +104,8 @@ func (s *State) passErased(c *conversation, through uint64) {
 	}
 }
 
-// pass moves the mark up to seq, and says whether it was before that. Nothing tells which of the older own messages it passes, so it
-// passes all of them.
+// pass moves the mark up to seq, and says whether it was before that. Nothing tells which of the older own messages it
+// passes, so it passes all of them.
 func (m *readMark) pass(seq, last uint64) bool {
 	if m.read >= seq {
 		return false
@@ -138,8 +138,8 @@ func (s *State) ErasedThrough(id ConversationID) uint64 {
 // ErasedCount is how many conversations have lost their first messages.
 func (s *State) ErasedCount() int { return len(s.erasure.conversations) }
 
-// ErasedEvent stands in a feed in place of an event whose message is erased with all before it. From and To are the number of that
-// message. A server makes it when it reads the feed, and never stores it.
+// ErasedEvent stands in a feed in place of an event whose message is erased with all before it. From and To are the
+// number of that message. A server makes it when it reads the feed, and never stores it.
 const ErasedEvent = MemberEvent + 1
 
 // Erasures lists what was erased in bulk, so that whoever has copies can drop them.
@@ -163,7 +163,8 @@ func (e *Erasures) add(id ConversationID, p erasedPart) {
 	}
 }
 
-// Erasures lists what was erased after a position. Of rooms that the account may not read it names only the ids of deleted ones.
+// Erasures lists what was erased after a position. Of rooms that the account may not read it names only the ids of
+// deleted ones.
 func (s *State) Erasures(uid UID, after uint64) (list Erasures) {
 	a := s.byUID(uid)
 	for _, c := range s.erasure.conversations {
@@ -213,7 +214,8 @@ func LastErasureOf(rows []row.Row) uint64 {
 }
 
 var erasedTable = &row.Table{
-	Name: "erased_messages", Key: 1, Hot: true, Later: true, Columns: numberColumns("conversation", "through", "swept", "changed", "deleted"),
+	Name: "erased_messages", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("conversation", "through", "swept", "changed", "deleted"),
 }
 
 var erasedState = &table{
@@ -243,7 +245,8 @@ func (s *State) loadErased(v []row.Value) error {
 	p := erasedPartOf(v)
 	c := s.threadOf(id)
 	if c == nil || !s.fitsErased(c, p) {
-		return fmt.Errorf("conversation %d is not there, or cannot be erased up to %d and swept up to %d", id, p.through, p.swept)
+		return fmt.Errorf("conversation %d is not there, or cannot be erased up to %d and swept up to %d",
+			id, p.through, p.swept)
 	}
 	s.putErasedPart(c, p)
 	return nil
@@ -284,7 +287,8 @@ func (m *mender) isSwept(id ConversationID, seq uint64) bool {
 
 func (m *mender) erasedParts(rows []row.Row) {
 	for _, stored := range rows {
-		if r := m.s.roomByID(ConversationID(stored.Values[0].Int)); r != nil && !r.archived && erasedPartOf(stored.Values).deleted {
+		if r := m.s.roomByID(ConversationID(stored.Values[0].Int)); r != nil && !r.archived &&
+			erasedPartOf(stored.Values).deleted {
 			m.s.archive(r) // its own row is lost
 		}
 	}
@@ -293,7 +297,8 @@ func (m *mender) erasedParts(rows []row.Row) {
 
 // erasureTable has one row, once anything was erased.
 var erasureTable = &row.Table{
-	Name: "erasure", Key: 1, Hot: true, Later: true, Columns: numberColumns("zero", "last_entry", "walk", "conversation", "seq", "again"),
+	Name: "erasure", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("zero", "last_entry", "walk", "conversation", "seq", "again"),
 }
 
 var erasureState = &table{
@@ -321,7 +326,8 @@ func (s *State) loadErasure(v []row.Value) error {
 	return nil
 }
 
-// erasure has all conversations blanked again if the log has brought back a message, or nothing says how far that had come.
+// erasure has all conversations blanked again if the log has brought back a message, or nothing says how
+// far that had come.
 func (m *mender) erasure(rows []row.Row) {
 	s := m.s
 	salvagedAtTeams((*State).loadErasure)(m, rows)

@@ -8,18 +8,19 @@ import (
 	"parley/core/row"
 )
 
-// The messages of an erased account lie anywhere, so readers hide them by their author until the sweep has blanked their rows. They
-// keep their numbers, and the account keeps its name.
+// The messages of an erased account lie anywhere, so readers hide them by their author until the sweep has blanked
+// their rows. They keep their numbers, and the account keeps its name.
 
-// EraseUser deletes an account, unless it is deleted already, and erases its messages, reactions and files. An account does that to
-// itself with DeleteAccount.
+// EraseUser deletes an account, unless it is deleted already, and erases its messages, reactions and files. An account
+// does that to itself with DeleteAccount.
 type EraseUser struct {
 	Name string
 	UID  UID // so that a repeated command spares a namesake. State.PreviewAccount tells it
 }
 
 func (EraseUser) info() Info {
-	return Info{Kind: 38, Name: "eraseuser", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 38, Name: "eraseuser", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c EraseUser) appendTo(b []byte) []byte {
@@ -53,8 +54,9 @@ func (EraseUser) audit(out *Outcome) string {
 	return "erased the account " + out.Name
 }
 
-// ownerOf is the account whose erasure takes a message's text: its author, or the one whom the servers have reminded with it.
-// The note for a lost message has no author either, and below level Everyday it must fare as it does on older servers.
+// ownerOf is the account whose erasure takes a message's text: its author, or the one whom the servers have reminded
+// with it. The note for a lost message has no author either, and below level Everyday it must fare as it does on older
+// servers.
 func (s *State) ownerOf(msg *Message) UID {
 	if msg.Author != 0 || s.level < Everyday {
 		return msg.Author
@@ -94,7 +96,8 @@ func (s *State) eraseAccount(at Stamp, a *account, out *Outcome) {
 	out.ErasedChanged = true
 }
 
-// WithErasedAuthors gives the revisions of some messages, sorted as RevisionsOf sorts them, with one for each message whose author is erased.
+// WithErasedAuthors gives the revisions of some messages, sorted as RevisionsOf sorts them, with one for each message
+// whose author is erased.
 func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Revision {
 	if len(s.erasure.accounts) == 0 {
 		return revisions
@@ -103,7 +106,8 @@ func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Re
 	for _, r := range messages {
 		if msg, err := MessageOf(r); err == nil && s.IsErased(s.ownerOf(&msg)) {
 			at := s.erasedAt(s.ownerOf(&msg))
-			list = append(list, Revision{Index: at, Message: msg.Index, Conversation: msg.Conversation, Seq: msg.Seq, AuthorErased: true})
+			list = append(list, Revision{Index: at, Message: msg.Index, Conversation: msg.Conversation,
+				Seq: msg.Seq, AuthorErased: true})
 		}
 	}
 	list = append(list, revisions...)
@@ -127,7 +131,8 @@ func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 	return left
 }
 
-// pruned is the activity of a message as the sweep leaves it. Commands begin with that, so it makes no difference how far the sweep is.
+// pruned is the activity of a message as the sweep leaves it. Commands begin with that, so it makes no difference how
+// far the sweep is.
 func (s *State) pruned(a activity, owner UID) activity {
 	a.reactions = s.withoutErased(a.reactions)
 	if s.IsErased(owner) {
@@ -137,7 +142,8 @@ func (s *State) pruned(a activity, owner UID) activity {
 	return a
 }
 
-var erasedAccountTable = &row.Table{Name: "erased_account", Key: 1, Hot: true, Later: true, Columns: numberColumns("account", "entry")}
+var erasedAccountTable = &row.Table{Name: "erased_account", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("account", "entry")}
 
 var erasedAccountState = &table{
 	Table: erasedAccountTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded

@@ -74,7 +74,8 @@ func (s *State) threadFrom(id ConversationID) (first *conversation) {
 	if i, _ := slices.BinarySearchFunc(s.conversations, id, compareConversation); i < len(s.conversations) {
 		first = s.conversations[i]
 	}
-	if i, _ := slices.BinarySearchFunc(s.rooms.all, id, compareRoomID); i < len(s.rooms.all) && (first == nil || s.rooms.all[i].thread.id < first.id) {
+	if i, _ := slices.BinarySearchFunc(s.rooms.all, id, compareRoomID); i < len(s.rooms.all) &&
+		(first == nil || s.rooms.all[i].thread.id < first.id) {
 		first = &s.rooms.all[i].thread
 	}
 	return first
@@ -88,7 +89,8 @@ func (s *State) mayNeedBlanking(c *conversation) bool {
 	return c.edited || s.IsErased(c.members[0].uid) || s.IsErased(c.members[1].uid)
 }
 
-// BlankErased is the leader's: one step of a walk. It carries rows as the leader has read them, because Apply reads none.
+// BlankErased is the leader's: one step of a walk. It carries rows as the leader has read them, because
+// Apply reads none.
 type BlankErased struct {
 	Walk     uint64    // as in Piece
 	Done     Cursor    // zero: the walk ends
@@ -97,9 +99,10 @@ type BlankErased struct {
 
 // Blanked is a message whose text or activity a walk changes.
 type Blanked struct {
-	Message  Message // as in Evidence
-	Text     bool    // its row holds a text that has to go
-	Activity string  // as in Evidence, if that has something to lose. No entry before this one may be waiting to change it
+	Message Message // as in Evidence
+	Text    bool    // its row holds a text that has to go
+	// as in Evidence, if that has something to lose. No entry before this one may be waiting to change it
+	Activity string
 }
 
 func (BlankErased) info() Info {
@@ -121,7 +124,8 @@ func (BlankErased) decode(r *reader) Command {
 		msg, text := r.message()
 		return Blanked{*msg, text, r.text()}
 	}
-	return BlankErased{Walk: r.number(), Done: Cursor{ConversationID(r.number()), r.number()}, Messages: readList(r, 25, one)}
+	return BlankErased{Walk: r.number(), Done: Cursor{ConversationID(r.number()), r.number()},
+		Messages: readList(r, 25, one)}
 }
 
 func (c BlankErased) apply(s *State, x execution) {
@@ -152,8 +156,10 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 	}
 	if a, err := decodeActivity(b.Activity); err == nil && b.Activity != "" {
 		left := s.pruned(a, s.ownerOf(&msg))
-		stored := StoredActivity{Conversation: c.id, Seq: msg.Seq, Message: msg.Index, Bytes: string(left.appendTo(nil))}
-		out.Effects = appendDifference(append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()}), a.listRows(&msg), left.listRows(&msg))
+		stored := StoredActivity{Conversation: c.id, Seq: msg.Seq, Message: msg.Index,
+			Bytes: string(left.appendTo(nil))}
+		out.Effects = appendDifference(append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()}),
+			a.listRows(&msg), left.listRows(&msg))
 	}
 	switch {
 	case !b.Text:
@@ -172,7 +178,8 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 	}
 }
 
-// Blanking makes the step for a piece of a walk out of its messages and the rows of its SweepRanges. The step may end before the piece does.
+// Blanking makes the step for a piece of a walk out of its messages and the rows of its SweepRanges. The step may end
+// before the piece does.
 func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankErased, error) {
 	activities, others, err := ActivitiesOf(rows)
 	if err != nil {
@@ -189,9 +196,12 @@ func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankEras
 			c.Done = Cursor{p.Conversation, msg.Seq - 1}
 			break
 		}
-		b := Blanked{Text: msg.Body != "" && (s.IsErased(s.ownerOf(&msg)) || (edited[msg.Seq] && msg.Body != ReplacedBody))}
+		b := Blanked{
+			Text: msg.Body != "" && (s.IsErased(s.ownerOf(&msg)) || (edited[msg.Seq] && msg.Body != ReplacedBody)),
+		}
 		if len(activities) > 0 && activities[0].Message == msg.Index {
-			if left := s.pruned(activities[0].activity, s.ownerOf(&msg)); string(left.appendTo(nil)) != activities[0].Bytes {
+			if left := s.pruned(activities[0].activity, s.ownerOf(&msg)); string(left.appendTo(nil)) !=
+				activities[0].Bytes {
 				b.Activity = activities[0].Bytes
 			}
 			activities = activities[1:]

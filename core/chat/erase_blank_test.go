@@ -2,8 +2,8 @@ package chat
 
 import "testing"
 
-// The leader may read a message for a walk from rows that do not have its removal yet. The step then leaves no row of that removal: the
-// sweep finds it only by the edit, which the step deletes.
+// The leader may read a message for a walk from rows that do not have its removal yet. The step then leaves no row of
+// that removal: the sweep finds it only by the edit, which the step deletes.
 func TestBlankingARemovedMessage(t *testing.T) {
 	w := withFiles(t)
 	w.operated(SetRole{Name: "ada", Admin: true}, OK)
@@ -31,9 +31,12 @@ func TestLostRemovalIsNoticed(t *testing.T) {
 	equal(t, "with the row", [2]any{revisions[0].RemovedBy, err}, [2]any{w.uid("ada"), nil})
 }
 
-// An edit that was proposed before the upgrade was applied leaves the first text in its row. So a walk has to follow it.
+// An edit that was proposed before the upgrade was applied leaves the first text in its row. So a walk
+// has to follow it.
 func TestEditBehindTheUpgradeBeginsAWalk(t *testing.T) {
-	for _, cmd := range []Command{Edit{In: Where{Name: "bob"}, Seq: 1, Body: "second"}, Unsend{In: Where{Name: "bob"}, Seq: 1}} {
+	for _, cmd := range []Command{
+		Edit{In: Where{Name: "bob"}, Seq: 1, Body: "second"}, Unsend{In: Where{Name: "bob"}, Seq: 1},
+	} {
 		w := administeredAt(t, Teams-1)
 		w.send("ada", "bob", "first")
 		w.internal(Raise{Level: Teams})
@@ -60,7 +63,8 @@ func TestWalkReadsEachMessageOnce(t *testing.T) {
 	}
 }
 
-// An import can bring a third account's reaction into a direct conversation. The walk for that account must find it there.
+// An import can bring a third account's reaction into a direct conversation. The walk for that account
+// must find it there.
 func TestWalkFindsImportedReactionOfAThird(t *testing.T) {
 	w := withFiles(t)
 	ada := w.uid("ada")

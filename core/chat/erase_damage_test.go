@@ -8,7 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// All replicas take the step that the leader makes out of its own rows. If it has lost one that has a copy, it makes the same step or none.
+// All replicas take the step that the leader makes out of its own rows. If it has lost one that has a copy, it makes
+// the same step or none.
 func TestSweepWithALostRow(t *testing.T) {
 	w := withFiles(t)
 	in := Where{Name: General}
@@ -20,7 +21,9 @@ func TestSweepWithALostRow(t *testing.T) {
 	for _, walk := range []uint64{0, 1} {
 		p := Piece{Conversation: first.Conversation, From: first.Seq, To: first.Seq, Walk: walk}
 		stepWithout := func(lost *row.Table) (Command, error) {
-			rows := slices.DeleteFunc(w.store.sorted().read(w.s.SweepRanges(p)...), func(r row.Row) bool { return r.Table == lost })
+			rows := slices.DeleteFunc(w.store.sorted().read(w.s.SweepRanges(p)...), func(r row.Row) bool {
+				return r.Table == lost
+			})
 			if walk != 0 {
 				return w.s.Blanking(p, []Message{first}, rows)
 			}

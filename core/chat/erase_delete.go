@@ -34,12 +34,14 @@ func (s *State) Sweeps() (toDelete uint64, walking bool) {
 	return s.erasure.toDelete, s.erasure.walk.began != 0
 }
 
-// NextPiece gives up to n messages to sweep. Some sweep must be due. walked is the last piece of a walk that needed no step.
+// NextPiece gives up to n messages to sweep. Some sweep must be due. walked is the last piece of a walk
+// that needed no step.
 func (s *State) NextPiece(walked Piece, n uint64) Piece {
 	n = min(n, uint64(s.sizes.SweptMessages))
 	for i := 0; s.erasure.toDelete > 0; i++ {
 		if c := s.erasure.conversations[i]; c.erased.swept < c.erased.through {
-			return Piece{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through), rows: s.sizes.SweptRows}
+			return Piece{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through),
+				rows: s.sizes.SweptRows}
 		}
 	}
 	return s.nextWalked(walked, n)
@@ -50,8 +52,8 @@ func (s *State) Outdated(p Piece) bool {
 	return p.From <= s.threadOf(p.Conversation).erasedPart().swept
 }
 
-// SweepRanges asks for what a step needs beside the messages of its piece. Where two tables have a key, it asks both: if the leader has
-// lost one of the rows, the step must not leave the other replicas with an erased text.
+// SweepRanges asks for what a step needs beside the messages of its piece. Where two tables have a key, it asks both:
+// if the leader has lost one of the rows, the step must not leave the other replicas with an erased text.
 func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	c := s.threadOf(p.Conversation)
 	if c.edited {
@@ -73,13 +75,14 @@ func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	if p.Walk == 0 {
 		ranges = append(ranges,
 			row.Range{Table: runTable, Eq: int64(c.id), To: int64(p.To)},
-			row.Range{Table: referenceTable, Eq: int64(c.id), From: int64(p.referencesFrom), To: maxKey, Limit: p.references()})
+			row.Range{Table: referenceTable, Eq: int64(c.id), From: int64(p.referencesFrom), To: maxKey,
+				Limit: p.references()})
 	}
 	return ranges
 }
 
-// DeleteErased is the leader's: it deletes the rows of the erased messages From…To, which must be the first that still have theirs.
-// With To = From-1 it deletes only rows that refer to erased messages.
+// DeleteErased is the leader's: it deletes the rows of the erased messages From…To, which must be the first that still
+// have theirs. With To = From-1 it deletes only rows that refer to erased messages.
 type DeleteErased struct {
 	Conversation ConversationID
 	From, To     uint64
@@ -92,14 +95,16 @@ type RowKey struct {
 	Key   [2]uint64
 }
 
-// sweptTables are the cold tables with rows about single messages. Log entries name them by their places, so a new one comes last.
+// sweptTables are the cold tables with rows about single messages. Log entries name them by their places,
+// so a new one comes last.
 var sweptTables = []*row.Table{
 	messageTable, editTable, editedTable, editLogTable, removalTable, referenceTable,
 	activityTable, activityKeyTable, pinTable, followedTable, replyTable, runTable, mentionTable,
 	messageNoteTable, sharedMentionTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable,
 }
 
-// stepRows is about how many rows one step deletes. All replicas write them at once, and others' messages wait meanwhile.
+// stepRows is about how many rows one step deletes. All replicas write them at once, and others' messages
+// wait meanwhile.
 const stepRows = 512
 
 func (DeleteErased) info() Info {
@@ -117,7 +122,8 @@ func (c DeleteErased) appendTo(b []byte) []byte {
 
 func (DeleteErased) decode(r *reader) Command {
 	key := func() RowKey { return RowKey{r.byte(), [2]uint64{r.number(), r.number()}} }
-	return DeleteErased{Conversation: ConversationID(r.number()), From: r.number(), To: r.number(), Rows: readList(r, 3, key)}
+	return DeleteErased{Conversation: ConversationID(r.number()), From: r.number(), To: r.number(),
+		Rows: readList(r, 3, key)}
 }
 
 func (c DeleteErased) apply(s *State, x execution) {
@@ -156,8 +162,8 @@ func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Delete, Row: row.Row{Table: t, Values: v}})
 }
 
-// Deletion makes the step for a piece out of its messages and the rows of its SweepRanges. The step may end before the piece does.
-// References go first, in steps of their own if need be, because one message can have any number of them.
+// Deletion makes the step for a piece out of its messages and the rows of its SweepRanges. The step may end before the
+// piece does. References go first, in steps of their own if need be, because one message can have any number of them.
 func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error) {
 	c := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}
 	d := doomed{messages: messages}
@@ -200,8 +206,9 @@ func (p Piece) references() int {
 	return int(max(p.To+1-p.From, uint64(min(threadBlock, p.mostRows()))))
 }
 
-// SkipReferences says whether the piece must be read again before its Deletion, and then moves it on to the next references.
-// They stand in the order of their entries, so that of a late edit can lie behind any number that are about later messages.
+// SkipReferences says whether the piece must be read again before its Deletion, and then moves it on to the next
+// references. They stand in the order of their entries, so that of a late edit can lie behind any number that are about
+// later messages.
 func (p *Piece) SkipReferences(messages []Message, rows []row.Row) bool {
 	var references int
 	var lastRead, lastEdit uint64
@@ -302,10 +309,12 @@ func (d *doomed) addOthers(r row.Row) error {
 	return nil
 }
 
-// referenceTable lets a sweep find the rows about a message whose keys do not begin with its conversation. It has a row for each entry
-// that has edited a message, which leads to edit_log, or has put it on the lists of some accounts' mentions. Account 0 stands for the room's list.
+// referenceTable lets a sweep find the rows about a message whose keys do not begin with its conversation. It has a row
+// for each entry that has edited a message, which leads to edit_log, or has put it on the lists of some accounts'
+// mentions. Account 0 stands for the room's list.
 var referenceTable = &row.Table{
-	Name: "reference", Key: 2, Later: true, Columns: append(numberColumns("conversation", "entry", "message"), blobColumns("mentioned")...),
+	Name: "reference", Key: 2, Later: true,
+	Columns: append(numberColumns("conversation", "entry", "message"), blobColumns("mentioned")...),
 }
 
 var referenceState = &table{

@@ -33,10 +33,13 @@ func (s *State) PreviewRoom(w Where) (Preview, Code) {
 	return p, OK
 }
 
-// PreviewAccount is for an EraseUser by an administrator, or with 0 by an operator. A name means the last account that has or had it, so a
-// script that runs twice meets nobody else. With deleted it means the last deleted one that is not erased.
+// PreviewAccount is for an EraseUser by an administrator, or with 0 by an operator. A name means the last account that
+// has or had it, so a script that runs twice meets nobody else. With deleted it means the last deleted one that is not
+// erased.
 func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code) {
-	bearers := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool { return deleted && (a.ended == 0 || s.IsErased(a.uid)) })
+	bearers := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool {
+		return deleted && (a.ended == 0 || s.IsErased(a.uid))
+	})
 	if len(bearers) == 0 || s.IsErased(bearers[len(bearers)-1].uid) {
 		return Preview{}, NoSuchUser
 	}
@@ -53,8 +56,8 @@ func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code
 	return p, OK
 }
 
-// PreviewRetention is for a SetRetention at a cluster time; the zero Where means the cluster. The caller finds the messages that are too
-// old in the conversations that it gets, and gives them to CountExpiries.
+// PreviewRetention is for a SetRetention at a cluster time; the zero Where means the cluster. The caller finds the
+// messages that are too old in the conversations that it gets, and gives them to CountExpiries.
 func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Aging, Code) {
 	c := SetRetention{Cluster: w == Where{}, Seconds: seconds}
 	if named := s.room(w); named != nil {

@@ -26,7 +26,9 @@ func storedMessages(t failer, s *State, rows sortedRows, id ConversationID, from
 		places = append(older, places...)
 	}
 	for i, index := range places {
-		at, found := slices.BinarySearchFunc(rows[messageTable], index, func(r row.Row, index uint64) int { return int(r.Values[0].Int>>placeBits) - int(index) })
+		at, found := slices.BinarySearchFunc(rows[messageTable], index, func(r row.Row, index uint64) int {
+			return int(r.Values[0].Int>>placeBits) - int(index)
+		})
 		if !found {
 			t.Fatalf("message %d of conversation %d, of entry %d, is not there", from+uint64(i), id, index)
 		}
@@ -44,7 +46,9 @@ func (l *testLeader) expiries() (c ExpireMessages) {
 	s := l.w.s
 	rows := l.w.store.sorted()
 	for _, a := range s.Aging(l.w.at.Time) {
-		for _, msg := range slices.Backward(storedMessages(l.w.t, s, rows, a.Conversation, s.ErasedThrough(a.Conversation)+1, a.Last)) {
+		for _, msg := range slices.Backward(
+			storedMessages(l.w.t, s, rows, a.Conversation, s.ErasedThrough(a.Conversation)+1, a.Last),
+		) {
 			if msg.Time <= a.Cutoff {
 				c.Items = append(c.Items, Expiry{a.Conversation, msg.Seq, msg.Time})
 				break

@@ -9,7 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// An operator's export reads a state and the rows of the same position. It gets what a member of every conversation would.
+// An operator's export reads a state and the rows of the same position. It gets what a member of every
+// conversation would.
 
 // RecordExport only writes into the record of actions that an export begins.
 type RecordExport struct {
@@ -70,7 +71,8 @@ type ExportedConversation struct {
 func (s *State) Exportable() (e Exportable) {
 	for _, a := range s.accounts {
 		p := a.profile()
-		e.Accounts = append(e.Accounts, ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended})
+		e.Accounts = append(e.Accounts,
+			ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended})
 	}
 	for _, c := range s.conversations {
 		pair := c.uids()
@@ -104,15 +106,18 @@ func (s *State) exportedRoom(r *room) ExportedConversation {
 	return c
 }
 
-// foundersOf finds the people in the name of a group. For one who has gone, that is the last bearer of the name before the group was made.
-// But an import also brings groups of people who had left before it. So there a living account counts only if no other had its name.
+// foundersOf finds the people in the name of a group. For one who has gone, that is the last bearer of the name before
+// the group was made. But an import also brings groups of people who had left before it. So there a living account
+// counts only if no other had its name.
 func (s *State) foundersOf(r *room) (list []UID) {
 	for name := range strings.SplitSeq(r.name, ",") {
 		if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.account.name == name }); i >= 0 {
 			list = append(list, r.members[i].account.uid)
 			continue
 		}
-		earlier := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool { return a.isLabel() || uint64(a.uid) > uint64(r.thread.id) })
+		earlier := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool {
+			return a.isLabel() || uint64(a.uid) > uint64(r.thread.id)
+		})
 		if n := len(earlier); n > 1 && earlier[n-1].ended == 0 && s.imported(r.thread.id) != nil {
 			earlier = earlier[:n-1]
 		}
@@ -132,9 +137,11 @@ type ExportedMessage struct {
 	Replies   uint64
 }
 
-// ReadMessages gives the messages from…to of a conversation, which must be among those that Exportable names. fetch gives the rows of
-// all ranges, in their order.
-func (s *State) ReadMessages(id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error)) ([]ExportedMessage, error) {
+// ReadMessages gives the messages from…to of a conversation, which must be among those that Exportable names. fetch
+// gives the rows of all ranges, in their order.
+func (s *State) ReadMessages(
+	id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error),
+) ([]ExportedMessage, error) {
 	rows, err := s.messageRows(id, from, to, fetch)
 	if err != nil {
 		return nil, fmt.Errorf("read messages %d to %d of conversation %d: %w", from, to, id, err)
@@ -165,7 +172,9 @@ func (s *State) ReadMessages(id ConversationID, from, to uint64, fetch func([]ro
 	return list, nil
 }
 
-func (s *State) messageRows(id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error)) ([]row.Row, error) {
+func (s *State) messageRows(
+	id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error),
+) ([]row.Row, error) {
 	places := s.Places(id, from, to)
 	if stored := to - uint64(len(places)); stored >= from {
 		blocks, err := fetch([]row.Range{ThreadRange(id, from, stored)})
@@ -189,7 +198,9 @@ func (s *State) messageRows(id ConversationID, from, to uint64, fetch func([]row
 	return rows, err
 }
 
-func (s *State) changesOf(id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error)) ([]Revision, []StoredActivity, error) {
+func (s *State) changesOf(
+	id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error),
+) ([]Revision, []StoredActivity, error) {
 	var ranges []row.Range
 	if s.HasEdits(id) {
 		ranges = RevisionRanges(id, from, to)

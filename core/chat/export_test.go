@@ -5,15 +5,16 @@ import (
 	"testing"
 )
 
-// An export has each account with its role, and each conversation with its people and the messages that are not erased. It lacks deleted
-// rooms and unfinished imports.
+// An export has each account with its role, and each conversation with its people and the messages that are not erased.
+// It lacks deleted rooms and unfinished imports.
 func TestExportable(t *testing.T) {
 	w := withFiles(t)
 	ada := w.uid("ada")
 	bob := w.uid("bob")
 	cy := w.uid("cy")
 	room := func(name string, private bool) ConversationID {
-		return w.must(dev("bob"), ChangeRoom{Op: CreateRoom, Room: Where{Name: name}, Topic: "t", Private: private}).Conversation
+		return w.must(dev("bob"),
+			ChangeRoom{Op: CreateRoom, Room: Where{Name: name}, Topic: "t", Private: private}).Conversation
 	}
 	direct := w.send("bob", "ada", "old").Conversation
 	own := w.send("cy", "cy", "hi").Conversation
@@ -30,20 +31,25 @@ func TestExportable(t *testing.T) {
 	w.operated(SetRole{Name: "ada", Admin: true}, OK)
 	w.operated(Suspend{"bob"}, OK)
 	accounts := []ExportedAccount{
-		{UID: ada, Name: "ada", Role: AsMember, Admin: true}, {UID: bob, Name: "bob", Role: AsMember, Suspended: true}, {UID: cy, Name: "cy", Role: AsMember},
+		{UID: ada, Name: "ada", Role: AsMember, Admin: true}, {UID: bob, Name: "bob", Role: AsMember, Suspended: true},
+		{UID: cy, Name: "cy", Role: AsMember},
 	}
 	for _, a := range []ExportedAccount{
-		{Name: "guest", Role: AsGuest, DisplayName: "Zoë", Title: "cook"}, {Name: "bot", Role: AsBot}, {Name: "gone", Role: AsDeleted}, {Name: "label", Role: AsLabel},
+		{Name: "guest", Role: AsGuest, DisplayName: "Zoë", Title: "cook"}, {Name: "bot", Role: AsBot},
+		{Name: "gone", Role: AsDeleted}, {Name: "label", Role: AsLabel},
 	} {
-		a.UID = w.operated(ImportAccount{Source: a.Name, Name: a.Name, Role: a.Role, DisplayName: a.DisplayName, Title: a.Title}, OK).UID
+		a.UID = w.operated(ImportAccount{Source: a.Name, Name: a.Name, Role: a.Role, DisplayName: a.DisplayName,
+			Title: a.Title}, OK).UID
 		accounts = append(accounts, a)
 	}
-	equal(t, "the export", fmt.Sprintf("%+v", w.s.Exportable()), fmt.Sprintf("%+v", Exportable{accounts, []ExportedConversation{
+	equal(t, "the export", fmt.Sprintf("%+v",
+		w.s.Exportable()), fmt.Sprintf("%+v", Exportable{accounts, []ExportedConversation{
 		{ID: w.summary("ada", general).ID, Name: General, Members: []UID{ada, bob, cy}, First: 1},
 		{ID: direct, Private: true, Members: []UID{ada, bob}, First: 2, Last: 2},
 		{ID: own, Private: true, Members: []UID{cy}, First: 1, Last: 1},
 		{ID: group, Name: "ada,bob,cy", Group: true, Private: true, Members: []UID{ada, bob, cy}, First: 1, Last: 1},
-		{ID: ops, Name: "#ops", Topic: "t", Private: true, Members: []UID{ada, bob}, Owners: []UID{bob}, First: 1, Last: 1},
+		{ID: ops, Name: "#ops", Topic: "t", Private: true, Members: []UID{ada, bob}, Owners: []UID{bob},
+			First: 1, Last: 1},
 		{ID: old, Name: "#old", Topic: "t", Archived: true, Members: []UID{bob}, Owners: []UID{bob}, First: 1, Last: 2},
 	}}))
 }

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// A second factor is an authenticator app (RFC 6238) or a passkey. The first one comes with recovery codes. This file adds, removes
-// and lists them; factor_proof.go decides whether a code or a signature counts. The rules are in rules/factors.md.
+// A second factor is an authenticator app (RFC 6238) or a passkey. The first one comes with recovery codes. This file
+// adds, removes and lists them; factor_proof.go decides whether a code or a signature counts. The rules are in
+// rules/factors.md.
 
 // The refusals of changes to second factors.
 const (
@@ -64,7 +65,9 @@ func (n *NewFactor) wellFormed(first bool) bool {
 }
 
 func (n *NewFactor) appendTo(b []byte) []byte {
-	for _, text := range [...]string{n.Seed, n.Passkey.Credential, n.Passkey.Key, n.Passkey.Host, n.Passkey.Name, n.Recovery} {
+	for _, text := range [...]string{
+		n.Seed, n.Passkey.Credential, n.Passkey.Key, n.Passkey.Host, n.Passkey.Name, n.Recovery,
+	} {
 		b = appendText(b, text)
 	}
 	return b
@@ -74,8 +77,8 @@ func (r *reader) newFactor() NewFactor {
 	return NewFactor{r.text(), Passkey{r.text(), r.text(), r.text(), r.text()}, r.text()}
 }
 
-// factors holds the second factors of one account. An account that has this value cannot sign in with its password alone.
-// It has an app or a passkey, unless a salvage has lost them.
+// factors holds the second factors of one account. An account that has this value cannot sign in with its password
+// alone. It has an app or a passkey, unless a salvage has lost them.
 type factors struct {
 	app      authenticator // zero: there is none
 	passkeys []*storedPasskey
@@ -128,12 +131,13 @@ func (s *State) editFactors(a *account) *factors {
 	return a.extra.factors
 }
 
-// AddFactor gives the caller's account what its proof ByNewFactor brings. An app replaces the earlier one, and so do recovery codes.
-// The device needs a fresh proof.
+// AddFactor gives the caller's account what its proof ByNewFactor brings. An app replaces the earlier one, and so do
+// recovery codes. The device needs a fresh proof.
 type AddFactor struct{}
 
 func (AddFactor) info() Info {
-	return Info{Kind: 223, Name: "addfactor", Level: Upkeep, From: FromAccounts, Rate: Writing, Ways: waysOf(ByNewFactor)}
+	return Info{Kind: 223, Name: "addfactor", Level: Upkeep, From: FromAccounts, Rate: Writing,
+		Ways: waysOf(ByNewFactor)}
 }
 
 func (AddFactor) appendTo(b []byte) []byte { return b }
@@ -147,7 +151,9 @@ func (AddFactor) apply(s *State, x execution) {
 	if x.at.Time < in.freshUntil && s.refuseWay(a, in.way) == FactorNeeded { // the password is all that it has
 		unproved = OK
 	}
-	if x.out.Result.Code = cmp.Or(s.refuseFactors(a), unproved, s.refuseEnrolment(x.at, a, x.evidence.Proof)); x.out.Result.Code != OK {
+	if x.out.Result.Code = cmp.Or(
+		s.refuseFactors(a), unproved, s.refuseEnrolment(x.at, a, x.evidence.Proof),
+	); x.out.Result.Code != OK {
 		return
 	}
 	if n := x.evidence.Proof.Factor; (n.Seed != "" && a.factors().app.id != 0) || (n.Recovery != "" && a.hasFactors()) {
@@ -207,17 +213,20 @@ func (s *State) enrol(at Stamp, a *account, p *Proof) {
 }
 
 func (s *State) putPasskey(a *account, use factorUse, k Passkey) {
-	k = Passkey{strings.Clone(k.Credential), strings.Clone(k.Key), strings.Clone(k.Host), strings.Clone(cleanLabel(k.Name))}
+	k = Passkey{strings.Clone(k.Credential), strings.Clone(k.Key), strings.Clone(k.Host),
+		strings.Clone(cleanLabel(k.Name))}
 	f := a.extra.factors
 	f.passkeys = insert(f.passkeys, &storedPasskey{use, k}, use.id, comparePasskey)
 	s.passkeyOwners[k.Credential] = a
 }
 
-// RemoveFactor removes the caller's app or one of its passkeys. The recovery codes go with the last one. The device needs a fresh proof.
+// RemoveFactor removes the caller's app or one of its passkeys. The recovery codes go with the last one. The device
+// needs a fresh proof.
 type RemoveFactor struct{ ID uint64 }
 
 func (RemoveFactor) info() Info {
-	return Info{Kind: 224, Name: "removefactor", Level: Upkeep, From: FromAccounts, Rate: Writing, WhenDiskIsShort: true}
+	return Info{Kind: 224, Name: "removefactor", Level: Upkeep, From: FromAccounts, Rate: Writing,
+		WhenDiskIsShort: true}
 }
 
 func (c RemoveFactor) appendTo(b []byte) []byte { return appendNumber(b, c.ID) }
@@ -251,12 +260,13 @@ func (s *State) refuseToRemoveFactor(a *account, id uint64) Code {
 	return OK
 }
 
-// ResetFactors removes all second factors of somebody who has lost them. Password and devices stay. Result.Discarded counts the
-// factors. An administrator's device needs a fresh proof.
+// ResetFactors removes all second factors of somebody who has lost them. Password and devices stay. Result.Discarded
+// counts the factors. An administrator's device needs a fresh proof.
 type ResetFactors struct{ Name string }
 
 func (ResetFactors) info() Info {
-	return Info{Kind: 225, Name: "resetfactors", Level: Upkeep, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 225, Name: "resetfactors", Level: Upkeep, From: FromAdmins | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c ResetFactors) appendTo(b []byte) []byte { return appendText(b, c.Name) }

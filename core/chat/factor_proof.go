@@ -23,7 +23,8 @@ const (
 	// Rejected: sign in with a one-time code, recovery code or passkey. If your client does not support these, create a
 	// single-use password in the web app.
 	CodeNeeded Code = "E_CODE_NEEDED"
-	// FactorNeeded means that `second-factor` is `required`, and the account has no 2FA method or would lose its last one.
+	// FactorNeeded means that `second-factor` is `required`, and the account has no 2FA method or would
+	// lose its last one.
 	// Rejected: add an authenticator app or passkey. The web app and `parley login` prompt for this at sign-in.
 	FactorNeeded Code = "E_FACTOR_NEEDED"
 	// BadCode means that the one-time code is wrong, or the recovery code is wrong or has already been used.
@@ -38,8 +39,8 @@ const (
 	CodesLocked Code = "E_CODES_LOCKED"
 )
 
-// From the fifth wrong code on, each one doubles the wait. Somebody with the password gets fewer than 400 guesses in a year in which
-// the owner does not sign in, and each is right with a chance of 3 in a million.
+// From the fifth wrong code on, each one doubles the wait. Somebody with the password gets fewer than 400 guesses in a
+// year in which the owner does not sign in, and each is right with a chance of 3 in a million.
 const (
 	failuresBeforeLock = 5
 	firstLockNs        = 30 * second
@@ -86,7 +87,8 @@ func (s *State) refuseFactorProof(at Stamp, a *account, p *Proof) Code {
 		return CodeNeeded
 	case p.Way == ByNewFactor:
 		return cmp.Or(s.refuseFactors(a), s.refuseEnrolment(at, a, p))
-	case p.Refusal != OK || f.findRecovery(p.Data) < 0: // 80 bits need no lock, and so the owner gets in while somebody guesses
+	case p.Refusal != OK || f.findRecovery(p.Data) < 0:
+		// 80 bits need no lock, and so the owner gets in while somebody guesses
 		return BadCode
 	}
 	return OK
@@ -137,8 +139,8 @@ func (f factors) refusePasskey(at Stamp, p *Proof) Code {
 	return OK
 }
 
-// hasSpent says whether a challenge that was issued at a position is of no use any more. So strangers can ask for any number of
-// challenges, and none is stored. A position that is still to come belongs to a history that was rolled back.
+// hasSpent says whether a challenge that was issued at a position is of no use any more. So strangers can ask for any
+// number of challenges, and none is stored. A position that is still to come belongs to a history that was rolled back.
 func (f factors) hasSpent(at Stamp, issued uint64) bool {
 	return issued < f.challenged || issued >= at.Index
 }

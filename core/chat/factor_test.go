@@ -18,11 +18,13 @@ func recoveryProof(set string, i int) *Proof {
 
 // newApp was confirmed with the code of step 100.
 func newApp() *Proof {
-	return &Proof{Way: ByNewFactor, Counter: 100, Factor: NewFactor{Seed: "12345678901234567890", Recovery: recoveryHashes("first")}}
+	return &Proof{Way: ByNewFactor, Counter: 100,
+		Factor: NewFactor{Seed: "12345678901234567890", Recovery: recoveryHashes("first")}}
 }
 
 func (w *world) newPasskey(credential string) *Proof {
-	return &Proof{Way: ByNewFactor, Challenge: w.at.Index, Factor: NewFactor{Passkey: Passkey{credential, "key", "chat.test", "phone"}, Recovery: recoveryHashes("first")}}
+	return &Proof{Way: ByNewFactor, Challenge: w.at.Index,
+		Factor: NewFactor{Passkey: Passkey{credential, "key", "chat.test", "phone"}, Recovery: recoveryHashes("first")}}
 }
 
 // codeOf is ada's code of a step. That of step 0 is wrong.
@@ -83,7 +85,8 @@ func TestCodeWorksOnce(t *testing.T) {
 	w.asAda("c1", Prove{}, recoveryProof("second", 4), OK)
 }
 
-// From the fifth wrong code on the wait doubles, up to a day. Meanwhile right and wrong codes get one answer, and a recovery code works.
+// From the fifth wrong code on the wait doubles, up to a day. Meanwhile right and wrong codes get one answer, and a
+// recovery code works.
 func TestWrongCodesLock(t *testing.T) {
 	w := withApp(t)
 	for range 4 {
@@ -122,7 +125,8 @@ func TestPasskeyChallengeAndCounter(t *testing.T) {
 	w.asAda("b", AddFactor{}, newApp(), ProofNeeded)
 }
 
-// Where a factor is required, every way to a first device adds one in the same entry. Who is signed in stays, and can add one.
+// Where a factor is required, every way to a first device adds one in the same entry. Who is signed in
+// stays, and can add one.
 func TestRequiredFactor(t *testing.T) {
 	w := withProvider(t)
 	w.signup("ada")
@@ -134,7 +138,8 @@ func TestRequiredFactor(t *testing.T) {
 		from := fmt.Sprint("new", i)
 		ev := Evidence{Hash: "hash", Version: uint64(w.uid("ada")), Invite: InviteHash{byte(i)}}
 		w.shows(from, cmd, ev, FactorNeeded)
-		for _, bad := range []NewFactor{{}, {Recovery: recoveryHashes("")}, {Seed: newApp().Factor.Seed}, {Seed: "short", Recovery: recoveryHashes("")}} {
+		for _, bad := range []NewFactor{{}, {Recovery: recoveryHashes("")}, {Seed: newApp().Factor.Seed},
+			{Seed: "short", Recovery: recoveryHashes("")}} {
 			ev.Proof = &Proof{Way: ByNewFactor, Factor: bad}
 			w.shows(from, cmd, ev, BadProof)
 		}

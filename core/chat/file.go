@@ -9,16 +9,17 @@ import (
 	"unicode/utf8"
 )
 
-// A file is a row here, and bytes on the servers' disks or in a bucket. Apply never looks at the bytes: the leader says when they
-// are safe. core/replica/file-safety.md has the whole protocol.
+// A file is a row here, and bytes on the servers' disks or in a bucket. Apply never looks at the bytes: the leader says
+// when they are safe. core/replica/file-safety.md has the whole protocol.
 //
-// file_upload.go takes a file from its reservation to "stored". file_message.go gives it to a message or a profile, and says who may
-// read it. bucket.go says where files go that outgrow the disks, and file_rows.go has the tables.
+// file_upload.go takes a file from its reservation to "stored". file_message.go gives it to a message or a profile, and
+// says who may read it. bucket.go says where files go that outgrow the disks, and file_rows.go has the tables.
 
 // FileID is the log index of the entry that reserved a file.
 type FileID uint64
 
-// FileKey names the bytes of a file on disks, in buckets and in backups. The id alone would not do, because a restore uses indexes again.
+// FileKey names the bytes of a file on disks, in buckets and in backups. The id alone would not do, because a restore
+// uses indexes again.
 type FileKey struct {
 	ID  FileID
 	Sum [32]byte // SHA-256
@@ -77,7 +78,8 @@ type FileState uint8
 const (
 	FileReserved FileState = iota + 1 // on their way
 	FileStored                        // a majority of the voters has synced them, or the bucket has
-	FileLost                          // they were stored, and no copy is known. One that turns up makes the file stored again
+	// they were stored, and no copy is known. One that turns up makes the file stored again
+	FileLost
 )
 
 // The refusals about files.
@@ -101,8 +103,8 @@ const (
 
 const maxFileName = 255 // bytes
 
-// FileName makes a name fit for a file. It keeps the last part of a path, without characters that break a line or turn its direction,
-// and shortens it before the extension.
+// FileName makes a name fit for a file. It keeps the last part of a path, without characters that break a line or turn
+// its direction, and shortens it before the extension.
 func FileName(raw string) string {
 	name := strings.Map(func(r rune) rune {
 		switch {

@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// Files in messages and profiles. The text of a message ends with a line for each of its files. So clients that know no files show
-// their names, a search finds them, and the chain covers them.
+// Files in messages and profiles. The text of a message ends with a line for each of its files. So clients that know no
+// files show their names, a search finds them, and the chain covers them.
 
 // MaxFiles is how many files one message can name.
 const MaxFiles = 10
@@ -38,7 +38,8 @@ func (a *Attachments) Names() (names []string) {
 	return names
 }
 
-// Text is the body without the lines that name the message's files. An edit may have changed those: then it is the whole body.
+// Text is the body without the lines that name the message's files. An edit may have changed those: then
+// it is the whole body.
 func (m *Message) Text() string {
 	text, _ := cutFileLines(m.Body, m.Files.Names())
 	return text
@@ -142,7 +143,8 @@ func namedFiles(body string, files FileIDs, usable func(FileID) *file) (list []*
 func (s *State) removeFilesOf(message uint64, out *Outcome) {
 	for i, f := range slices.Clone(s.files.byMessage[message]) {
 		if i == 0 {
-			out.Effects = append(out.Effects, row.Effect{Op: row.Delete, Row: row.Row{Table: sharedFileTable, Values: f.listRow().Key()}})
+			out.Effects = append(out.Effects,
+				row.Effect{Op: row.Delete, Row: row.Row{Table: sharedFileTable, Values: f.listRow().Key()}})
 		}
 		s.removeFile(f, out)
 	}
@@ -181,7 +183,8 @@ func (c SetPhoto) apply(s *State, x execution) {
 	}
 }
 
-// MaxPixels is the size of the largest picture that SetPhoto takes. Parley's own clients shrink a photo before they upload it.
+// MaxPixels is the size of the largest picture that SetPhoto takes. Parley's own clients shrink a photo
+// before they upload it.
 const MaxPixels = 50_000_000
 
 func (f *File) isPicture() bool {
@@ -196,9 +199,9 @@ func (s *State) photo(a *account) FileKey {
 	return FileKey{}
 }
 
-// MayReadFile says whether an account may read a file now. The rights are those of its message, or of seeing whose photo it is.
-// Everybody may read an emoji. Until something names a file, only its uploader may. Administrators may read the files of a message
-// that is reported.
+// MayReadFile says whether an account may read a file now. The rights are those of its message, or of seeing whose
+// photo it is. Everybody may read an emoji. Until something names a file, only its uploader may. Administrators may
+// read the files of a message that is reported.
 func (s *State) MayReadFile(uid UID, id FileID) bool {
 	a := s.byUID(uid)
 	f := s.files.byID(id)

@@ -10,9 +10,11 @@ import (
 var (
 	fileTable = &row.Table{Name: "file", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(file))}
 	// sharedFileTable lists the messages of a conversation that have files.
-	sharedFileTable = &row.Table{Name: "shared_file", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "message")}
+	sharedFileTable = &row.Table{Name: "shared_file", Key: 2, Later: true,
+		Columns: numberColumns("conversation", "seq", "message")}
 
-	sharedFileState = &table{Table: sharedFileTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the files
+	// with the files
+	sharedFileState = &table{Table: sharedFileTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
 var fileState = &table{
@@ -76,7 +78,8 @@ func (s *State) loadFile(v []row.Value) error {
 	if err != nil {
 		return err
 	}
-	hasTwin := (f.use == isPhoto && s.files.photos[f.owner] != nil) || (f.use == isEmoji && s.files.emoji.named(f.Name) != nil)
+	hasTwin := (f.use == isPhoto && s.files.photos[f.owner] != nil) ||
+		(f.use == isEmoji && s.files.emoji.named(f.Name) != nil)
 	if s.files.byID(f.ID) != nil || hasTwin || !s.keeps(f) {
 		return fmt.Errorf("file %d is there twice, or belongs to no message or living account", f.ID)
 	}
@@ -105,7 +108,8 @@ func (s *State) checkFiles() error {
 		waiting += int(bit(f.use == waits))
 	}
 	if all != s.files.totals.All || waiting != len(s.files.waiting) {
-		return fmt.Errorf("files come to %v with %d waiting, counted were %v with %d", all, waiting, s.files.totals.All, len(s.files.waiting))
+		return fmt.Errorf("files come to %v with %d waiting, counted were %v with %d",
+			all, waiting, s.files.totals.All, len(s.files.waiting))
 	}
 	return nil
 }

@@ -72,7 +72,9 @@ func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 	ops := Where{Name: "#ops"}
 	id := w.upload("ada", "plan.pdf", 10)
 	readers := func() string {
-		return strings.Join(slices.DeleteFunc([]string{"ada", "bob", "cy"}, func(name string) bool { return !w.s.MayReadFile(w.uid(name), id) }), " ")
+		return strings.Join(slices.DeleteFunc([]string{"ada", "bob", "cy"}, func(name string) bool {
+			return !w.s.MayReadFile(w.uid(name), id)
+		}), " ")
 	}
 	equal(t, "before the message", readers(), "ada")
 	w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: ops, Private: true})
@@ -143,7 +145,8 @@ func TestFileLimits(t *testing.T) {
 	}
 }
 
-// A new photo replaces the old one. An account takes its photo and its waiting files with it, but not those of its messages.
+// A new photo replaces the old one. An account takes its photo and its waiting files with it, but not
+// those of its messages.
 func TestPhotoGoesWithItsAccount(t *testing.T) {
 	w := withFiles(t)
 	huge := w.reservation("bob", "huge", 1)
@@ -168,7 +171,8 @@ func TestPhotoGoesWithItsAccount(t *testing.T) {
 	equal(t, "bytes without ada", w.reload().FileTotals().All.Bytes, 1000)
 }
 
-// What a bucket has acknowledged counts only while it is the one in force. A lost file that comes back from the disks is not in it.
+// What a bucket has acknowledged counts only while it is the one in force. A lost file that comes back from the disks
+// is not in it.
 func TestBucketCountsWhileInForce(t *testing.T) {
 	w := withFiles(t)
 	set := func(url string, epoch uint64) Bucket {
@@ -201,7 +205,8 @@ func TestSoundFilesStand(t *testing.T) {
 	w.must(dev("bob"), SetPhoto{w.upload("bob", "me", 10)})
 	all := w.store.all()
 	for i, gone := range all {
-		rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index, Rows: slices.Delete(slices.Clone(all), i, i+1)})
+		rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index,
+			Rows: slices.Delete(slices.Clone(all), i, i+1)})
 		stands(t, rows)
 		files, _ := FilesOf(rows)
 		listed := slices.ContainsFunc(rows, func(r row.Row) bool { return r.Table == sharedFileTable })
@@ -213,8 +218,10 @@ func TestSoundFilesStand(t *testing.T) {
 
 func TestFileName(t *testing.T) {
 	for raw, want := range map[string]string{
-		"report 2.pdf": "report 2.pdf", "../../etc/passwd": "passwd", `C:\tmp\a.txt`: "a.txt", "..": "file", "": "file", "dir/": "file",
-		"two\r\nlines": "two  lines", "evil\u202egnp.exe": "evilgnp.exe", "\x1b[31m\"red\"": `[31m"red"`, "\xff.png": "_.png", "👩‍💻.png": "👩‍💻.png",
+		"report 2.pdf": "report 2.pdf", "../../etc/passwd": "passwd", `C:\tmp\a.txt`: "a.txt", "..": "file",
+		"": "file", "dir/": "file",
+		"two\r\nlines": "two  lines", "evil\u202egnp.exe": "evilgnp.exe", "\x1b[31m\"red\"": `[31m"red"`,
+		"\xff.png": "_.png", "👩‍💻.png": "👩‍💻.png",
 		strings.Repeat("é", 200) + ".jpeg": strings.Repeat("é", 125) + ".jpeg",
 	} {
 		equal(t, "name", FileName(raw), want)
@@ -223,7 +230,8 @@ func TestFileName(t *testing.T) {
 
 // Any name becomes one short line of text that is no path and mentions nobody, and stays as it is from then on.
 func FuzzFileName(f *testing.F) {
-	for _, seed := range []string{"a.png", " .. ", "@here\n`", strings.Repeat(" a", 200), strings.Repeat(".", 300) + "\u202e" + strings.Repeat("x", 20)} {
+	for _, seed := range []string{"a.png", " .. ", "@here\n`", strings.Repeat(" a", 200),
+		strings.Repeat(".", 300) + "\u202e" + strings.Repeat("x", 20)} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, raw string) {

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// From an upload to a stored file that waits for its message. Servers give these commands, because only they have seen the bytes.
+// From an upload to a stored file that waits for its message. Servers give these commands, because only
+// they have seen the bytes.
 
 const (
 	maxWaitingFiles   = 100       // of one account
@@ -37,7 +38,8 @@ func (l FileIDs) List() (ids []FileID) {
 	return ids
 }
 
-// ReserveFile is the leader's: it makes the row of a file that a server has received. If its Upload has a row that waits, nothing happens.
+// ReserveFile is the leader's: it makes the row of a file that a server has received. If its Upload has a row that
+// waits, nothing happens.
 type ReserveFile struct {
 	Upload
 	Type          string
@@ -65,7 +67,8 @@ func (c ReserveFile) appendTo(b []byte) []byte {
 }
 
 func (ReserveFile) decode(r *reader) Command {
-	c := ReserveFile{Upload: Upload{UID(r.number()), r.number(), unzigzag(r.number()), r.token(), r.text()}, Type: r.text()}
+	c := ReserveFile{Upload: Upload{UID(r.number()), r.number(), unzigzag(r.number()), r.token(), r.text()},
+		Type: r.text()}
 	pixels := r.number()
 	c.Width = uint32(pixels >> 32)
 	c.Height = uint32(pixels)
@@ -78,7 +81,8 @@ func (c ReserveFile) apply(s *State, x execution) {
 		return
 	}
 	f := &file{owner: c.Owner, upload: c.Key, until: expiry(x.at, c.LifeNs)}
-	f.File = File{FileID(x.at.Index), c.Sum, c.Size, strings.Clone(c.Name), strings.Clone(c.Type), c.Width, c.Height, FileReserved}
+	f.File = File{FileID(x.at.Index), c.Sum, c.Size, strings.Clone(c.Name), strings.Clone(c.Type), c.Width,
+		c.Height, FileReserved}
 	if x.out.Result = s.refuseFile(c.Owner, c.Size, nil); x.out.Result.Code == OK && !f.wellFormed() {
 		x.out.Result.Code = BadFile
 	}
@@ -110,7 +114,8 @@ func (s *State) Uploaded(u Upload) *FileRow {
 	return nil
 }
 
-// RefuseUpload says why an account cannot add a file of that size now, if it cannot. An earlier attempt with the same key does not count.
+// RefuseUpload says why an account cannot add a file of that size now, if it cannot. An earlier attempt with the same
+// key does not count.
 func (s *State) RefuseUpload(owner UID, key uint64, size int64) Result {
 	return s.refuseFile(owner, size, isAttemptOf(owner, key, size))
 }
@@ -149,8 +154,8 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 	return Result{}
 }
 
-// StoreFiles is the leader's: a majority of the voters has synced these files, or a bucket has acknowledged them. While no bucket
-// is set, the first also ends a file's move out of an earlier one.
+// StoreFiles is the leader's: a majority of the voters has synced these files, or a bucket has acknowledged them. While
+// no bucket is set, the first also ends a file's move out of an earlier one.
 type StoreFiles struct {
 	Files  FileIDs
 	Bucket uint64 // its Since; 0: the disks. If another one was set meanwhile, nothing happens
@@ -194,8 +199,9 @@ func (c StoreFiles) apply(s *State, x execution) {
 	}
 }
 
-// LoseFiles declares stored files lost, so that no change of members waits for them. Operators give it, and so does the leader when
-// no member has a copy. It deletes nothing. The result is E_NO_SUCH_FILE if one of them has no row; the others are lost all the same.
+// LoseFiles declares stored files lost, so that no change of members waits for them. Operators give it, and so does the
+// leader when no member has a copy. It deletes nothing. The result is E_NO_SUCH_FILE if one of them has no row; the
+// others are lost all the same.
 type LoseFiles struct {
 	Files  FileIDs
 	GiveUp bool // an operator knows of the loss, so it is no problem to be reported any more

@@ -12,8 +12,8 @@ import (
 	"parley/core/row"
 )
 
-// generator gives a world random commands, for the properties that need no model. It fills their fields by name and type, so it knows
-// a new command by itself. What a command must do is for sim/internal/chatmodel.
+// generator gives a world random commands, for the properties that need no model. It fills their fields by name and
+// type, so it knows a new command by itself. What a command must do is for sim/internal/chatmodel.
 type generator struct {
 	*world
 	t      *testing.T
@@ -40,7 +40,8 @@ func newGenerator(t *testing.T, draw func(int) int, erases bool) *generator {
 		s.MultiLogin = draw(2) == 0
 		s.MaxQueue = []int{20, 1000, 1000}[draw(3)]
 	})
-	g := &generator{world: w, t: t, draw: draw, leader: testLeader{w: w, draw: draw}, erases: erases, said: map[uint64]Said{}}
+	g := &generator{world: w, t: t, draw: draw, leader: testLeader{w: w, draw: draw}, erases: erases,
+		said: map[uint64]Said{}}
 	g.every = 16
 	g.edited = map[uint64]lastEdit{}
 	g.raiseToRooms()
@@ -73,9 +74,11 @@ func (g *generator) step() {
 	g.aim()
 	switch n := g.draw(100); {
 	case n < 40:
-		g.give(from, g.filled(pick[Command](g, Send{}, Send{}, Send{}, Send{}, React{}, React{}, Pin{}, Follow{}, Edit{}, MarkRead{})))
+		g.give(from, g.filled(pick[Command](g, Send{}, Send{}, Send{}, Send{}, React{}, React{}, Pin{}, Follow{},
+			Edit{}, MarkRead{})))
 	case n < 50:
-		g.give(from, g.filled(pick[Command](g, ChangeRoom{}, ChangeRoom{}, ConfigureRoom{}, CreateHook{}, ReportMessage{}, RemoveMessage{})))
+		g.give(from, g.filled(pick[Command](g, ChangeRoom{}, ChangeRoom{}, ConfigureRoom{}, CreateHook{},
+			ReportMessage{}, RemoveMessage{})))
 	case n < 54:
 		create := ChangeRoom{Op: CreateRoom, Room: Where{Name: g.roomName()}, Private: g.draw(2) == 0}
 		g.give(from, create)
@@ -96,7 +99,8 @@ func (g *generator) step() {
 	case n < 82:
 		g.later(from)
 	case n < 84:
-		g.give(from, ChangeUserGroup{Op: pick(g, CreateUserGroup, SetUserGroupMembers), Name: "oncall", People: g.text("ChangeUserGroup.People")})
+		g.give(from, ChangeUserGroup{Op: pick(g, CreateUserGroup, SetUserGroupMembers), Name: "oncall",
+			People: g.text("ChangeUserGroup.People")})
 	default:
 		if cmd := pick(g, commands...); cmd.info().From != FromLeader {
 			g.give(from, g.filled(cmd))
@@ -132,7 +136,8 @@ func (g *generator) aim() {
 	g.seq = g.in.Last - min(g.in.Last, pick[uint64](g, 0, 0, 1, 2, g.in.Last%8))
 }
 
-// give applies a command as the log would have it, unless no log can. A refusal must tell nobody, and write no cold row.
+// give applies a command as the log would have it, unless no log can. A refusal must tell nobody, and
+// write no cold row.
 func (g *generator) give(from DeviceID, cmd Command) {
 	cmd, err := DecodeCommand(EncodeCommand(cmd))
 	switch info := InfoOf(cmd); {
@@ -223,7 +228,8 @@ func (g *generator) nextOfImport() Command {
 		return g.nextOfUpdate(pick(g, all...))
 	}
 	if len(all) == 0 || all[len(all)-1].done {
-		return BeginImport{fmt.Sprint(g.at.Index), "#old", g.draw(4) > 0, pick(g, [2]UID{}, [2]UID{g.who.uid, g.anyUID()})}
+		return BeginImport{fmt.Sprint(g.at.Index), "#old", g.draw(4) > 0,
+			pick(g, [2]UID{}, [2]UID{g.who.uid, g.anyUID()})}
 	}
 	to := all[len(all)-1]
 	if g.draw(6) == 0 {
@@ -231,12 +237,15 @@ func (g *generator) nextOfImport() Command {
 			Members: []UID{g.who.uid, g.anyUID(), g.anyUID()}}
 		if i := slices.IndexFunc(g.s.rooms.all, (*room).isDeleted); i >= 0 && g.draw(2) == 0 {
 			origin := ImportOrigin{Source: "T/C", Messages: to.messages / 2}
-			return FinishRestore{finish, g.s.rooms.all[i].thread.id, 1, []uint64{1, 1 + to.messages/2, 1 + to.messages}, origin}
+			return FinishRestore{finish, g.s.rooms.all[i].thread.id, 1,
+				[]uint64{1, 1 + to.messages/2, 1 + to.messages}, origin}
 		}
 		return finish
 	}
-	msg := ImportMessage{Conversation: to.id, Seq: to.messages + 1, Author: cmp.Or(to.pair[0], g.anyUID()), Body: g.text("Body"), OpensThread: true,
-		Edited: g.draw(4) == 0, PinnedBy: pick(g, 0, g.anyUID()), Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}})}
+	msg := ImportMessage{Conversation: to.id, Seq: to.messages + 1, Author: cmp.Or(to.pair[0], g.anyUID()),
+		Body: g.text("Body"), OpensThread: true,
+		Edited: g.draw(4) == 0, PinnedBy: pick(g, 0, g.anyUID()),
+		Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}})}
 	if len(to.threads) > 0 && g.draw(3) > 0 {
 		msg.Root = to.threads[0].root.Seq
 		msg.Placement = InThread
@@ -252,10 +261,15 @@ func (g *generator) nextOfUpdate(to *imported) Command {
 		g.give(DeviceID{}, UpdateImport{})
 	}
 	u := g.s.imports.update
-	step := ImportMessage{Conversation: to.id, Seq: to.total() + 1, Author: cmp.Or(to.pair[0], g.anyUID()), Body: g.text("Body"), Note: "n",
-		Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}}), Late: LateImport{Update: u.since, Step: u.steps + 1}}
+	step := ImportMessage{Conversation: to.id, Seq: to.total() + 1, Author: cmp.Or(to.pair[0], g.anyUID()),
+		Body: g.text("Body"), Note: "n",
+		Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}}),
+		Late:      LateImport{Update: u.since, Step: u.steps + 1}}
 	rows := g.store.sorted()
-	read, err := ReadImported(to.id, []uint64{uint64(g.draw(int(step.Seq)))}, func(look func(*State)) error { look(g.s); return nil },
+	read, err := ReadImported(to.id, []uint64{uint64(g.draw(int(step.Seq)))}, func(look func(*State)) error {
+		look(g.s)
+		return nil
+	},
 		func(ranges []row.Range) (sets [][]row.Row, _ error) {
 			for _, r := range ranges {
 				found, _ := rows.fetch([]row.Range{r})
@@ -274,7 +288,8 @@ func (g *generator) nextOfUpdate(to *imported) Command {
 			step.Placement = InThread
 		}
 	}
-	return pick[Command](g, g.s.WithoutErased(step), g.s.WithoutErased(step), AdjustImport{AdjustOp(1 + g.draw(9)), to.id, g.anyUID(), g.roomName()})
+	return pick[Command](g, g.s.WithoutErased(step), g.s.WithoutErased(step),
+		AdjustImport{AdjustOp(1 + g.draw(9)), to.id, g.anyUID(), g.roomName()})
 }
 
 func (g *generator) anyUID() UID      { return pick(g, g.s.accounts...).uid }
@@ -349,7 +364,8 @@ func (g *generator) text(field string) string {
 		return pick(g, "max-added", "max-created", "max-reactions", "contact")
 	case field == "Set.Value":
 		return "9"
-	case slices.Contains([]string{"CreateBot.Name", "SetBotToken.Name", "SetBotOption.Name", "ImportAccount.Name"}, field):
+	case slices.Contains([]string{"CreateBot.Name", "SetBotToken.Name", "SetBotOption.Name", "ImportAccount.Name"},
+		field):
 		return pick(g, "robo", "ivy")
 	default:
 		return name

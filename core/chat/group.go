@@ -7,9 +7,9 @@ import (
 	"parley/core/row"
 )
 
-// A group is a conversation of three to nine people without a name of its own. It is a private room that is named after all its
-// members, "ada,bob,cy", so the same people find the same one. Its first message makes it, nobody manages it, and its members never
-// change. When one of them goes, it is archived.
+// A group is a conversation of three to nine people without a name of its own. It is a private room that is named after
+// all its members, "ada,bob,cy", so the same people find the same one. Its first message makes it, nobody manages it,
+// and its members never change. When one of them goes, it is archived.
 
 // The size of a group, with the caller.
 const (
@@ -21,7 +21,8 @@ const (
 // Rejected: send a DM to one person, or create a room for a larger group.
 const BadGroup Code = "E_BAD_GROUP"
 
-// IsGroup says whether a name is written as that of a group: names with commas between them, in any order. The caller's may be left out.
+// IsGroup says whether a name is written as that of a group: names with commas between them, in any order. The caller's
+// may be left out.
 func IsGroup(name string) bool { return !IsRoom(name) && strings.IndexByte(name, ',') >= 0 }
 
 func (r *room) isGroup() bool { return IsGroup(r.name) }
@@ -56,7 +57,9 @@ func groupName(people []*account) string {
 
 func validGroupName(name string) bool {
 	names := strings.Split(name, ",")
-	return MinGroup <= len(names) && len(names) <= MaxGroup && !slices.ContainsFunc(names, func(name string) bool { return !validName(name) })
+	return MinGroup <= len(names) && len(names) <= MaxGroup && !slices.ContainsFunc(names, func(name string) bool {
+		return !validName(name)
+	})
 }
 
 // groupView is view for a list of names. People who have said nothing yet are refused as in a direct conversation.
@@ -90,7 +93,8 @@ func (s *State) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
 	}
 }
 
-// refuseGroup checks the first message of a group. It counts as a room that the sender makes, and invites the others to.
+// refuseGroup checks the first message of a group. It counts as a room that the sender makes, and invites
+// the others to.
 func (s *State) refuseGroup(at Stamp, from *account, people []*account, c *Send) Result {
 	switch {
 	case c.ToUID != 0:
@@ -132,10 +136,13 @@ func (s *State) openGroup(at Stamp, from *account, people []*account) *room {
 	return r
 }
 
-// memberships salvages them, and archives the groups that have lost one: their names would lead some of their people nowhere.
+// memberships salvages them, and archives the groups that have lost one: their names would lead some of
+// their people nowhere.
 func (m *mender) memberships(rows []row.Row) {
 	for _, r := range rows {
 		_ = m.s.loadMembership(r.Values) // one of a room or an account that is gone goes too
 	}
-	m.s.archiveWhere(uint64(len(m.s.rooms.live)), func(r *room) bool { return r.isGroup() && len(r.members) != strings.Count(r.name, ",")+1 })
+	m.s.archiveWhere(uint64(len(m.s.rooms.live)), func(r *room) bool {
+		return r.isGroup() && len(r.members) != strings.Count(r.name, ",")+1
+	})
 }

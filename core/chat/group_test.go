@@ -44,11 +44,14 @@ func TestGroupSizes(t *testing.T) {
 
 // A first message counts as a room and as an invitation for each other person. A block stops it, but no later message.
 func TestGroupsCountAgainstLimits(t *testing.T) {
-	for _, limit := range [][2]string{{"max-rooms", "1"}, {"max-added", "3"}, {"max-added-person", "1"}, {"cluster-memberships", "9"}} {
+	for _, limit := range [][2]string{
+		{"max-rooms", "1"}, {"max-added", "3"}, {"max-added-person", "1"}, {"cluster-memberships", "9"},
+	} {
 		w := withLimits(t, limit[:]...)
 		w.signup("cy")
 		w.send("ada", "bob,eve", "hi")
-		equal(t, "limit", w.refused(dev("ada"), Send{To: "bob,cy", Body: "hi"}, TooManyRooms).Label, limit[0]+"="+limit[1])
+		equal(t, "limit", w.refused(dev("ada"), Send{To: "bob,cy", Body: "hi"}, TooManyRooms).Label,
+			limit[0]+"="+limit[1])
 		w.must(dev("bob"), Block{"ada"})
 		w.send("ada", "bob,eve", "again")
 		w.refused(dev("ada"), Send{To: "bob,cy", Body: "hi"}, NotAllowed)

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// What protects a team from its guests: rooms show them, their inviter can remove them, and their uploads have a daily limit.
-// people.go says what a guest sees.
+// What protects a team from its guests: rooms show them, their inviter can remove them, and their uploads have a daily
+// limit. people.go says what a guest sees.
 
 // setProfile keeps the counts of guests in the account's rooms.
 func (a *account) setProfile(p profile) {
@@ -35,8 +35,8 @@ func (m *membership) isGuestOf(a *account, level uint8) bool {
 	return m.account.isGuest() && !m.owner && m.inviter() == a.uid
 }
 
-// showGuests has the room's summary pushed to its members when a guest has come or gone. A public room has no notice for that, and
-// people must know it before they write.
+// showGuests has the room's summary pushed to its members when a guest has come or gone. A public room has no notice
+// for that, and people must know it before they write.
 func (r *room) showGuests(at Stamp, before int, out *Outcome) {
 	if at.Level < Upkeep || r.guests == before || out.Message != nil {
 		return
@@ -51,11 +51,12 @@ func (r *room) showGuests(at Stamp, before int, out *Outcome) {
 // dayOfUploads is added to the uid of a guest for the day of its uploads: see writingDay.
 const dayOfUploads UID = 1 << 61
 
-// maxGuestUploads is about how many files fit into a day, however small they are. Each has a row in every server's memory.
+// maxGuestUploads is about how many files fit into a day, however small they are. Each has a row in every
+// server's memory.
 const maxGuestUploads = 1000
 
-// uploadDay gives a guest's day with one more file, or refuses. The day is zero if no limit applies. A file that is removed stays
-// counted, because backups may have it by then.
+// uploadDay gives a guest's day with one more file, or refuses. The day is zero if no limit applies. A file that is
+// removed stays counted, because backups may have it by then.
 func (s *State) uploadDay(at Stamp, owner UID, size int64) (writingDay, Result) {
 	most := s.settings.GuestDailyFiles
 	if at.Level < Upkeep || most == 0 || owner == 0 || !s.IsGuest(owner) {

@@ -9,7 +9,8 @@ import (
 
 // The refusals about hooks.
 const (
-	// NoSuchHook means that the webhook does not exist, is revoked, or belongs to a room that the caller does not manage.
+	// NoSuchHook means that the webhook does not exist, is revoked, or belongs to a room that the caller
+	// does not manage.
 	// Rejected: run `parley hook list ROOM` to list the room's webhooks.
 	NoSuchHook Code = "E_NO_SUCH_HOOK"
 	// TooManyHooks means that the room or account has too many webhooks. `Result.Label` identifies the limit.
@@ -22,7 +23,8 @@ const (
 	maxOwnHooks  = 1000 // that one account has ever made: their labels stay
 )
 
-// CreateHook lets the token with this hash write into a room, under a name. The caller must manage the room. Result.UID is the hook's id.
+// CreateHook lets the token with this hash write into a room, under a name. The caller must manage the room. Result.UID
+// is the hook's id.
 type CreateHook struct {
 	Room Where
 	Name string
@@ -32,7 +34,8 @@ type CreateHook struct {
 const hookNotice = "added the webhook "
 
 func (c CreateHook) info() Info {
-	return Info{Kind: 58, Name: "createhook", Level: Teams, From: FromAccounts, Rate: Writing, In: c.Room, Bytes: len(hookNotice) + len(c.Name)}
+	return Info{Kind: 58, Name: "createhook", Level: Teams, From: FromAccounts, Rate: Writing, In: c.Room,
+		Bytes: len(hookNotice) + len(c.Name)}
 }
 
 func (c CreateHook) appendTo(b []byte) []byte {
@@ -142,8 +145,9 @@ func (s *State) managedHook(a *account, id UID) *program {
 	return nil
 }
 
-// TakeHook makes the caller the maker of a hook, so that it does not depend on the earlier one. Whoever may revoke it may, but no guest.
-// A new token lets the caller write into the room, so for a private room the caller must be a member. It writes no notice.
+// TakeHook makes the caller the maker of a hook, so that it does not depend on the earlier one. Whoever may revoke it
+// may, but no guest. A new token lets the caller write into the room, so for a private room the caller must be a
+// member. It writes no notice.
 type TakeHook struct {
 	ID   UID
 	Hash InviteHash // of a new token; zero: the token stays
@@ -196,8 +200,8 @@ func (c TakeHook) audit(out *Outcome) string {
 	return "took over the webhook " + out.Name
 }
 
-// SetHookOption changes a webhook's setting. Only BotLegacyMentions applies to webhooks. The caller must own the room or
-// be an administrator, and must not be a guest.
+// SetHookOption changes a webhook's setting. Only BotLegacyMentions applies to webhooks. The caller must own the room
+// or be an administrator, and must not be a guest.
 type SetHookOption struct {
 	ID     UID
 	Option BotOption
@@ -276,7 +280,8 @@ func (s *State) describeHook(p *program) Hook {
 	}
 }
 
-// Hooks lists those of a room, the oldest first, for an owner or an administrator. With the zero Where it lists all, for an administrator.
+// Hooks lists those of a room, the oldest first, for an owner or an administrator. With the zero Where it lists all,
+// for an administrator.
 func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
 	a := s.byUID(uid)
 	r := s.room(w)

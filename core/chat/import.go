@@ -83,11 +83,12 @@ func (RecordImport) decode(r *reader) Command { return RecordImport{r.number(), 
 func (RecordImport) apply(*State, execution) {}
 
 func (c RecordImport) audit(*Outcome) string {
-	return fmt.Sprintf("began an import of %s and %s", countOf(int64(c.Accounts), "account"), countOf(int64(c.Conversations), "conversation"))
+	return fmt.Sprintf("began an import of %s and %s",
+		countOf(int64(c.Accounts), "account"), countOf(int64(c.Conversations), "conversation"))
 }
 
-// BeginImport makes the hidden room for a conversation, unless its source has one. Result.Conversation is its id. A DeleteRoom
-// abandons it.
+// BeginImport makes the hidden room for a conversation, unless its source has one. Result.Conversation is its id. A
+// DeleteRoom abandons it.
 type BeginImport struct {
 	Source  string
 	Name    string // for administrators' lists, until it is finished. It need not be free
@@ -105,7 +106,8 @@ func (c BeginImport) appendTo(b []byte) []byte {
 }
 
 func (BeginImport) decode(r *reader) Command {
-	return BeginImport{Source: r.text(), Name: r.text(), Private: r.flag(), Pair: [2]UID{UID(r.number()), UID(r.number())}}
+	return BeginImport{Source: r.text(), Name: r.text(), Private: r.flag(),
+		Pair: [2]UID{UID(r.number()), UID(r.number())}}
 }
 
 func (c BeginImport) apply(s *State, x execution) {
@@ -121,7 +123,8 @@ func (c BeginImport) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchUser
 	default:
 		name := strings.Clone(c.Name)
-		r := &room{thread: conversation{id: ConversationID(x.at.Index)}, name: name, key: fold(name), private: c.Private || direct, archived: true}
+		r := &room{thread: conversation{id: ConversationID(x.at.Index)}, name: name, key: fold(name),
+			private: c.Private || direct, archived: true}
 		s.addRoom(r)
 		s.touchRoom(r)
 		s.addImported(&imported{id: r.thread.id, source: strings.Clone(c.Source), pair: pairOf(c.Pair[0], c.Pair[1])})
@@ -215,7 +218,8 @@ func (s *State) loadImported(v []row.Value) error {
 	validPair := c.pair == [2]UID{} || s.canTalk(c.pair[:]...)
 	hidden := isClosedRoom && r.thread.last == c.messages && validPair
 	if s.threadOf(c.id) == nil || (!c.done && !hidden) || s.imports.conversationOf[c.source] != nil {
-		return fmt.Errorf("no conversation %d with %d imported messages, or its source %q has another", c.id, c.messages, c.source)
+		return fmt.Errorf("no conversation %d with %d imported messages, or its source %q has another",
+			c.id, c.messages, c.source)
 	}
 	s.addImported(c)
 	return nil

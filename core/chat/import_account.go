@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// ImportAccount makes an account without a password, unless its source has one. Result.UID is the account. Its holder claims it with
-// a reset link.
+// ImportAccount makes an account without a password, unless its source has one. Result.UID is the account. Its holder
+// claims it with a reset link.
 type ImportAccount struct {
 	Source      string
 	Name        string
@@ -124,7 +124,8 @@ func (s *State) addImportedAccount(a importedAccount) {
 }
 
 var importedAccountTable = &row.Table{
-	Name: "imported_account", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("entry", "account"), row.Column{Name: "source", Kind: row.Text}),
+	Name: "imported_account", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("entry", "account"), row.Column{Name: "source", Kind: row.Text}),
 }
 
 var importedAccountState = &table{
@@ -137,7 +138,9 @@ var importedAccountState = &table{
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		i, _ := slices.BinarySearchFunc(s.imports.accounts, key[0], func(a importedAccount, entry uint64) int { return cmp.Compare(a.entry, entry) })
+		i, _ := slices.BinarySearchFunc(s.imports.accounts, key[0], func(a importedAccount, entry uint64) int {
+			return cmp.Compare(a.entry, entry)
+		})
 		return s.imports.accounts[i].row(), true
 	},
 }

@@ -6,8 +6,9 @@ import (
 	"parley/core/row"
 )
 
-// SetClaimAddress lets whoever has this verified address at the provider claim an imported account. The address is kept until the
-// account is claimed or deleted, and an empty one removes it. Nothing happens to an account that somebody holds.
+// SetClaimAddress lets whoever has this verified address at the provider claim an imported account. The address is kept
+// until the account is claimed or deleted, and an empty one removes it. Nothing happens to an account that somebody
+// holds.
 type SetClaimAddress struct {
 	Account UID
 	Address string
@@ -62,7 +63,8 @@ func (s *State) claimedBy(address string) (a *account) {
 }
 
 var claimAddressTable = &row.Table{
-	Name: "claim_address", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("account"), blobColumns("address")...),
+	Name: "claim_address", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("account"), blobColumns("address")...),
 }
 
 var claimAddressState = rowSetTable(claimAddressTable, func(s *State) *rowSet[claimAddress] { return &s.addresses },

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// AdjustImport makes an imported room follow a later export. It leaves no notice. If that is so already, nothing happens.
+// AdjustImport makes an imported room follow a later export. It leaves no notice. If that is so already,
+// nothing happens.
 type AdjustImport struct {
 	Op   AdjustOp
 	Room ConversationID
@@ -150,8 +151,8 @@ func (s *State) HiddenFrom(uid UID) []ConversationID {
 	return list
 }
 
-// RematchImport lets a source stand for a living account, in place of the one that an import has made for it. That one must be
-// unclaimed, or a person who had left and is not erased. What it has written stays its own.
+// RematchImport lets a source stand for a living account, in place of the one that an import has made for it. That one
+// must be unclaimed, or a person who had left and is not erased. What it has written stays its own.
 type RematchImport struct {
 	Source string
 	UID    UID

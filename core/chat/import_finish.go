@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// FinishImport shows an imported conversation to its members. They have read all of it, and get no event. If it is finished already,
-// nothing happens.
+// FinishImport shows an imported conversation to its members. They have read all of it, and get no event. If it is
+// finished already, nothing happens.
 //
-// With a Name it becomes a room. Without, it becomes the direct conversation of its pair, or else the group of Members. If that one is
-// there already, the answer is E_NAME_TAKEN, as for a name. Only a #general without messages gives way.
+// With a Name it becomes a room. Without, it becomes the direct conversation of its pair, or else the group of Members.
+// If that one is there already, the answer is E_NAME_TAKEN, as for a name. Only a #general without messages gives way.
 type FinishImport struct {
 	Conversation ConversationID
 	Name         string
@@ -164,7 +164,8 @@ func (s *State) showRoom(r *room, name string, archived bool, members []*account
 	}
 }
 
-// finishDirect moves the messages out of their room. Rows of messages name only their conversation, so they stay as they are.
+// finishDirect moves the messages out of their room. Rows of messages name only their conversation, so
+// they stay as they are.
 func (s *State) finishDirect(r *room, pair [2]UID, out *Outcome) Code {
 	if s.pairs[pair] != nil {
 		return NameTaken

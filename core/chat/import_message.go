@@ -9,12 +9,14 @@ import (
 	"parley/core/row"
 )
 
-// ImportMessage is the leader's, for an operator: it adds message Seq to a conversation that is being imported. If that one is there
-// already, nothing happens. If it is not the next, the answer is E_RETRY. It makes no event and mentions nobody.
+// ImportMessage is the leader's, for an operator: it adds message Seq to a conversation that is being imported. If that
+// one is there already, nothing happens. If it is not the next, the answer is E_RETRY. It makes no event and mentions
+// nobody.
 type ImportMessage struct {
 	Conversation ConversationID
 	Seq          uint64
-	Mark         string // its id in the export. That of the last message is kept, so an importer can tell whether it has the same export
+	// its id in the export. That of the last message is kept, so an importer can tell whether it has the same export
+	Mark string
 
 	Author UID // 0: the system
 	Date   int64
@@ -23,7 +25,8 @@ type ImportMessage struct {
 	Edited bool
 	Quote  uint64 // the message that it quotes
 
-	Root        uint64 // of the thread that it is a reply in. That message came with OpensThread, and no reply since with EndsThread
+	// of the thread that it is a reply in. That message came with OpensThread, and no reply since with EndsThread
+	Root        uint64
 	Placement   Placement
 	OpensThread bool
 	EndsThread  bool
@@ -34,7 +37,8 @@ type ImportMessage struct {
 
 	// These need level Upkeep.
 	Note string // the importer's own: see import_note.go
-	Time int64  // of a message from a backup: the cluster time from which its age counts. It must not fall within a conversation
+	// of a message from a backup: the cluster time from which its age counts. It must not fall within a conversation
+	Time int64
 	Late LateImport
 }
 
@@ -59,7 +63,8 @@ const (
 	maxOpenThreads = 100_000 // of one conversation
 )
 
-// ValidImportedEmoji says whether a text is one emoji, or the name of a custom one between colons. That need not exist here.
+// ValidImportedEmoji says whether a text is one emoji, or the name of a custom one between colons. That
+// need not exist here.
 func ValidImportedEmoji(emoji string) bool {
 	name := strings.TrimSuffix(strings.TrimPrefix(emoji, ":"), ":")
 	betweenColons := name != "" && len(name) == len(emoji)-2
@@ -111,7 +116,8 @@ func appendImportedReactions(b []byte, list []ImportedReaction) []byte {
 func (ImportMessage) decode(r *reader) Command {
 	c := ImportMessage{
 		Conversation: ConversationID(r.number()), Seq: r.number(), Mark: r.text(),
-		Author: UID(r.number()), Date: unzigzag(r.number()), Body: r.text(), Notice: r.flag(), Edited: r.flag(), Quote: r.number(),
+		Author: UID(r.number()), Date: unzigzag(r.number()), Body: r.text(), Notice: r.flag(),
+		Edited: r.flag(), Quote: r.number(),
 		Root: r.number(), Placement: Placement(r.byte()), OpensThread: r.flag(), EndsThread: r.flag(),
 		Reactions: importedReactions(r.reactions()), PinnedBy: UID(r.number()), Files: FileIDs(r.text()),
 	}
@@ -139,12 +145,12 @@ func (s *State) HasImported(id ConversationID, seq uint64) bool {
 	return c != nil && 1 <= seq && seq <= c.messages
 }
 
-// ImportWaits says that messages cannot be imported now. A walk carries activities as the leader has read them, and would undo a reply
-// that came in between.
+// ImportWaits says that messages cannot be imported now. A walk carries activities as the leader has read them, and
+// would undo a reply that came in between.
 func (s *State) ImportWaits() bool { return s.erasure.walk.began != 0 }
 
-// WithoutErased gives a message without what must not be stored: an erased account may have more in an export. A server asks this before
-// the message enters the log.
+// WithoutErased gives a message without what must not be stored: an erased account may have more in an export. A server
+// asks this before the message enters the log.
 func (s *State) WithoutErased(c ImportMessage) ImportMessage {
 	if c.Late.Update != 0 {
 		return s.stepWithoutErased(c)
@@ -194,14 +200,16 @@ func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 	s.outdateUpdate(to.id, 0)
 	x.at.Time = c.timeAt(x.at.Time)
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.roomByID(to.id).thread}
-	s.post(x.at, s.roomByID(to.id), v.viewer, Message{Notice: c.Notice, Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, x.out)
+	s.post(x.at, s.roomByID(to.id), v.viewer,
+		Message{Notice: c.Notice, Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, x.out)
 	msg := x.out.Message
 	to.messages = c.Seq
 	to.mark = strings.Clone(c.Mark)
 	s.touchImported(to.id)
 	s.completeImported(x, v, &c, files, attached)
 	if c.OpensThread {
-		t := &openThread{Message{Index: msg.Index, Conversation: to.id, Seq: c.Seq, Author: c.Author}, bytesOf(x.out.Activity)}
+		t := &openThread{Message{Index: msg.Index, Conversation: to.id, Seq: c.Seq, Author: c.Author},
+			bytesOf(x.out.Activity)}
 		to.threads = append(to.threads, t)
 		s.touchOpenThread(t)
 	}
@@ -217,7 +225,8 @@ func (s *State) completeImported(x execution, v view, c *ImportMessage, files []
 	if c.Note != "" {
 		keepMessageNote(msg, msg.Index, c.Note, x.out)
 	}
-	if c.Edited || (c.Body == "" && !s.IsErased(c.Author)) { // the message's row has the same text, so the search index needs no log of it
+	// the message's row has the same text, so the search index needs no log of it
+	if c.Edited || (c.Body == "" && !s.IsErased(c.Author)) {
 		x.out.Effects = appendEdit(x.out.Effects, x.at, msg)
 		v.thread.edited = true
 	}
@@ -231,7 +240,8 @@ func (s *State) completeImported(x execution, v view, c *ImportMessage, files []
 func (s *State) refuseImported(to *imported, c *ImportMessage, hasRoot bool) Code {
 	direct := to.pair != [2]UID{}
 	switch reply := c.Root != 0; {
-	case len(c.Mark) > maxSource || !validText(c.Mark) || len(c.Note) > maxMessageNote, !c.Placement.Known(), reply != (c.Placement != InConversation),
+	case len(c.Mark) > maxSource || !validText(c.Mark) || len(c.Note) > maxMessageNote, !c.Placement.Known(),
+		reply != (c.Placement != InConversation),
 		reply && (c.Quote != 0 || c.OpensThread || c.Notice), direct && c.Notice:
 		return BadImport
 	case c.Author != 0 && s.byUID(c.Author) == nil:
@@ -271,7 +281,8 @@ func (s *State) importedActivity(c *ImportMessage) (a activity, code Code) {
 	return s.pruned(a, c.Author), OK
 }
 
-// importReply counts the message that was just imported for its thread. With the last one, those who wrote there follow it, and have read it.
+// importReply counts the message that was just imported for its thread. With the last one, those who wrote there follow
+// it, and have read it.
 func (s *State) importReply(x execution, v view, t *openThread, last bool) {
 	msg := x.out.Message
 	root := s.subjectIn(v, Evidence{Message: &t.root, Activity: t.activity})
@@ -297,8 +308,8 @@ func bytesOf(a *StoredActivity) string {
 	return a.Bytes
 }
 
-// openThread is one whose replies are not all imported yet. It has what a reply would get as evidence, so that no reply waits for a read.
-// An update keeps other activities in the same way: see holdActivity.
+// openThread is one whose replies are not all imported yet. It has what a reply would get as evidence, so that no reply
+// waits for a read. An update keeps other activities in the same way: see holdActivity.
 type openThread struct {
 	root     Message // its position, conversation, number and author
 	activity string  // as in the root's row
@@ -355,10 +366,12 @@ func (t *openThread) row() row.Row {
 }
 
 func (s *State) loadOpenThread(v []row.Value) error {
-	root := Message{Conversation: ConversationID(v[0].Int), Seq: uint64(v[1].Int), Index: uint64(v[2].Int), Author: UID(v[3].Int)}
+	root := Message{Conversation: ConversationID(v[0].Int), Seq: uint64(v[1].Int), Index: uint64(v[2].Int),
+		Author: UID(v[3].Int)}
 	c := s.imported(root.Conversation)
 	if _, err := decodeActivity(v[4].Str); err != nil || c == nil || root.Seq == 0 || root.Seq > s.threadOf(c.id).last {
-		return fmt.Errorf("no import of conversation %d that can have a thread at message %d", root.Conversation, root.Seq)
+		return fmt.Errorf("no import of conversation %d that can have a thread at message %d",
+			root.Conversation, root.Seq)
 	}
 	c.threads = append(c.threads, &openThread{root, strings.Clone(v[4].Str)})
 	return nil

@@ -8,19 +8,21 @@ import (
 	"parley/core/row"
 )
 
-// An importer has no memory of its own. It leaves notes of what an export has said, so that it can tell later what has changed in the
-// other chat, and what here. Apply does not read them. They outlive erasure, so they must hold no text of a message.
+// An importer has no memory of its own. It leaves notes of what an export has said, so that it can tell later what has
+// changed in the other chat, and what here. Apply does not read them. They outlive erasure, so they must hold no text
+// of a message.
 
 const (
 	maxMessageNote = 32 << 10
 	maxImportNote  = 512 << 10
 
-	// deletedRoomNote begins the key under which the state itself notes that an imported room was deleted. Its source follows.
+	// deletedRoomNote begins the key under which the state itself notes that an imported room was
+	// deleted. Its source follows.
 	deletedRoomNote = "deleted "
 )
 
-// UserGroupNote, followed by the source of an imported user group, is the key of a NoteImport. The note is the group's UserGroupID
-// in decimal digits, and ImportedNumbers finds the group by it.
+// UserGroupNote, followed by the source of an imported user group, is the key of a NoteImport. The note is the group's
+// UserGroupID in decimal digits, and ImportedNumbers finds the group by it.
 const UserGroupNote = "usergroup "
 
 // NoteImport keeps a note under a key, in place of the one before.
@@ -67,20 +69,24 @@ func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
 // rememberDeleted lets importers know that people have deleted a room. An unfinished one is only given up.
 func (s *State) rememberDeleted(at Stamp, r *room) {
 	if c := s.imported(r.thread.id); c != nil && c.done && at.Level >= Upkeep {
-		s.touchRow(importNoteTable, rowKey{s.putImportNote(at.Index, NoteImport{Key: deletedRoomNote + c.source}).entry})
+		s.touchRow(importNoteTable,
+			rowKey{s.putImportNote(at.Index, NoteImport{Key: deletedRoomNote + c.source}).entry})
 	}
 }
 
 var importNoteTable = &row.Table{
 	Name: "import_note", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("entry"), row.Column{Name: "name", Kind: row.Text}, row.Column{Name: "note", Kind: row.Text}),
+	Columns: append(numberColumns("entry"), row.Column{Name: "name", Kind: row.Text},
+		row.Column{Name: "note", Kind: row.Text}),
 }
 
 var importNoteState = &table{
 	Table: importNoteTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
 	loadRow: (*State).loadImportNote, salvage: salvagedAt(Upkeep, (*State).loadImportNote),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return lookup(s.imports.notes, key[0], func(n *importNote, entry uint64) int { return cmp.Compare(n.entry, entry) }).row(), true
+		return lookup(s.imports.notes, key[0], func(n *importNote, entry uint64) int {
+			return cmp.Compare(n.entry, entry)
+		}).row(), true
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, n := range s.imports.notes {
@@ -106,7 +112,8 @@ func (s *State) loadImportNote(v []row.Value) error {
 
 // messageNoteTable has ImportMessage.Note and ImportBasis.Written. Most messages need no row.
 var messageNoteTable = &row.Table{
-	Name: "imported_message", Key: 2, Later: true, Columns: append(numberColumns("conversation", "seq", "message", "written"), blobColumns("note")...),
+	Name: "imported_message", Key: 2, Later: true,
+	Columns: append(numberColumns("conversation", "seq", "message", "written"), blobColumns("note")...),
 }
 
 var messageNoteState = &table{

@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// An importer reads back what imports have brought, from a server that goes on applying entries. It gets nothing that people have
-// written here.
+// An importer reads back what imports have brought, from a server that goes on applying entries. It gets nothing that
+// people have written here.
 
 // ImportedMessage is an imported message as it is now.
 type ImportedMessage struct {
@@ -25,9 +25,12 @@ type ImportedMessage struct {
 	Touched   bool // its activity has changed since the first import
 }
 
-// ReadImported gives the messages with some rising ordinals, without those that retention has erased. look calls its argument with the
-// state, and fetch reads the store. It fails if the store lacks rows that the state knows of: try again when it has caught up.
-func ReadImported(id ConversationID, ordinals []uint64, look func(func(*State)) error, fetch func([]row.Range) ([][]row.Row, error)) ([]ImportedMessage, error) {
+// ReadImported gives the messages with some rising ordinals, without those that retention has erased. look calls its
+// argument with the state, and fetch reads the store. It fails if the store lacks rows that the state knows of: try
+// again when it has caught up.
+func ReadImported(
+	id ConversationID, ordinals []uint64, look func(func(*State)) error, fetch func([]row.Range) ([][]row.Row, error),
+) ([]ImportedMessage, error) {
 	r := importReader{id: id}
 	if err := look(func(s *State) { r.plan(s, ordinals) }); err != nil || len(r.list) == 0 {
 		return nil, err
@@ -77,7 +80,8 @@ func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (mes
 		if span.first <= r.stored {
 			blocks = append(blocks, ThreadRange(r.id, span.first, min(span.last, r.stored)))
 		}
-		others = append(append(others, RevisionRanges(r.id, span.first, span.last)...), messageNoteRange(r.id, span.first, span.last))
+		others = append(append(others, RevisionRanges(r.id, span.first, span.last)...),
+			messageNoteRange(r.id, span.first, span.last))
 		others = append(others, ActivityRanges(r.id, span.first, span.last)...)
 	}
 	sets, err := fetch(blocks)
@@ -126,7 +130,8 @@ func (r *importReader) read(fetch func([]row.Range) ([][]row.Row, error)) error 
 
 func (r *importReader) takeChanges(bySeq map[uint64]*ImportedMessage, rows []row.Row) error {
 	if slices.ContainsFunc(rows, func(stored row.Row) bool { return bySeq[keyOf(stored)[1]] == nil }) {
-		return fmt.Errorf("one of the messages %d to %d is not in its place", r.spans[0].first, r.spans[len(r.spans)-1].last)
+		return fmt.Errorf("one of the messages %d to %d is not in its place",
+			r.spans[0].first, r.spans[len(r.spans)-1].last)
 	}
 	activities, rows, err := ActivitiesOf(rows)
 	if err != nil {

@@ -19,7 +19,8 @@ type FinishRestore struct {
 	Former ConversationID // the deleted room
 	Backup uint64         // the backup's position
 
-	// First has the first number that each of Finish.Members may read. If it is empty, a private room shares its history.
+	// First has the first number that each of Finish.Members may read. If it is empty, a private room
+	// shares its history.
 	First []uint64
 	// Origin, if it has a Source, lets later exports continue the room, unless another has that source by now.
 	Origin ImportOrigin
@@ -245,9 +246,11 @@ func (s *State) loadRestoredRoom(v []row.Value) error {
 	return nil
 }
 
-// restoredMemberTable has membership.earlier. It repeats joined, so that a salvage cannot give it to a later membership.
+// restoredMemberTable has membership.earlier. It repeats joined, so that a salvage cannot give it to a
+// later membership.
 var restoredMemberTable = &row.Table{
-	Name: "restored_member", Key: 2, Hot: true, Later: true, Columns: numberColumns("room", "account", "joined", "earlier"),
+	Name: "restored_member", Key: 2, Hot: true, Later: true,
+	Columns: numberColumns("room", "account", "joined", "earlier"),
 }
 
 var restoredMemberState = &table{

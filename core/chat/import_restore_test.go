@@ -10,7 +10,8 @@ func (w *world) copyOf(former ConversationID, private bool) FinishRestore {
 	w.operated(DeleteRoom{former, "#plans"}, OK)
 	msg := ImportMessage{Author: w.uid("ada"), Body: "old"}
 	id := w.importing(BeginImport{Source: fmt.Sprint(w.at.Index), Name: "#plans", Private: private}, msg, msg, msg)
-	return FinishRestore{Finish: FinishImport{Conversation: id, Name: "#plans", Members: []UID{w.uid("ada"), w.uid("bob")}}, Former: former}
+	return FinishRestore{Finish: FinishImport{Conversation: id, Name: "#plans",
+		Members: []UID{w.uid("ada"), w.uid("bob")}}, Former: former}
 }
 
 // Each member of a restored room reads from where it did, until it leaves. Nobody who is suspended returns.

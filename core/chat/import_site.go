@@ -84,7 +84,8 @@ func (s *State) ImportSite() ImportSite {
 	general := s.room(Where{Name: General})
 	site := ImportSite{
 		Living: s.Accounts("", len(s.byKey)), EmptyGeneral: general != nil && general.thread.last == 0,
-		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(), MaxMembers: s.limit(limitMembers),
+		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(),
+		MaxMembers: s.limit(limitMembers),
 	}
 	for _, known := range s.imports.accounts {
 		a := s.byUID(known.uid)
@@ -92,8 +93,9 @@ func (s *State) ImportSite() ImportSite {
 		if made := s.byUID(UID(known.entry)); made != nil && made != a {
 			former = made
 		}
-		site.Accounts = append(site.Accounts, ImportedAccount{known.source, a.uid, a.name, a.importRole(), known.entry != uint64(a.uid), s.isUnclaimed(a),
-			s.IsErased(a.uid), s.mayRematch(known), former.uid, former.name})
+		site.Accounts = append(site.Accounts,
+			ImportedAccount{known.source, a.uid, a.name, a.importRole(), known.entry != uint64(a.uid), s.isUnclaimed(a),
+				s.IsErased(a.uid), s.mayRematch(known), former.uid, former.name})
 	}
 	for _, n := range s.imports.notes {
 		if source, deleted := strings.CutPrefix(n.Key, deletedRoomNote); deleted {
@@ -104,7 +106,8 @@ func (s *State) ImportSite() ImportSite {
 	}
 	for _, c := range s.imports.conversations {
 		r := s.roomByID(c.id) // nil if it has become a direct conversation
-		site.Conversations = append(site.Conversations, ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
+		site.Conversations = append(site.Conversations,
+			ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
 		site.States = append(site.States, s.importedState(c))
 	}
 	for _, r := range s.rooms.live {
@@ -128,7 +131,8 @@ func (s *State) ImportSite() ImportSite {
 
 func (s *State) importedState(c *imported) ImportedState {
 	t := s.threadOf(c.id)
-	state := ImportedState{Total: c.total(), Expired: c.countThrough(t.erasedPart().through), Newest: c.newest, Used: t.last > c.total(), Pair: c.pair}
+	state := ImportedState{Total: c.total(), Expired: c.countThrough(t.erasedPart().through), Newest: c.newest,
+		Used: t.last > c.total(), Pair: c.pair}
 	if r := s.roomByID(c.id); r != nil {
 		state.Topic = r.topic
 		state.Archived = r.archived
@@ -155,7 +159,8 @@ func (s *State) ImportedNames(ids map[string]bool) map[string]string {
 	return names
 }
 
-// ImportedNumbers gives the UID, ConversationID or UserGroupID under which each of these ids was imported. It checks no rights.
+// ImportedNumbers gives the UID, ConversationID or UserGroupID under which each of these ids was
+// imported. It checks no rights.
 func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
 	numbers := map[string]uint64{}
 	for _, a := range s.imports.accounts {
@@ -175,7 +180,8 @@ func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
 	return numbers
 }
 
-// addBySourceID keeps v under the id in a source such as "workspace/id", if that id is wanted. The first import of an id counts.
+// addBySourceID keeps v under the id in a source such as "workspace/id", if that id is wanted. The first
+// import of an id counts.
 func addBySourceID[T any](found map[string]T, wanted map[string]bool, source string, v T) {
 	_, id, _ := strings.Cut(source, "/")
 	id, _, _ = strings.Cut(id, "/")

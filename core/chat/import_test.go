@@ -49,7 +49,8 @@ func (w *world) exportedText(id ConversationID) string {
 			has  bool
 			text any
 		}{
-			{m.Edited != 0, "edited"}, {m.Program, "program"}, {m.ReplyTo != 0, fmt.Sprint("to ", m.ReplyTo)}, {m.Replies != 0, fmt.Sprint(m.Replies, " replies")},
+			{m.Edited != 0, "edited"}, {m.Program, "program"}, {m.ReplyTo != 0, fmt.Sprint("to ", m.ReplyTo)},
+			{m.Replies != 0, fmt.Sprint(m.Replies, " replies")},
 			{m.Reactions != nil, m.Reactions}, {m.PinnedBy != 0, "pinned"}, {m.Files != nil, m.Files.Names()},
 		} {
 			if more.has {
@@ -74,18 +75,23 @@ func TestImportedRoomAppearsWhole(t *testing.T) {
 	file := FileIDsOf(FileID(w.at.Index))
 	w.internal(StoreFiles{Files: file, LifeNs: 3600 * second})
 	id := w.importing(BeginImport{Source: "C1", Name: "#ops"},
-		ImportMessage{Author: gone, Date: 1, Body: "@bob hi", OpensThread: true, Reactions: []ImportedReaction{{":party:", []UID{ada, gone, ada}}}, PinnedBy: ada},
+		ImportMessage{Author: gone, Date: 1, Body: "@bob hi", OpensThread: true,
+			Reactions: []ImportedReaction{{":party:", []UID{ada, gone, ada}}}, PinnedBy: ada},
 		ImportMessage{Author: label, Date: 2, Body: "built", Edited: true},
 		ImportMessage{Author: ada, Date: 3, Body: WithFiles("", "a.png"), Files: file, Root: 1, Placement: InThread},
 		ImportMessage{Date: 4})
 	w.s = w.reload()
-	w.operated(ImportMessage{Conversation: id, Seq: 5, Author: bob, Date: 5, Body: "ok", Root: 1, Placement: InBoth, EndsThread: true}, OK)
+	w.operated(ImportMessage{Conversation: id, Seq: 5, Author: bob, Date: 5, Body: "ok", Root: 1, Placement: InBoth,
+		EndsThread: true}, OK)
 	w.operated(SetRole{Name: "cy", Admin: true}, OK)
-	for _, cmd := range []Command{Pin{In: Where{ID: id}, Seq: 1}, ConfigureRoom{Op: UnarchiveRoom, Room: Where{ID: id}}} {
+	for _, cmd := range []Command{
+		Pin{In: Where{ID: id}, Seq: 1}, ConfigureRoom{Op: UnarchiveRoom, Room: Where{ID: id}},
+	} {
 		w.refused(dev("cy"), cmd, NoSuchRoom)
 	}
 
-	w.operated(FinishImport{Conversation: id, Name: "#ops", Topic: "on call", Members: []UID{bob, gone, ada}, Owners: []UID{ada}}, OK)
+	w.operated(FinishImport{Conversation: id, Name: "#ops", Topic: "on call", Members: []UID{bob, gone, ada},
+		Owners: []UID{ada}}, OK)
 	equal(t, "events and who is told", fmt.Sprint(w.out.Events, w.out.Joined), fmt.Sprint("[] ", []UID{ada, bob}))
 	equal(t, "messages", w.exportedText(id), fmt.Sprintf(`ada (deleted) at 1: "@bob hi", 2 replies, [{:party: [%d %d]}], pinned
 github (bot) at 2: "built", edited, program
@@ -159,7 +165,8 @@ func TestImportGivesWayToWhatIsThere(t *testing.T) {
 				equal(t, "unread", w.summary("bob", Where{ID: c.finish.Conversation}).Unread, 1)
 			}
 		}
-		w.operated(FinishImport{Conversation: c.finish.Conversation, Name: fmt.Sprint("#own-", i), Members: []UID{ada, bob}}, OK)
+		w.operated(FinishImport{Conversation: c.finish.Conversation, Name: fmt.Sprint("#own-", i),
+			Members: []UID{ada, bob}}, OK)
 		equal(t, "the first that a member reads", w.summary("bob", Where{ID: c.finish.Conversation}).First, 1)
 		w.s = w.reload().Clone()
 	}
@@ -194,7 +201,8 @@ func TestExportedGroupHasNoNamesake(t *testing.T) {
 	bob := w.uid("bob")
 	cy := w.uid("cy")
 	gone := w.operated(ImportAccount{Source: "U1", Name: "ada", Role: AsDeleted}, OK).UID
-	id := w.importing(BeginImport{Source: "G1", Name: "#hidden", Private: true}, ImportMessage{Author: gone, Body: "old"})
+	id := w.importing(BeginImport{Source: "G1", Name: "#hidden", Private: true},
+		ImportMessage{Author: gone, Body: "old"})
 	w.operated(FinishImport{Conversation: id, Members: []UID{gone, bob, cy}}, OK)
 	w.send("bob", "ada,cy", "new")
 	w.must(dev("ada"), LeaveRooms{InvitedBy: "bob"})
@@ -209,7 +217,8 @@ func TestExportedGroupHasNoNamesake(t *testing.T) {
 func TestImportRefusesWhatDoesNotFit(t *testing.T) {
 	w := withFiles(t)
 	ada := w.uid("ada")
-	id := w.importing(BeginImport{Source: "D1", Name: "#dm", Pair: [2]UID{ada, w.uid("bob")}}, ImportMessage{Author: ada, Body: "no root"})
+	id := w.importing(BeginImport{Source: "D1", Name: "#dm", Pair: [2]UID{ada, w.uid("bob")}},
+		ImportMessage{Author: ada, Body: "no root"})
 	before := w.s.Hash()
 	for _, c := range []struct {
 		msg  ImportMessage
@@ -224,7 +233,8 @@ func TestImportRefusesWhatDoesNotFit(t *testing.T) {
 		{ImportMessage{Author: ada, Body: "\xff"}, BadText},
 		{ImportMessage{Author: ada, Body: strings.Repeat("a", 20_000)}, TooLarge},
 		{ImportMessage{Author: ada, Body: "a", Reactions: []ImportedReaction{{"party", []UID{ada}}}}, BadEmoji},
-		{ImportMessage{Author: ada, Body: "a", Reactions: []ImportedReaction{{"👍", slices.Repeat([]UID{ada}, 5001)}}}, TooManyReactions},
+		{ImportMessage{Author: ada, Body: "a", Reactions: []ImportedReaction{{"👍", slices.Repeat([]UID{ada}, 5001)}}},
+			TooManyReactions},
 		{ImportMessage{Author: ada, Body: WithFiles("", "a"), Files: FileIDsOf(3)}, NoSuchFile},
 	} {
 		c.msg.Conversation = id
@@ -242,9 +252,11 @@ func TestImportAfterErasure(t *testing.T) {
 	ada := w.uid("ada")
 	bob := w.uid("bob")
 	liked := []ImportedReaction{{"👍", []UID{bob}}}
-	id := w.importing(BeginImport{Source: "C1", Name: "#ops"}, ImportMessage{Author: ada, Body: "root", OpensThread: true, Reactions: liked})
+	id := w.importing(BeginImport{Source: "C1", Name: "#ops"},
+		ImportMessage{Author: ada, Body: "root", OpensThread: true, Reactions: liked})
 	w.operated(EraseUser{"bob", bob}, OK)
-	reply := ImportMessage{Conversation: id, Seq: 2, Author: bob, Body: "secret", Edited: true, Root: 1, Placement: InThread}
+	reply := ImportMessage{Conversation: id, Seq: 2, Author: bob, Body: "secret", Edited: true,
+		Root: 1, Placement: InThread}
 	w.operated(reply, Retry)
 	(&testLeader{w: w, draw: func(n int) int { return n - 1 }}).finish(func() {})
 	equal(t, "the open thread keeps the reaction", strings.Contains(fmt.Sprint(w.store.all()), "👍"), false)

@@ -73,8 +73,8 @@ func (s *State) updated(id ConversationID) *imported {
 	return s.imported(id)
 }
 
-// outdateUpdate ends the open update if message seq is an imported one, so that the importer reads it again. With seq 0, the whole
-// conversation has changed.
+// outdateUpdate ends the open update if message seq is an imported one, so that the importer reads it again. With seq
+// 0, the whole conversation has changed.
 func (s *State) outdateUpdate(id ConversationID, seq uint64) {
 	if c := s.updated(id); c != nil && (seq == 0 || c.has(seq)) {
 		s.endUpdate()
@@ -106,15 +106,15 @@ func (s *State) releaseActivity(c *imported, seq uint64) {
 	}
 }
 
-// LateImport makes an ImportMessage a step of an update. Its Seq, Root and Quote are then ordinals: they count only the imported
-// messages of the conversation, so the importer knows them in advance. OpensThread says that later steps may name the message, and
-// EndsThread that none will name its root.
+// LateImport makes an ImportMessage a step of an update. Its Seq, Root and Quote are then ordinals: they count only the
+// imported messages of the conversation, so the importer knows them in advance. OpensThread says that later steps may
+// name the message, and EndsThread that none will name its root.
 type LateImport struct {
 	Update uint64 // from UpdateImport. If that has ended, the answer is E_RETRY
 	Step   uint64 // 1, 2, 3, … One that is applied already does nothing
 
-	// Amends says that message Seq is there. It gets the Note, the Reactions, and the Body and the pin unless they are empty. Files,
-	// unless empty, lists the files that it has together with new ones.
+	// Amends says that message Seq is there. It gets the Note, the Reactions, and the Body and the pin unless they are
+	// empty. Files, unless empty, lists the files that it has together with new ones.
 	Amends    bool
 	Withdrawn []ImportedReaction
 	Unpins    bool
@@ -169,7 +169,8 @@ func (s *State) HasApplied(c *ImportMessage) bool {
 	return c.Late.Update == s.imports.update.since && c.Late.Step <= s.imports.update.steps
 }
 
-// stepWithoutErased is WithoutErased for a step. One that is outdated may have a text that somebody has just taken back.
+// stepWithoutErased is WithoutErased for a step. One that is outdated may have a text that somebody has
+// just taken back.
 func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 	basis := &c.Late.Basis
 	outdated := c.Late.Update != s.imports.update.since
@@ -250,7 +251,8 @@ func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 		return code
 	}
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: t, room: s.roomByID(to.id)}
-	s.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.numberOf(c.Root + c.Quote), Placement: c.Placement})
+	s.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.numberOf(c.Root + c.Quote),
+		Placement: c.Placement})
 	msg := x.out.Message
 	s.countLate(to, msg)
 	s.dropReadAlerts(c.Author, to.id) // writing much moves the mark
@@ -305,8 +307,9 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 	}
 }
 
-// followLate lets the author of a late reply follow its thread. The root's author follows from the first reply on, and in a hidden room
-// all repliers do. Nobody is made to follow again. Followers who have read all other replies have read this one.
+// followLate lets the author of a late reply follow its thread. The root's author follows from the first reply on, and
+// in a hidden room all repliers do. Nobody is made to follow again. Followers who have read all other replies have read
+// this one.
 func (s *State) followLate(root *subject, msg *Message, hidden bool) {
 	authors := []reply{{author: msg.Author}}
 	if hidden || root.replies == 0 {
@@ -318,7 +321,9 @@ func (s *State) followLate(root *subject, msg *Message, hidden bool) {
 		}
 	}
 	for i, f := range root.followers {
-		if !f.stopped && !slices.ContainsFunc(root.recent, func(r reply) bool { return r.seq > f.read && r.author != f.uid }) {
+		if !f.stopped && !slices.ContainsFunc(root.recent, func(r reply) bool {
+			return r.seq > f.read && r.author != f.uid
+		}) {
 			root.followers[i].read = msg.Seq
 		}
 	}
@@ -391,7 +396,8 @@ func (s *State) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code
 		}
 		list = append(list, f)
 	}
-	if len(list) > MaxFiles || (ids != "" && slices.ContainsFunc(has, func(f *file) bool { return !slices.Contains(list, f) })) {
+	if len(list) > MaxFiles ||
+		(ids != "" && slices.ContainsFunc(has, func(f *file) bool { return !slices.Contains(list, f) })) {
 		return nil, BadFile
 	}
 	return list, OK
@@ -517,7 +523,8 @@ func (s *State) loadContinued(v []row.Value) error {
 }
 
 // updateTable has one row while an update is open.
-var updateTable = &row.Table{Name: "import_update", Key: 1, Hot: true, Later: true, Columns: numberColumns("zero", "since", "steps")}
+var updateTable = &row.Table{Name: "import_update", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("zero", "since", "steps")}
 
 var updateState = &table{
 	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded

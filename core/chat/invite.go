@@ -14,8 +14,9 @@ type InviteHash [32]byte
 // ID is how people name an invite. Nobody can sign up with it, or with the whole hash.
 func (h InviteHash) ID() string { return fmt.Sprintf("%x", h[:4]) }
 
-// CreateInvite lets Uses people sign up with the code that has this hash, for LifeNs of cluster time. With Admin they become
-// administrators, with Guest guests. If the caller has an invite with this hash already, that one stays as it is.
+// CreateInvite lets Uses people sign up with the code that has this hash, for LifeNs of cluster time. With Admin they
+// become administrators, with Guest guests. If the caller has an invite with this hash already, that one stays as it
+// is.
 type CreateInvite struct {
 	Hash   InviteHash
 	Uses   uint64
@@ -25,7 +26,8 @@ type CreateInvite struct {
 }
 
 func (c CreateInvite) info() Info {
-	return Info{Kind: 10, Name: "createinvite", Level: roleLevel(c.Guest), From: FromAdmins | FromOperators, Rate: Unlimited}
+	return Info{Kind: 10, Name: "createinvite", Level: roleLevel(c.Guest),
+		From: FromAdmins | FromOperators, Rate: Unlimited}
 }
 
 func (c CreateInvite) appendTo(b []byte) []byte {
@@ -34,7 +36,8 @@ func (c CreateInvite) appendTo(b []byte) []byte {
 }
 
 func (CreateInvite) decode(r *reader) Command {
-	return CreateInvite{Hash: InviteHash(r.token()), Uses: r.number(), LifeNs: unzigzag(r.number()), Admin: r.flag(), Guest: r.later(1) != 0}
+	return CreateInvite{Hash: InviteHash(r.token()), Uses: r.number(), LifeNs: unzigzag(r.number()), Admin: r.flag(),
+		Guest: r.later(1) != 0}
 }
 
 func (c CreateInvite) apply(s *State, x execution) {
@@ -42,14 +45,16 @@ func (c CreateInvite) apply(s *State, x execution) {
 }
 
 func (c CreateInvite) audit(*Outcome) string {
-	return fmt.Sprintf("made an invite: role %s, uses %d, good for %v", roleName(c.Admin, c.Guest), c.Uses, time.Duration(c.LifeNs))
+	return fmt.Sprintf("made an invite: role %s, uses %d, good for %v",
+		roleName(c.Admin, c.Guest), c.Uses, time.Duration(c.LifeNs))
 }
 
 // RevokeInvite ends an invite, whoever made it. It does nothing if there is none with this hash, so it can be repeated.
 type RevokeInvite struct{ Hash InviteHash }
 
 func (RevokeInvite) info() Info {
-	return Info{Kind: 43, Name: "revokeinvite", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 43, Name: "revokeinvite", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c RevokeInvite) appendTo(b []byte) []byte { return append(b, c.Hash[:]...) }
@@ -107,7 +112,8 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 	switch {
 	case s.settings.ClosedRegistration:
 		return RegistrationClosed
-	case c.Hash == InviteHash{}, c.Uses < 1, c.Uses > MaxInviteUses, c.LifeNs < 1, c.LifeNs > MaxInviteLifeNs, c.Admin && c.Guest,
+	case c.Hash == InviteHash{}, c.Uses < 1, c.Uses > MaxInviteUses, c.LifeNs < 1, c.LifeNs > MaxInviteLifeNs,
+		c.Admin && c.Guest,
 		i >= 0 && s.invites[i].by != by:
 		return BadInvite
 	case i >= 0:
@@ -126,7 +132,8 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 	return OK
 }
 
-// hasAllInvites says whether an account has reached its own limit. Operators have none, nor has anybody where sending is not limited.
+// hasAllInvites says whether an account has reached its own limit. Operators have none, nor has anybody where sending
+// is not limited.
 func (s *State) hasAllInvites(by UID) bool {
 	return by != 0 && s.reached(limitInvites, count(s.invites, func(v invite) bool { return v.by == by }))
 }

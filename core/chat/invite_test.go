@@ -69,7 +69,9 @@ func TestInviteUses(t *testing.T) {
 
 // Who is no administrator any more cannot come back through an invite of their own.
 func TestInvitesEndWithTheirAdministrator(t *testing.T) {
-	for cmd, by := range map[Command]string{SetRole{Name: "bob"}: "ada", Suspend{"bob"}: "ada", DeleteAccount{}: "bob"} {
+	for cmd, by := range map[Command]string{
+		SetRole{Name: "bob"}: "ada", Suspend{"bob"}: "ada", DeleteAccount{}: "bob",
+	} {
 		w := administered(t)
 		w.must(dev(by), cmd)
 		equal(t, "bob's", w.join("cat", InviteHash{1}), NoSuchInvite)
@@ -135,7 +137,8 @@ func TestDamageDoesNotOpenRegistration(t *testing.T) {
 	}
 }
 
-// From level Teams on an account's invites end with its password, whoever changes it. Entries of earlier levels keep them.
+// From level Teams on an account's invites end with its password, whoever changes it. Entries of earlier
+// levels keep them.
 func TestInvitesEndWithThePassword(t *testing.T) {
 	for level, want := range map[uint8]Code{Rooms: OK, Teams: NoSuchInvite} {
 		for name, change := range map[string]func(*world){
@@ -182,7 +185,8 @@ func TestListAndRevokeInvites(t *testing.T) {
 	equal(t, "stored", len(w.reload().invites), 0)
 }
 
-// One administrator cannot use up the cluster's invites. The limit is off below level Teams, and where sending is not limited.
+// One administrator cannot use up the cluster's invites. The limit is off below level Teams, and where
+// sending is not limited.
 func TestInvitesOfOneAccountAreBounded(t *testing.T) {
 	for _, c := range []struct {
 		level uint8
@@ -207,7 +211,8 @@ func TestInvitesOfOneAccountAreBounded(t *testing.T) {
 	}
 }
 
-// Invites and reset links expire by the time at which a server asks, without an entry. The simulator's model has no such clock.
+// Invites and reset links expire by the time at which a server asks, without an entry. The simulator's
+// model has no such clock.
 func TestCodesExpireByTheServersClock(t *testing.T) {
 	w := withFiles(t)
 	w.operated(CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: 11 * second}, OK)
@@ -217,7 +222,8 @@ func TestCodesExpireByTheServersClock(t *testing.T) {
 		for _, v := range w.s.Invites(w.at.Time + later) {
 			left = append(left, v.LeftNs)
 		}
-		if works := w.s.HasReset("cy", resetCode, w.at.Time+later); !slices.Equal(left, want) || works != (want != nil) {
+		if works := w.s.HasReset("cy", resetCode, w.at.Time+later); !slices.Equal(left, want) ||
+			works != (want != nil) {
 			t.Errorf("%d ns later, invites have %v left, want %v; the link works: %t", later, left, want, works)
 		}
 	}

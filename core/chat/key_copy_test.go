@@ -46,7 +46,9 @@ func TestKeyCopiesAreErased(t *testing.T) {
 func TestSalvageDropsTheKeyOfALostRow(t *testing.T) {
 	for _, lost := range keyCopies {
 		g, _, _ := withKeyCopies(t, Safeguards)
-		rows, _ := Sound(Remains{Rows: slices.DeleteFunc(g.store.all(), func(r row.Row) bool { return r.Table == lost.of })})
+		rows, _ := Sound(
+			Remains{Rows: slices.DeleteFunc(g.store.all(), func(r row.Row) bool { return r.Table == lost.of })},
+		)
 		for _, c := range keyCopies {
 			kept := slices.ContainsFunc(rows, func(r row.Row) bool { return r.Table == c.keys })
 			equal(t, c.keys.Name+" without "+lost.of.Name, kept, c != lost)

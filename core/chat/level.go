@@ -8,11 +8,11 @@ import (
 )
 
 // A feature level is a set of rules. Every entry of the log names the level that it was written with, and is applied
-// by the rules of that level for ever: so an old log gives the same rows in every later version. docs/reference/compatibility.md says
-// what that means for whoever runs a cluster, CONTRIBUTING.md how to add a level.
+// by the rules of that level for ever: so an old log gives the same rows in every later version.
+// docs/reference/compatibility.md says what that means for whoever runs a cluster, CONTRIBUTING.md how to add a level.
 //
-// A level is closed once a release knows it, and release 0.6 knows all up to Everyday. So a new command, field, table, setting,
-// event or rule needs a level above Everyday: see TestReleasedLevelsAreClosed in realnet/released.
+// A level is closed once a release knows it, and release 0.6 knows all up to Everyday. So a new command, field, table,
+// setting, event or rule needs a level above Everyday: see TestReleasedLevelsAreClosed in realnet/released.
 const (
 	// FirstLevel is known to every program there is.
 	FirstLevel uint8 = 1
@@ -28,8 +28,9 @@ const (
 	Members uint8 = 5
 	// Rooms: rooms, read marks and edits.
 	Rooms uint8 = 6
-	// Teams: limits for each account, invites that can be revoked, stretches of the log, threads, reactions, pins, groups, profiles
-	// and guests, files, erasure, and rooms with longer names that can be renamed, reopened and shared.
+	// Teams: limits for each account, invites that can be revoked, stretches of the log, threads, reactions, pins,
+	// groups, profiles and guests, files, erasure, and rooms with longer names that can be renamed, reopened and
+	// shared.
 	Teams uint8 = 7
 	// Upkeep: what a team needs over the years. docs/reference/compatibility.md has the list.
 	Upkeep uint8 = 8
@@ -95,7 +96,8 @@ func (s *State) raise(at Stamp, level uint8) {
 	if level >= Rooms && s.level < Rooms {
 		s.openGeneral(at)
 	}
-	if level >= Teams && s.level < Teams && s.anyEdited() { // what was replaced or taken back is still in the servers' files
+	// what was replaced or taken back is still in the servers' files
+	if level >= Teams && s.level < Teams && s.anyEdited() {
 		s.beginWalk(at)
 	}
 	if level > s.Level() {
@@ -112,7 +114,8 @@ func levelRow(level uint8) row.Row {
 	return row.Row{Table: settingTable, Values: []row.Value{row.S(levelName), row.I(int64(level))}}
 }
 
-// StoredLevel finds the level in force among hot rows. All else in them may be of a version that this one does not know.
+// StoredLevel finds the level in force among hot rows. All else in them may be of a version that this one
+// does not know.
 func StoredLevel(hot []row.Row) uint8 {
 	for _, r := range hot {
 		if r.Table == settingTable && len(r.Values) == len(settingTable.Columns) && r.Values[0].Str == levelName {

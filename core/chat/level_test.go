@@ -40,7 +40,8 @@ func TestTheLevelIsKept(t *testing.T) {
 	atBirth := settings()
 	w.internal(Raise{Level: FirstLevel})
 	if w.s.Level() != FirstLevel || settings() != atBirth {
-		t.Fatalf("level %d, %d settings, want %d: older versions would not know their rows", w.s.Level(), settings(), atBirth)
+		t.Fatalf("level %d, %d settings, want %d: older versions would not know their rows",
+			w.s.Level(), settings(), atBirth)
 	}
 	w.internal(Raise{Level: NewestLevel})
 	w.internal(Raise{Level: FirstLevel})

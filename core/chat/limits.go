@@ -34,29 +34,38 @@ const (
 	limitCount
 )
 
-// limitRules describes each limit. One onWriting refuses what level Rooms allows, so it is off where Settings.SendPerSec is 0.
+// limitRules describes each limit. One onWriting refuses what level Rooms allows, so it is off where
+// Settings.SendPerSec is 0.
 var limitRules = [limitCount]struct {
 	name           string
 	standard, most int64
 	onWriting      bool
 	meaning        string
 }{
-	limitRooms:              {"max-rooms", 1000, 1_000_000, true, "active rooms that one account has created"},
-	limitCreated:            {"max-created", 10_000, 10_000_000, true, "rooms that one account has created, archived ones too"},
-	limitJoined:             {"max-joined", MaxRoomsEach, 100_000, false, "active rooms that one account has joined or created, and is in"},
-	limitAdded:              {"max-added", 100_000, 100_000_000, true, "invitations to rooms that one account has made, while those people are members"},
-	limitAddedPerson:        {"max-added-person", MaxRoomsEach, 100_000, false, "rooms to which one account has invited the same person"},
-	limitAddedRoom:          {"max-added-room", MaxMembers / 2, mostMembers, true, "people whom a member who is no owner has invited to one room"},
-	limitMembers:            {"max-members", MaxMembers, mostMembers, false, "members of a room"},
-	limitClusterRooms:       {"cluster-rooms", MaxRooms, 10_000_000, false, "active rooms in the whole cluster"},
-	limitClusterMemberships: {"cluster-memberships", MaxMemberships, 100_000_000, false, "members of all rooms, added up"},
-	limitInvites:            {"max-invites", 200, MaxInvites, true, "open invites that one administrator has made"},
-	limitBlocked:            {"max-blocked", maxBlocked, 10_000, false, "accounts that one account blocks"},
-	limitLogins:             {"max-logins", 1000, 1_000_000, true, "new devices on which one account logs in per day"},
-	limitDailyBytes:         {"daily-bytes", 64 << 20, 1 << 40, true, "bytes that one account writes per day"},
-	limitReactions:          {"max-reactions", 50, 200, false, "different emoji on one message"},
-	limitScheduled:          {"max-scheduled", 1000, 1_000_000, false, "scheduled messages and reminders of one account"},
-	limitClusterScheduled:   {"cluster-scheduled", 200_000, 1_000_000, false, "scheduled messages and reminders in the whole cluster"},
+	limitRooms: {"max-rooms", 1000, 1_000_000, true, "active rooms that one account has created"},
+	limitCreated: {"max-created", 10_000, 10_000_000, true,
+		"rooms that one account has created, archived ones too"},
+	limitJoined: {"max-joined", MaxRoomsEach, 100_000, false,
+		"active rooms that one account has joined or created, and is in"},
+	limitAdded: {"max-added", 100_000, 100_000_000, true,
+		"invitations to rooms that one account has made, while those people are members"},
+	limitAddedPerson: {"max-added-person", MaxRoomsEach, 100_000, false,
+		"rooms to which one account has invited the same person"},
+	limitAddedRoom: {"max-added-room", MaxMembers / 2, mostMembers, true,
+		"people whom a member who is no owner has invited to one room"},
+	limitMembers:      {"max-members", MaxMembers, mostMembers, false, "members of a room"},
+	limitClusterRooms: {"cluster-rooms", MaxRooms, 10_000_000, false, "active rooms in the whole cluster"},
+	limitClusterMemberships: {"cluster-memberships", MaxMemberships, 100_000_000, false,
+		"members of all rooms, added up"},
+	limitInvites:    {"max-invites", 200, MaxInvites, true, "open invites that one administrator has made"},
+	limitBlocked:    {"max-blocked", maxBlocked, 10_000, false, "accounts that one account blocks"},
+	limitLogins:     {"max-logins", 1000, 1_000_000, true, "new devices on which one account logs in per day"},
+	limitDailyBytes: {"daily-bytes", 64 << 20, 1 << 40, true, "bytes that one account writes per day"},
+	limitReactions:  {"max-reactions", 50, 200, false, "different emoji on one message"},
+	limitScheduled: {"max-scheduled", 1000, 1_000_000, false,
+		"scheduled messages and reminders of one account"},
+	limitClusterScheduled: {"cluster-scheduled", 200_000, 1_000_000, false,
+		"scheduled messages and reminders in the whole cluster"},
 }
 
 // level is the feature level that has brought a limit.
@@ -131,20 +140,22 @@ func (s *State) DescribeSettings() []Setting {
 	var list []Setting
 	for l := range limitCount {
 		rule := &limitRules[l]
-		d := Setting{Name: rule.name, Value: strconv.FormatInt(s.limits.value(l), 10), Allowed: fmt.Sprintf("1 to %d", rule.most), Meaning: rule.meaning}
+		d := Setting{Name: rule.name, Value: strconv.FormatInt(s.limits.value(l), 10),
+			Allowed: fmt.Sprintf("1 to %d", rule.most), Meaning: rule.meaning}
 		if rule.onWriting {
 			d.Meaning += "; off where send-rate is 0"
 		}
 		list = append(list, d)
 	}
-	list = slices.Concat(s.settings.Describe(), []Setting{s.describeBackupRecipient(), contactSetting.describe(s), teamNameSetting.describe(s)}, s.webPush.describe(), list)
+	list = slices.Concat(s.settings.Describe(), []Setting{s.describeBackupRecipient(), contactSetting.describe(s),
+		teamNameSetting.describe(s)}, s.webPush.describe(), list)
 	level := func(d Setting) int { return int(max(Set{Name: d.Name}.info().Level, Teams)) }
 	slices.SortStableFunc(list, func(a, b Setting) int { return level(a) - level(b) })
 	return list
 }
 
-// LoginsPerDay is how many devices one account may open in a day. The leader enforces it before the log, because a login
-// that Apply refuses leaves a tombstone, too.
+// LoginsPerDay is how many devices one account may open in a day. The leader enforces it before the log, because a
+// login that Apply refuses leaves a tombstone, too.
 func (s *State) LoginsPerDay() int { return int(s.limits.value(limitLogins)) }
 
 // ConversationCount is how many rooms and direct conversations an account is in.

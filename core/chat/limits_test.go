@@ -92,7 +92,8 @@ func TestInvitationsCountAgainstInviter(t *testing.T) {
 	w.inRoom("eve", "#b", CreateRoom, InviteMember, LeaveRoom)
 	w.inRoom("eve", "#c", CreateRoom, InviteMember, LeaveRoom)
 	w.inRoom("eve", "#d", CreateRoom)
-	equal(t, "limit", w.refused(dev("eve"), ChangeRoom{Op: InviteMember, Room: Where{Name: "#d"}, User: "bob"}, TooManyRooms).Label, "max-added-person=3")
+	equal(t, "limit", w.refused(dev("eve"), ChangeRoom{Op: InviteMember, Room: Where{Name: "#d"}, User: "bob"},
+		TooManyRooms).Label, "max-added-person=3")
 	w.send("bob", "#b", "stop it")
 	w.inRoom("bob", "#d", JoinRoom)
 	w.inRoom("bob", "#mine", CreateRoom)
@@ -163,7 +164,8 @@ func TestDeletionArchivesExcess(t *testing.T) {
 	equal(t, "rooms", w.activeRooms(), "#general #used")
 }
 
-// Cleaning up finds the rooms that a deleted account made at level Rooms, as far as that can be known, and spares a namesake.
+// Cleaning up finds the rooms that a deleted account made at level Rooms, as far as that can be known,
+// and spares a namesake.
 func TestCleanRoomsOfOlderLevel(t *testing.T) {
 	w := withRooms(t)
 	w.inRoom("eve", "#left", CreateRoom, LeaveRoom)
@@ -222,7 +224,8 @@ func TestSalvageKeepsLimits(t *testing.T) {
 		left := slices.Concat(all[:lost], all[min(lost+1, len(all)):])
 		rows, _ := Sound(Remains{Settings: DefaultSettings(), Rows: left, Applied: w.at.Index})
 		s := New(Settings{})
-		equal(t, fmt.Sprint("without row ", lost), s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })), nil)
+		equal(t, fmt.Sprint("without row ", lost),
+			s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })), nil)
 		equal(t, "level", s.Level(), Teams)
 		if lost == len(all) {
 			equal(t, "hash", s.Hash(), w.s.Hash())

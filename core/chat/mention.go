@@ -1,7 +1,7 @@
 package chat
 
-// Who a text mentions. Apply depends on this, so a change needs a new feature level. That is why the rule knows only ASCII
-// and the fixed ranges of characters.go.
+// Who a text mentions. Apply depends on this, so a change needs a new feature level. That is why the rule knows only
+// ASCII and the fixed ranges of characters.go.
 // The page (markup.js) and the terminal client (package markup) show as a name just what counts here.
 
 import (
@@ -72,8 +72,8 @@ func unmentioning(body string, at int, level uint8) int {
 	return 0
 }
 
-// codeLength measures from backticks to those that close them. One or two need as many, next in the same line. Three or more need
-// three or more, anywhere. Backticks that nothing closes stand for themselves.
+// codeLength measures from backticks to those that close them. One or two need as many, next in the same line. Three or
+// more need three or more, anywhere. Backticks that nothing closes stand for themselves.
 func codeLength(s string) int {
 	backticks := func(at int) int { return len(s) - at - len(strings.TrimLeft(s[at:], "`")) }
 	opening := backticks(0)
@@ -109,8 +109,8 @@ func labelledLinkLength(s string) int {
 	return 0
 }
 
-// addressLength measures an address with the punctuation behind it. It ends before an '@' that follows a character beyond ASCII,
-// because Chinese and Japanese put no space between an address and the words after it.
+// addressLength measures an address with the punctuation behind it. It ends before an '@' that follows a character
+// beyond ASCII, because Chinese and Japanese put no space between an address and the words after it.
 func addressLength(s string) int {
 	n := 1
 	for n < len(s) && s[n] > ' ' && !oneOf(s[n], "<>\"`") {

@@ -7,7 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// Who a message mentions beyond the names in its text, and the list of each account's mentions. All of it came with level Teams.
+// Who a message mentions beyond the names in its text, and the list of each account's mentions. All of it
+// came with level Teams.
 
 // Reach is how much of a room a text mentions at once.
 type Reach uint8
@@ -50,7 +51,8 @@ func (s *State) addressed(at Stamp, r *room, from *account, body string, groups 
 	})
 }
 
-// reachedMembers is the size of the room in which an entry has written @here, @channel or the name of a user group, or 0.
+// reachedMembers is the size of the room in which an entry has written @here, @channel or the name of a
+// user group, or 0.
 func (s *State) reachedMembers(out *Outcome) int {
 	msg := cmp.Or(out.Message, out.Edited)
 	if msg == nil || msg.Notice || s.roomByID(msg.Conversation) == nil {
@@ -80,7 +82,8 @@ func (s *State) mentionQuoted(x execution) {
 	}
 }
 
-// keepsMentions says that the text of an edited message does not tell whom it has mentioned. Then the edit removes no mention.
+// keepsMentions says that the text of an edited message does not tell whom it has mentioned. Then the
+// edit removes no mention.
 func keepsMentions(msg *Message, level uint8) bool {
 	quotes := msg.ReplyTo != 0 && msg.Placement == InConversation
 	return level >= Teams && !msg.Unsent() && (quotes || reachOf(msg.Body, level) == ReachesOnline)
@@ -104,8 +107,9 @@ type mentionChange struct {
 	mentioned, isNews bool
 }
 
-// listMentions writes the rows for a new text. It takes all members whom the message mentions now, or has mentioned until now, by uid.
-// Apply cannot read in which kind of list the message stands. So if anybody loses the mention, it is taken out of both kinds.
+// listMentions writes the rows for a new text. It takes all members whom the message mentions now, or has mentioned
+// until now, by uid. Apply cannot read in which kind of list the message stands. So if anybody loses the mention, it is
+// taken out of both kinds.
 func (s *State) listMentions(at Stamp, msg *Message, changes []mentionChange, out *Outcome) {
 	if !slices.ContainsFunc(changes, func(c mentionChange) bool { return c.isNews }) {
 		return
@@ -137,7 +141,8 @@ var (
 	mentionState = &table{Table: mentionTable, forget: outlivesAccounts, salvage: (*mender).mentions}
 )
 
-// MentionList asks for the messages on an account's own list of mentions, the newest first. State.MentionLists has all lists.
+// MentionList asks for the messages on an account's own list of mentions, the newest first.
+// State.MentionLists has all lists.
 func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
 
 func (m *mender) mentions(rows []row.Row) { m.keepStanding(rows, 1) }

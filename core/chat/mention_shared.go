@@ -7,13 +7,15 @@ import (
 	"parley/core/row"
 )
 
-// A row in each member's list of mentions is a page of the disk for each member. So from level Upkeep on, a message that mentions many
-// has one row, in a list of its room, which names them. An account remembers in which rooms' lists it stands, and reads those with its own.
+// A row in each member's list of mentions is a page of the disk for each member. So from level Upkeep on, a message
+// that mentions many has one row, in a list of its room, which names them. An account remembers in which rooms' lists
+// it stands, and reads those with its own.
 
 // manyMentioned is how many members a message must mention for that.
 const manyMentioned = 64
 
-// mentionSource is the part of a room's list in which an account may stand. It outlasts the membership, as the account's own rows do.
+// mentionSource is the part of a room's list in which an account may stand. It outlasts the membership, as the
+// account's own rows do.
 type mentionSource struct {
 	room     ConversationID
 	from, to uint64 // positions of messages. to is maxKey until the account leaves
@@ -62,7 +64,8 @@ func (s *State) closeMentionSource(at Stamp, a *account, id ConversationID) {
 	}
 }
 
-// MentionLists asks for all rows that may tell of an account's mentions: its MentionList, and parts of some rooms' lists. ListedFor reads them.
+// MentionLists asks for all rows that may tell of an account's mentions: its MentionList, and parts of some rooms'
+// lists. ListedFor reads them.
 func (s *State) MentionLists(uid UID) []row.Range {
 	lists := []row.Range{MentionList(uid)}
 	for _, src := range s.byUID(uid).extras().mentionSources {
@@ -73,7 +76,8 @@ func (s *State) MentionLists(uid UID) []row.Range {
 	return lists
 }
 
-// ListedFor is Listed, and also reads the rows of MentionLists. For a row that mentions only other accounts, message is 0.
+// ListedFor is Listed, and also reads the rows of MentionLists. For a row that mentions only other
+// accounts, message is 0.
 func ListedFor(uid UID, r row.Row) (place, message uint64) {
 	if r.Table != sharedMentionTable {
 		return Listed(r)
@@ -86,7 +90,8 @@ func ListedFor(uid UID, r row.Row) (place, message uint64) {
 }
 
 var sharedMentionTable = &row.Table{
-	Name: "shared_mention", Key: 2, Later: true, Columns: append(numberColumns("room", "message"), blobColumns("mentioned")...),
+	Name: "shared_mention", Key: 2, Later: true,
+	Columns: append(numberColumns("room", "message"), blobColumns("mentioned")...),
 }
 
 var sharedMentionState = &table{
@@ -99,7 +104,8 @@ var sharedMentionState = &table{
 	},
 }
 
-var mentionSourceTable = &row.Table{Name: "mention_source", Key: 2, Hot: true, Later: true, Columns: numberColumns("account", "room", "since", "until")}
+var mentionSourceTable = &row.Table{Name: "mention_source", Key: 2, Hot: true, Later: true,
+	Columns: numberColumns("account", "room", "since", "until")}
 
 var mentionSourceState = &table{
 	Table: mentionSourceTable, check: checkedElsewhere, // when they are loaded
@@ -134,7 +140,8 @@ func (s *State) loadMentionSource(v []row.Value) error {
 	src := mentionSource{ConversationID(v[1].Int), uint64(v[2].Int), uint64(v[3].Int)}
 	validEntries := 1 <= v[2].Int && v[2].Int <= v[3].Int
 	if !a.isLiving() || s.roomByID(src.room) == nil || a.mentionSource(src.room) != nil || !validEntries {
-		return fmt.Errorf("room %d cannot have mentioned account %d in entries %d to %d", v[1].Int, v[0].Int, v[2].Int, v[3].Int)
+		return fmt.Errorf("room %d cannot have mentioned account %d in entries %d to %d",
+			v[1].Int, v[0].Int, v[2].Int, v[3].Int)
 	}
 	a.addMentionSource(src)
 	return nil

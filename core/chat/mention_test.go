@@ -55,7 +55,9 @@ func TestMentionsInEveryScript(t *testing.T) {
 // Below level Teams a name counts in code and links too, as it does for the released servers that apply the same log.
 func TestMentionInCodeBelowTeams(t *testing.T) {
 	w := withRooms(t)
-	for _, body := range strings.Fields("`@bob` ```@bob``` https://a.example/@bob www.a.example/@bob [@bob](https://a.example)") {
+	for _, body := range strings.Fields(
+		"`@bob` ```@bob``` https://a.example/@bob www.a.example/@bob [@bob](https://a.example)",
+	) {
 		w.send("ada", General, body)
 	}
 	equal(t, "mentions", w.summary("bob", general).Mentions, 5)

@@ -9,17 +9,18 @@ import (
 	"parley/core/row"
 )
 
-// From level Everyday on, each reader is told whether a message mentions them. The text cannot tell: it does not say who was in a user
-// group or in the room, who was online, or whom it quotes. So each text that may mention somebody gets a row with those whom it does
-// mention, even if that is nobody. Without a row the server says nothing, and clients go by the text.
+// From level Everyday on, each reader is told whether a message mentions them. The text cannot tell: it does not say
+// who was in a user group or in the room, who was online, or whom it quotes. So each text that may mention somebody
+// gets a row with those whom it does mention, even if that is nobody. Without a row the server says nothing, and
+// clients go by the text.
 
 // Mention says whether a message mentions its reader.
 type Mention uint8
 
 // The values of Message.Mention.
 const (
-	// MentionUntold is for a message that can mention nobody, was imported, or was written below level Everyday. An older server
-	// gives it for all.
+	// MentionUntold is for a message that can mention nobody, was imported, or was written below level Everyday. An
+	// older server gives it for all.
 	MentionUntold Mention = iota
 	NotMentioned
 	Mentioned
@@ -46,8 +47,9 @@ func hasName(body string) bool {
 	return false
 }
 
-// MentionsReader says whether a message mentions the account that got it. If the server has not told, it goes by the text, and knows
-// neither user groups nor quotes. hasMembers says that the conversation is a room or a group, in which @here and @channel count.
+// MentionsReader says whether a message mentions the account that got it. If the server has not told, it goes by the
+// text, and knows neither user groups nor quotes. hasMembers says that the conversation is a room or a group, in which
+// @here and @channel count.
 func (m *Message) MentionsReader(reader UID, name string, hasMembers bool) bool {
 	if m.Mention != MentionUntold {
 		return m.Mention == Mentioned
@@ -101,9 +103,12 @@ func (t *StoredMentions) UserGroups() string { return t.userGroups().encode() }
 
 // keepMentions writes the row for a new text, which mentions these accounts. They are sorted.
 func keepMentions(at Stamp, msg *Message, accounts []uint64, groups groupMentions, out *Outcome) {
-	t := &StoredMentions{Message: msg.Index, conversation: msg.Conversation, seq: msg.Seq, written: at.Index, accounts: accounts}
+	t := &StoredMentions{Message: msg.Index, conversation: msg.Conversation, seq: msg.Seq, written: at.Index,
+		accounts: accounts}
 	for _, g := range groups {
-		g.reached = slices.DeleteFunc(slices.Clone(g.reached), func(uid uint64) bool { return !inSorted(accounts, uid) })
+		g.reached = slices.DeleteFunc(slices.Clone(g.reached), func(uid uint64) bool {
+			return !inSorted(accounts, uid)
+		})
 		t.groups = append(t.groups, g)
 	}
 	out.Mentions = t
@@ -127,8 +132,8 @@ func keepRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups gr
 	keepMentions(at, msg, accounts, groups, out)
 }
 
-// mentionPartner is for a text that the viewer writes in a direct conversation. There a mention is told and notifies, but is neither
-// counted nor listed. earlier is as in userGroups.mentionedIn.
+// mentionPartner is for a text that the viewer writes in a direct conversation. There a mention is told and notifies,
+// but is neither counted nor listed. earlier is as in userGroups.mentionedIn.
 func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMentions, out *Outcome) {
 	if at.Level < Everyday || !hasName(msg.Body) {
 		return

@@ -22,8 +22,8 @@ func (w *world) mentionsOf(id ConversationID, seq uint64) *StoredMentions {
 	return &list[0]
 }
 
-// told shows whom the text that was just written mentions: "bob cy(oncall)", or "untold". Its row, the outcome and the lists of
-// mentions must agree.
+// told shows whom the text that was just written mentions: "bob cy(oncall)", or "untold". Its row, the outcome and the
+// lists of mentions must agree.
 func (w *world) told() string {
 	w.t.Helper()
 	msg := &w.out.said
@@ -87,7 +87,8 @@ func TestReadersAreToldOfMentions(t *testing.T) {
 	equal(t, "blocked and suspended", w.told(), "cy(oncall)")
 }
 
-// An edit keeps whom a group's name has reached, whatever has become of the group. A name that it adds reaches the present members.
+// An edit keeps whom a group's name has reached, whatever has become of the group. A name that it adds reaches the
+// present members.
 func TestEditKeepsWhomAUserGroupReached(t *testing.T) {
 	for _, to := range []string{General, "bob"} {
 		w := withOncall(t)
@@ -145,7 +146,8 @@ func TestUserGroupNotifies(t *testing.T) {
 	equal(t, "alerts", w.alerts(), fmt.Sprint([]uint64{w.summary("bob", Where{Name: "#ops"}).Last, 3}))
 }
 
-// A group costs its writer what @channel does, and many members share one row of the lists. The result and the row are bounded.
+// A group costs its writer what @channel does, and many members share one row of the lists. The result
+// and the row are bounded.
 func TestMentionOfUserGroupIsOneOfMany(t *testing.T) {
 	w := withOncall(t)
 	w.must(dev("root"), oncall(SetUserGroupMembers, w.signUpMany(manyMentioned)))
@@ -157,7 +159,8 @@ func TestMentionOfUserGroupIsOneOfMany(t *testing.T) {
 	equal(t, "cost", cost("@oncall!"), cost("@channel"))
 	equal(t, "rows", fmt.Sprint(len(w.store.rows(mentionTable)), len(w.store.rows(sharedMentionTable))), "0 2")
 	r := w.send("ada", "#ops", "@oncall")
-	equal(t, "not reached", fmt.Sprint(strings.Count(r.Unreached, ",")+1, r.UnreachedCount), fmt.Sprint(maxUnreached, manyMentioned))
+	equal(t, "not reached", fmt.Sprint(strings.Count(r.Unreached, ",")+1, r.UnreachedCount),
+		fmt.Sprint(maxUnreached, manyMentioned))
 
 	text := ""
 	for i := range maxMentionedUserGroups + 1 {
@@ -172,11 +175,13 @@ func TestMentionOfUserGroupIsOneOfMany(t *testing.T) {
 func TestUserGroupIsDisarmed(t *testing.T) {
 	w := withOncall(t)
 	for _, to := range []string{"#ops", "bob"} {
-		equal(t, to, Disarm("@ONCALL. @oncall @on", []int{0, 17}, 100, w.s.Mentionable(InviteHash{}, to)), "＠ONCALL. @oncall @on")
+		equal(t, to, Disarm("@ONCALL. @oncall @on", []int{0, 17}, 100, w.s.Mentionable(InviteHash{}, to)),
+			"＠ONCALL. @oncall @on")
 	}
 }
 
-// Without the server's word a reader goes by the text. So it is for a message from before level Everyday, until that is edited.
+// Without the server's word a reader goes by the text. So it is for a message from before level Everyday,
+// until that is edited.
 func TestMentionsReaderFallsBackOnTheText(t *testing.T) {
 	for _, c := range []struct {
 		msg            Message

@@ -1,10 +1,11 @@
 package chat
 
-// Namesake says whether viewer may mistake an account for an earlier one of the same name. If so, it gives the date at which
-// that one was deleted, and otherwise 0.
+// Namesake says whether viewer may mistake an account for an earlier one of the same name. If so, it gives the date at
+// which that one was deleted, and otherwise 0.
 //
-// Memberships end with an account, so nobody knows who shared a room with the earlier one. Therefore everybody counts who was here
-// before the new account, until they write to it. What the new account writes does not count: it could say "hello" first.
+// Memberships end with an account, so nobody knows who shared a room with the earlier one. Therefore everybody counts
+// who was here before the new account, until they write to it. What the new account writes does not count: it could say
+// "hello" first.
 func (s *State) Namesake(viewer, account UID) int64 {
 	a := s.byUID(viewer)
 	other := s.byUID(account)

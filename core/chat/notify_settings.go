@@ -9,7 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// What an account wants to be notified of, and when (core/chat/rules/notifications.md). Clients follow these settings too.
+// What an account wants to be notified of, and when (core/chat/rules/notifications.md). Clients follow
+// these settings too.
 //
 //   - web_push.go: the cluster's key, and the push services that it may use.
 //   - subscription.go: the devices that get Web Push.
@@ -71,13 +72,15 @@ func (n NotifySettings) Silent(dateMs int64, offsetMin int) bool {
 		return true
 	}
 	sinceStart := func(minute int64) int64 { return ((minute-int64(n.QuietFrom))%dayMin + dayMin) % dayMin }
-	return (n.PausedUntil != 0 && dateMs < n.PausedUntil) || sinceStart(dateMs/60_000+int64(offsetMin)) < sinceStart(int64(n.QuietTo))
+	return (n.PausedUntil != 0 && dateMs < n.PausedUntil) ||
+		sinceStart(dateMs/60_000+int64(offsetMin)) < sinceStart(int64(n.QuietTo))
 }
 
 func (n NotifySettings) wellFormed() bool {
 	inZone := func(r rune) bool { return r < 0x80 && (alphanumeric(byte(r)) || oneOf(byte(r), "/_+-")) }
 	validPause := 0 <= n.PausedUntil && n.PausedUntil <= PausedForEver
-	validQuietTimes := 0 <= min(n.QuietFrom, n.QuietTo) && max(n.QuietFrom, n.QuietTo) < dayMin && n.QuietDays <= allDays
+	validQuietTimes := 0 <= min(n.QuietFrom, n.QuietTo) && max(n.QuietFrom, n.QuietTo) < dayMin &&
+		n.QuietDays <= allDays
 	validOffset := -maxOffsetMin <= n.OffsetMin && n.OffsetMin <= maxOffsetMin
 	validZone := len(n.Zone) <= maxZone && strings.TrimFunc(n.Zone, inZone) == ""
 	return validPause && validQuietTimes && validOffset && validZone
@@ -87,7 +90,8 @@ func (n NotifySettings) wellFormed() bool {
 // Rejected: correct the value. `parley notifications` shows the current settings.
 const BadNotifySetting Code = "E_BAD_NOTIFY_SETTING"
 
-// SetNotify changes those of the caller's settings that Parts names. So two devices can change different ones at the same time.
+// SetNotify changes those of the caller's settings that Parts names. So two devices can change different
+// ones at the same time.
 type SetNotify struct {
 	Parts    NotifyParts
 	Settings NotifySettings
@@ -99,8 +103,9 @@ type NotifyParts uint8
 // The parts.
 const (
 	NotifyPause NotifyParts = 1 << iota // PausedUntil
-	NotifyQuiet                         // QuietFrom, QuietTo, QuietDays, Zone and OffsetMin. Hours without days keep the days: see NoQuietDays
-	NotifyText                          // HideText
+	// QuietFrom, QuietTo, QuietDays, Zone and OffsetMin. Hours without days keep the days: see NoQuietDays
+	NotifyQuiet
+	NotifyText // HideText
 )
 
 func (c SetNotify) info() Info {
@@ -123,7 +128,8 @@ func (c SetNotify) appendTo(b []byte) []byte {
 func (SetNotify) decode(r *reader) Command {
 	signed := func() int64 { return unzigzag(r.number()) }
 	return SetNotify{NotifyParts(r.byte()), NotifySettings{
-		PausedUntil: signed(), QuietFrom: int(signed()), QuietTo: int(signed()), OffsetMin: int(signed()), Zone: r.text(), HideText: r.flag(),
+		PausedUntil: signed(), QuietFrom: int(signed()), QuietTo: int(signed()), OffsetMin: int(signed()),
+		Zone: r.text(), HideText: r.flag(),
 		QuietDays: r.later(255),
 	}}
 }
@@ -218,7 +224,8 @@ type SetNotifyLevel struct {
 }
 
 func (c SetNotifyLevel) info() Info {
-	return Info{Kind: 54, Name: "setnotifylevel", Level: Teams, From: FromAccounts, Rate: Marking, In: c.In, Quiet: true}
+	return Info{Kind: 54, Name: "setnotifylevel", Level: Teams, From: FromAccounts, Rate: Marking,
+		In: c.In, Quiet: true}
 }
 
 func (c SetNotifyLevel) appendTo(b []byte) []byte { return append(appendWhere(b, c.In), byte(c.Level)) }
@@ -267,13 +274,15 @@ func (s *State) NotifyLevels(uid UID) []ConversationLevel {
 	return slices.Clone(s.byUID(uid).notifying().levels)
 }
 
-// Badge is the number on an account's icon: unread messages where all of them notify, and elsewhere unread mentions, unless nothing does.
+// Badge is the number on an account's icon: unread messages where all of them notify, and elsewhere unread mentions,
+// unless nothing does.
 func (s *State) Badge(uid UID) (n uint64) {
 	a := s.byUID(uid)
 	add := func(v view) {
 		switch level, mark := a.notifyLevel(v.thread.id), s.mark(v); {
 		case level.Notifies(Reasons{InRoom: v.inRoom()}):
-			n += max(mark.unread(v.thread.last)-v.thread.unreadReplies(mark), mark.mentions.countAfter(mark.read)) // mentions in threads count too
+			// mentions in threads count too
+			n += max(mark.unread(v.thread.last)-v.thread.unreadReplies(mark), mark.mentions.countAfter(mark.read))
 		case level != NotifyNothing:
 			n += mark.mentions.countAfter(mark.read)
 		}
@@ -345,7 +354,8 @@ func (s *State) loadNotifySettings(v []row.Value) error {
 	return nil
 }
 
-var notifyLevelTable = &row.Table{Name: "notify_level", Key: 2, Hot: true, Later: true, Columns: numberColumns("account", "conversation", "level")}
+var notifyLevelTable = &row.Table{Name: "notify_level", Key: 2, Hot: true, Later: true,
+	Columns: numberColumns("account", "conversation", "level")}
 
 var notifyLevelState = &table{
 	Table: notifyLevelTable, check: checkedElsewhere, // when they are set or loaded
@@ -371,7 +381,8 @@ var notifyLevelState = &table{
 func (s *State) loadNotifyLevel(v []row.Value) error {
 	l := ConversationLevel{ConversationID(v[1].Int), NotifyLevel(v[2].Int)}
 	in, ok := s.livingMember(UID(v[0].Int), l.Conversation)
-	if !ok || v[2].Int < int64(NotifyEverything) || v[2].Int > int64(NotifyNothing) || in.viewer.notifyLevel(l.Conversation) != NotifyDefault {
+	if !ok || v[2].Int < int64(NotifyEverything) || v[2].Int > int64(NotifyNothing) ||
+		in.viewer.notifyLevel(l.Conversation) != NotifyDefault {
 		return fmt.Errorf("account %d cannot have the level %d in conversation %d", v[0].Int, v[2].Int, v[1].Int)
 	}
 	n := in.viewer.editNotifying()

@@ -2,18 +2,18 @@ package chat
 
 import "strings"
 
-// Offboard is a person's departure, in one entry. It suspends the account, and takes the role of an administrator from it. So its
-// devices, invites and reset links end. Its rooms and hooks go to somebody else, and the bots' tokens that it got are revoked.
-// It leaves its user groups. From level Safeguards on, the scheduled messages of those bots are held for review, and
-// Result.Discarded counts them.
+// Offboard is a person's departure, in one entry. It suspends the account, and takes the role of an administrator from
+// it. So its devices, invites and reset links end. Its rooms and hooks go to somebody else, and the bots' tokens that
+// it got are revoked. It leaves its user groups. From level Safeguards on, the scheduled messages of those bots are
+// held for review, and Result.Discarded counts them.
 //
-// It adds nobody to a room and makes no token, so it opens no private room. It writes no notice. A repeat changes nothing, and one
-// with another To hands over what is left. State.Belongings shows what it is about.
+// It adds nobody to a room and makes no token, so it opens no private room. It writes no notice. A repeat changes
+// nothing, and one with another To hands over what is left. State.Belongings shows what it is about.
 type Offboard struct {
 	Name string
 	UID  UID // so that a repeated command spares a namesake. The account may be deleted
-	// To gets the hooks, with their URLs. It becomes an owner of those rooms that have no other, and of which it is a member.
-	// It may be empty.
+	// To gets the hooks, with their URLs. It becomes an owner of those rooms that have no other, and of which it is a
+	// member. It may be empty.
 	To string
 
 	EndHooks     bool // the hooks are revoked instead
@@ -36,7 +36,8 @@ func (c Offboard) info() Info {
 	if c.Refuse != "" {
 		level = Continuity
 	}
-	return Info{Kind: 140, Name: "offboard", Level: level, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 140, Name: "offboard", Level: level, From: FromAdmins | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c Offboard) appendTo(b []byte) []byte {
@@ -49,7 +50,8 @@ func (c Offboard) appendTo(b []byte) []byte {
 }
 
 func (Offboard) decode(r *reader) Command {
-	c := Offboard{Name: r.text(), UID: UID(r.number()), To: r.text(), EndHooks: r.flag(), KeepTokens: r.flag(), ArchiveRooms: r.flag()}
+	c := Offboard{Name: r.text(), UID: UID(r.number()), To: r.text(), EndHooks: r.flag(), KeepTokens: r.flag(),
+		ArchiveRooms: r.flag()}
 	if r.later(1) != 0 {
 		if c.Refuse = r.text(); c.Refuse == "" {
 			r.fail(errCanonical)

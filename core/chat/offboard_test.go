@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Handing over to an outsider lets it neither read nor write in a private room. A second command hands the room to a member.
+// Handing over to an outsider lets it neither read nor write in a private room. A second command hands
+// the room to a member.
 func TestOffboardOpensNoPrivateRoom(t *testing.T) {
 	w := withLeaver(t, Upkeep)
 	last := w.summary("bob", w.board).Last
@@ -59,7 +60,8 @@ func TestBelongings(t *testing.T) {
 	w := withLeaver(t, Upkeep)
 	w.operated(Suspend{"cy"}, OK)
 	b, _ := w.s.Belongings(0, "Lea", w.at.Time)
-	equal(t, "lea's", fmt.Sprint(b.LastAdmin, len(b.Rooms), len(b.Hooks), b.Bots, len(b.Invites), len(b.Devices), b.ResetLinks, b.Groups, b.Reports), "true 1 1 [digest] 1 1 1 1 2")
+	equal(t, "lea's", fmt.Sprint(b.LastAdmin, len(b.Rooms), len(b.Hooks), b.Bots, len(b.Invites), len(b.Devices),
+		b.ResetLinks, b.Groups, b.Reports), "true 1 1 [digest] 1 1 1 1 2")
 	_, code := w.s.Belongings(w.uid("bob"), "lea", 0)
 	equal(t, "a member asks", code, NotAdmin)
 	b, _ = w.s.Belongings(w.uid("bob"), "bob", 0)
@@ -69,9 +71,12 @@ func TestBelongings(t *testing.T) {
 	equal(t, "only a bot and a suspended account have the role", w.s.LacksAdministrator(), true)
 }
 
-// From level Upkeep on, suspended owners do not count, cleaning up spares readers and groups, and holders of tokens are known.
+// From level Upkeep on, suspended owners do not count, cleaning up spares readers and groups, and holders
+// of tokens are known.
 func TestDeparturesByLevel(t *testing.T) {
-	for level, want := range map[uint8]string{Teams: `E_NOT_ALLOWED "" [digest] false false`, Upkeep: ` "lea" [] true true`} {
+	for level, want := range map[uint8]string{
+		Teams: `E_NOT_ALLOWED "" [digest] false false`, Upkeep: ` "lea" [] true true`,
+	} {
 		w := withLeaver(t, level)
 		w.must(dev("lea"), ChangeRoom{Op: InviteMember, Room: w.board, User: "cy"})
 		w.operated(Suspend{"lea"}, OK)
@@ -82,7 +87,8 @@ func TestDeparturesByLevel(t *testing.T) {
 		reads := w.reads("cy")
 		w.must(dev("cy"), LeaveRooms{"lea"})
 		group := Where{ID: sent.Conversation}
-		equal(t, fmt.Sprint("level ", level), fmt.Sprintf("%s %q %v %t %t", appointed.Code, sent.Label, b.OtherBots, reads, !w.summary("bob", group).Archived), want)
+		equal(t, fmt.Sprint("level ", level), fmt.Sprintf("%s %q %v %t %t", appointed.Code, sent.Label, b.OtherBots,
+			reads, !w.summary("bob", group).Archived), want)
 		if level == Upkeep {
 			equal(t, "as spam", w.operate(CleanRooms{Name: "lea", Spam: true}), Result{Seq: 1, Discarded: 1})
 		}

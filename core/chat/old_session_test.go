@@ -2,7 +2,8 @@ package chat
 
 import "testing"
 
-// A browser that the provider has only recognized gets in, but approves no terminal until its owner has signed in there again.
+// A browser that the provider has only recognized gets in, but approves no terminal until its owner has
+// signed in there again.
 func TestOldSessionAtTheProviderIsNoFreshProof(t *testing.T) {
 	w := withProvider(t)
 	recognized := employee("ada")

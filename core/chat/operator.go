@@ -2,12 +2,13 @@ package chat
 
 import "cmp"
 
-// ByOperator is the leader's: a command of an operator. These are numbered 1, 2, 3, … in the whole cluster, and only the
-// next number has an effect. So a copy that comes late cannot undo a later command.
+// ByOperator is the leader's: a command of an operator. These are numbered 1, 2, 3, … in the whole cluster, and only
+// the next number has an effect. So a copy that comes late cannot undo a later command.
 type ByOperator struct {
 	Seq     uint64
 	Command Command // see OperatorMay
-	Date    int64   // of the operator's server, from level Teams on: a leader that no client calls does not know the date
+	// of the operator's server, from level Teams on: a leader that no client calls does not know the date
+	Date int64
 }
 
 func (c ByOperator) info() Info {
@@ -40,7 +41,8 @@ func (ByOperator) decode(r *reader) Command {
 			r.fail(errCanonical)
 		}
 	}
-	if inner := byKind[kind]; OperatorMay(inner) { // so it is no ByOperator: bytes must not choose the depth of the stack
+	// so it is no ByOperator: bytes must not choose the depth of the stack
+	if inner := byKind[kind]; OperatorMay(inner) {
 		c.Command = inner.decode(r)
 	} else {
 		r.fail(errKind)
@@ -62,8 +64,8 @@ func (c ByOperator) apply(s *State, x execution) {
 	}
 }
 
-// OperatorMay says whether a command can stand in a ByOperator. Giving such a command twice in a row must do no harm: an
-// operator who got no answer repeats it. One that closes devices must also be made known to the judge of histories.
+// OperatorMay says whether a command can stand in a ByOperator. Giving such a command twice in a row must do no harm:
+// an operator who got no answer repeats it. One that closes devices must also be made known to the judge of histories.
 func OperatorMay(cmd Command) bool { return InfoOf(cmd).From.Any(FromOperators) }
 
 // OperatorSeq is the number of the last command of an operator, 0 if there was none.

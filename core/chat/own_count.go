@@ -1,9 +1,10 @@
 package chat
 
-// A read mark keeps the numbers of only the last KeptNumbers own messages, and none from before a join. When the mark is put
-// before those, the leader counts the own messages behind it in the store, and the mark keeps that count.
+// A read mark keeps the numbers of only the last KeptNumbers own messages, and none from before a join. When the mark
+// is put before those, the leader counts the own messages behind it in the store, and the mark keeps that count.
 
-// maxCounted is how many messages of a conversation the leader reads for one MarkRead. A mark that needs more stops there.
+// maxCounted is how many messages of a conversation the leader reads for one MarkRead. A mark that needs
+// more stops there.
 const maxCounted = 10_000
 
 // OwnCount is the evidence of a MarkRead: its caller wrote Own of the messages After+1…To of a conversation.
@@ -13,8 +14,8 @@ type OwnCount struct {
 	Own          uint64
 }
 
-// ToCount says which messages the leader is to read for a MarkRead. Zero: none. It also names messages that the mark still
-// keeps, because commands that are not applied yet may push them out.
+// ToCount says which messages the leader is to read for a MarkRead. Zero: none. It also names messages that the mark
+// still keeps, because commands that are not applied yet may push them out.
 func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 	a := s.byUID(uid)
 	if a == nil || s.level < Teams {
@@ -25,11 +26,12 @@ func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 		return OwnCount{}
 	}
 	last := v.thread.last
-	return OwnCount{Conversation: v.thread.id, After: max(v.clamp(c.Seq), last-min(last, uint64(s.sizes.Counted))), To: last}
+	return OwnCount{Conversation: v.thread.id,
+		After: max(v.clamp(c.Seq), last-min(last, uint64(s.sizes.Counted))), To: last}
 }
 
-// placeMark moves the mark m to seq, and counts the own messages behind it that it does not keep. It says false if the evidence
-// does not suffice: too much has happened since the leader looked.
+// placeMark moves the mark m to seq, and counts the own messages behind it that it does not keep. It says false if the
+// evidence does not suffice: too much has happened since the leader looked.
 func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCount) bool {
 	last := v.thread.last
 	if (!back && m.older == 0) || s.keepsOwnAfter(v, m, seq) {
@@ -45,7 +47,8 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 	if ev.Own < kept || ev.Own > ev.To-ev.After {
 		return false
 	}
-	if ev.Own > kept && m.own.countAfter(ev.After) < m.own.countAfter(0) { // the older ones are all before the kept ones
+	// the older ones are all before the kept ones
+	if ev.Own > kept && m.own.countAfter(ev.After) < m.own.countAfter(0) {
 		return false
 	}
 	if !back || ev.After <= m.read {
@@ -55,8 +58,8 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 	return true
 }
 
-// keepsOwnAfter says whether m has the numbers of all own messages after seq. A direct conversation may have messages from
-// before there were read marks, and nothing says where they end.
+// keepsOwnAfter says whether m has the numbers of all own messages after seq. A direct conversation may have messages
+// from before there were read marks, and nothing says where they end.
 func (s *State) keepsOwnAfter(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
 	keptReachBack := len(own) > 0 && own[0] <= seq+1

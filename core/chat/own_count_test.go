@@ -24,8 +24,8 @@ func (w *world) counted(name string, c MarkRead, mine []bool) Evidence {
 	return ev
 }
 
-// Unread are exactly the messages of others behind the mark, wherever it is put: before more own messages than are kept, before a
-// join, and before there were read marks.
+// Unread are exactly the messages of others behind the mark, wherever it is put: before more own messages than are
+// kept, before a join, and before there were read marks.
 func TestOwnMessagesAreNeverUnread(t *testing.T) {
 	for _, to := range [][2]string{{General, General}, {"bob", "ada"}} {
 		w := newWorld(t)
@@ -123,7 +123,8 @@ func TestMarkStopsWhereCountingDoes(t *testing.T) {
 	}
 }
 
-// Mentions follow edits, and taking back many does not hide earlier ones. Below level Teams only taking back counts, among 32.
+// Mentions follow edits, and taking back many does not hide earlier ones. Below level Teams only taking
+// back counts, among 32.
 func TestMentionsFollowEdits(t *testing.T) {
 	for level, want := range map[uint8][4]uint64{Rooms: {0, 0, 0, 0}, Teams: {8, 7, 8, 8}} {
 		w := withRooms(t)

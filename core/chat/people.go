@@ -10,7 +10,8 @@ import (
 	"parley/core/row"
 )
 
-// What people say of themselves, and whom they can see. A guest sees only the rooms that it was added to, and the people in them.
+// What people say of themselves, and whom they can see. A guest sees only the rooms that it was added to, and the
+// people in them.
 
 // profile is what an account has beside its name. It never changes: a command makes a new one.
 type profile struct {
@@ -111,7 +112,8 @@ func (p profile) refusal() Result {
 		}
 		return Result{}
 	}
-	return cmp.Or(refuse("display-name", p.displayName, MaxDisplayName), refuse("title", p.title, MaxTitle), refuse("status", p.status, MaxStatus))
+	return cmp.Or(refuse("display-name", p.displayName, MaxDisplayName), refuse("title", p.title, MaxTitle),
+		refuse("status", p.status, MaxStatus))
 }
 
 // sees says whether a may know that another account exists. A guest also sees who has a direct conversation with it.
@@ -143,8 +145,8 @@ func (s *State) seen(a *account, name string) *account {
 // IsGuest says whether an account, which must exist, is a guest.
 func (s *State) IsGuest(uid UID) bool { return s.byUID(uid).isGuest() }
 
-// Spans lists what an account may read of its own conversations. For a guest that is all that it may read. The span of a direct
-// conversation includes its erased messages: see ErasedThrough.
+// Spans lists what an account may read of its own conversations. For a guest that is all that it may read. The span of
+// a direct conversation includes its erased messages: see ErasedThrough.
 func (s *State) Spans(uid UID) (list []Span) {
 	a := s.byUID(uid)
 	for _, c := range a.conversations {
@@ -174,7 +176,8 @@ type Person struct {
 
 func (s *State) person(a *account) Person {
 	p := a.profile()
-	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a), a.program, a.suspended, s.isUnclaimed(a)}
+	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a),
+		a.program, a.suspended, s.isUnclaimed(a)}
 }
 
 // People gives a page of the people whom an account sees, by name.
@@ -200,8 +203,8 @@ func (s *State) Person(viewer UID, name string) (Person, bool) {
 	return Person{}, false
 }
 
-// AuthorLabel names an author in a notification: "Ada Lovelace (@ada)". Anybody can take any display name, so it stands alone only
-// if it is the account's name.
+// AuthorLabel names an author in a notification: "Ada Lovelace (@ada)". Anybody can take any display name, so it stands
+// alone only if it is the account's name.
 func (s *State) AuthorLabel(uid UID) string {
 	a := s.byUID(uid)
 	if a == nil || a.profile().displayName == "" {
@@ -217,7 +220,8 @@ func (s *State) AuthorLabel(uid UID) string {
 var profileTable = &row.Table{
 	Name: "profile", Key: 1, Hot: true, Later: true,
 	Columns: append(numberColumns("account", "guest"),
-		row.Column{Name: "display_name", Kind: row.Text}, row.Column{Name: "title", Kind: row.Text}, row.Column{Name: "status", Kind: row.Text}),
+		row.Column{Name: "display_name", Kind: row.Text}, row.Column{Name: "title", Kind: row.Text},
+		row.Column{Name: "status", Kind: row.Text}),
 }
 
 var profileState = &table{

@@ -2,8 +2,8 @@ package chat
 
 import "parley/core/row"
 
-// Pin puts a message on the list of its conversation's pins, or takes it off. Every member may do both. If that is so already,
-// nothing happens.
+// Pin puts a message on the list of its conversation's pins, or takes it off. Every member may do both. If that is so
+// already, nothing happens.
 type Pin struct {
 	In     Where
 	Seq    uint64
@@ -11,7 +11,8 @@ type Pin struct {
 }
 
 func (c Pin) info() Info {
-	return Info{Kind: 24, Name: "pin", Level: Teams, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq, NeedsMessage: true, NeedsActivity: true}
+	return Info{Kind: 24, Name: "pin", Level: Teams, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq,
+		NeedsMessage: true, NeedsActivity: true}
 }
 
 func (c Pin) appendTo(b []byte) []byte {

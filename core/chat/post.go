@@ -30,24 +30,25 @@ const KeptPosts = 1000
 // PostKey tells the posts of one program apart.
 type PostKey [16]byte
 
-// Post is the leader's: it sends a message as the program whose token has this hash. If a post with that key is stored already, nothing
-// happens. Result.UID is the program.
+// Post is the leader's: it sends a message as the program whose token has this hash. If a post with that key is stored
+// already, nothing happens. Result.UID is the program.
 type Post struct {
 	Hash InviteHash
 	Key  PostKey
 	To   string // as in Send. A hook has its room
 	Body string
 	Date int64 // of the server that took it: a leader that no client calls does not know the date
-	// Since is a position at which no post had this key. If a later key is forgotten, it may have been this one, and the answer is E_RETRY.
-	// So no copy is stored twice, however late it comes.
+	// Since is a position at which no post had this key. If a later key is forgotten, it may have been this one, and
+	// the answer is E_RETRY. So no copy is stored twice, however late it comes.
 	Since uint64
 
-	// Command has the bytes of a bot's command, in the place of To and Body: see Carried. The first result is that command's own.
+	// Command has the bytes of a bot's command, in the place of To and Body: see Carried. The first result is that
+	// command's own.
 	Command  string
 	Evidence string // the bytes of the leader's Evidence for it
 
-	// AttachmentsLine is the line of the text, from 1, with which Slack's attachments begin or would begin. 0: it is not
-	// known. It counts lines, because neither CutText nor Disarm moves those.
+	// AttachmentsLine is the line of the text, from 1, with which Slack's attachments begin or would begin. 0: it is
+	// not known. It counts lines, because neither CutText nor Disarm moves those.
 	AttachmentsLine uint64
 }
 
@@ -66,7 +67,8 @@ type post struct {
 }
 
 func (c Post) info() Info {
-	info := Info{Kind: 78, Name: "post", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body) + len(c.Command)}
+	info := Info{Kind: 78, Name: "post", Level: Teams, From: FromLeader, Rate: Unlimited,
+		Bytes: len(c.Body) + len(c.Command)}
 	if c.Command != "" || c.Evidence != "" {
 		info.Level = Upkeep
 	}
@@ -95,7 +97,8 @@ func (c Post) laterFields() byte {
 }
 
 func (Post) decode(r *reader) Command {
-	c := Post{Hash: InviteHash(r.token()), Key: PostKey(r.device()), To: r.text(), Body: r.text(), Date: unzigzag(r.number()), Since: r.number()}
+	c := Post{Hash: InviteHash(r.token()), Key: PostKey(r.device()), To: r.text(), Body: r.text(),
+		Date: unzigzag(r.number()), Since: r.number()}
 	later := r.later(postHasCommand | postHasLayout)
 	if later&postHasCommand != 0 {
 		c.Command = r.text()
@@ -118,7 +121,8 @@ func (s *State) Posted(hash InviteHash, key PostKey) (r Result, position uint64)
 	}
 	if known := s.findPost(p, key); known != nil {
 		members, _ := s.Members(known.conversation)
-		return Result{UID: p.account.uid, Conversation: known.conversation, Members: members, Seq: known.seq}, known.index
+		return Result{UID: p.account.uid, Conversation: known.conversation, Members: members, Seq: known.seq},
+			known.index
 	}
 	return Result{UID: p.account.uid}, 0
 }
@@ -146,8 +150,8 @@ func (c Post) apply(s *State, x execution) {
 	}
 }
 
-// payer is whose daily limit a post counts against. All hooks of one maker share one, so making more of them gains nothing, and a hook
-// that floods does not silence its maker.
+// payer is whose daily limit a post counts against. All hooks of one maker share one, so making more of them gains
+// nothing, and a hook that floods does not silence its maker.
 func (p *program) payer() UID {
 	if p.room == 0 {
 		return p.account.uid
@@ -189,7 +193,8 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 		return
 	}
 	s.keepPost(x, p, c)
-	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Members: out.Result.Members, Seq: out.Result.Seq}
+	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Members: out.Result.Members,
+		Seq: out.Result.Seq}
 }
 
 // keepPost finishes a post that has succeeded, and remembers its key. One that is about no message gets the number 1.
@@ -229,7 +234,8 @@ func CutText(text string, most int) string {
 }
 
 var postTable = &row.Table{
-	Name: "post", Key: 2, Hot: true, Later: true, Columns: append(numberColumns("account", "entry", "conversation", "seq"), blobColumns("post_key")...),
+	Name: "post", Key: 2, Hot: true, Later: true,
+	Columns: append(numberColumns("account", "entry", "conversation", "seq"), blobColumns("post_key")...),
 }
 
 var postState = &table{
@@ -245,7 +251,9 @@ var postState = &table{
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		p := s.program(UID(key[0]))
-		if i, found := slices.BinarySearchFunc(p.posts, key[1], func(p post, index uint64) int { return cmp.Compare(p.index, index) }); found {
+		if i, found := slices.BinarySearchFunc(p.posts, key[1], func(p post, index uint64) int {
+			return cmp.Compare(p.index, index)
+		}); found {
 			return p.postRow(i), true
 		}
 		return row.Row{}, false
@@ -264,6 +272,7 @@ func (s *State) loadPost(v []row.Value) error {
 	if p == nil || len(p.posts) == s.sizes.KeptPosts || v[3].Int < 1 || len(v[4].Str) != len(PostKey{}) {
 		return fmt.Errorf("no program %d that can have made the post of entry %d", v[0].Int, v[1].Int)
 	}
-	p.posts = append(p.posts, post{uint64(v[1].Int), ConversationID(v[2].Int), uint64(v[3].Int), PostKey([]byte(v[4].Str))})
+	p.posts = append(p.posts,
+		post{uint64(v[1].Int), ConversationID(v[2].Int), uint64(v[3].Int), PostKey([]byte(v[4].Str))})
 	return nil
 }

@@ -3,7 +3,8 @@ package chat
 import "encoding/binary"
 
 // DerivedKey returns the key for a message whose sender has given none. sum stands for the message and its place. Keys
-// outlive erasure, so it must be keyed with the token. The key has 6 bytes of sum, 6 of random, and the second of the date.
+// outlive erasure, so it must be keyed with the token. The key has 6 bytes of sum, 6 of random, and the
+// second of the date.
 //
 // Such keys differ as random ones do. But for a bot with BotOptions.RepeatSec, two count as one if they have the same
 // sum, and are at most that far apart. So the window needs no state of its own, and begins with the stored post.

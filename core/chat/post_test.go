@@ -23,7 +23,9 @@ func TestPostIsStoredOnce(t *testing.T) {
 	w, hook := withHook(t)
 	post := Post{Hash: hookHash, Key: PostKey{1}, Body: "@bob the disk is full", Date: 5}
 	first := w.operated(post, OK)
-	equal(t, "author, mark and events", [3]any{w.s.ShownName(w.out.Message.Author), w.out.Message.Program, len(w.out.Events)}, [3]any{"cy (bot)", true, 2})
+	equal(t, "author, mark and events",
+		[3]any{w.s.ShownName(w.out.Message.Author), w.out.Message.Program, len(w.out.Events)},
+		[3]any{"cy (bot)", true, 2})
 	w.s = w.reload()
 	equal(t, "the repeat", w.operated(post, OK), first)
 	sum := w.summary("bob", hookRoom)
@@ -38,7 +40,8 @@ func TestLateCopyOfAPost(t *testing.T) {
 	late := Post{Hash: hookHash, Body: "first", Since: w.at.Index}
 	w.operated(late, OK)
 	for i := range KeptPosts {
-		w.s.ApplyInternal(w.next(), Post{Hash: hookHash, Key: PostKey{1, byte(i), byte(i >> 8)}, Body: "more", Since: w.at.Index}, &w.out)
+		w.s.ApplyInternal(w.next(),
+			Post{Hash: hookHash, Key: PostKey{1, byte(i), byte(i >> 8)}, Body: "more", Since: w.at.Index}, &w.out)
 	}
 	w.operated(late, Retry)
 	w.reload()

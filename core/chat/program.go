@@ -9,8 +9,8 @@ import (
 // A program is an account that is marked as one, for ever. There are two kinds:
 //
 //   - A bot lives as any account does, and logs in with its token (bot.go).
-//   - A label only stands over messages. It never lives, so it takes no name and nobody can write to it. Each hook has one (hook.go),
-//     and so have the integrations of an import.
+//   - A label only stands over messages. It never lives, so it takes no name and nobody can write to it. Each hook has
+//     one (hook.go), and so have the integrations of an import.
 //
 // Both can post with a token alone (post.go). As with an invite, only the hash of a token enters a machine.
 
@@ -23,8 +23,8 @@ type program struct {
 	account *account
 	hash    InviteHash // of its token; zero: it has none
 
-	// maker answers for the token: it has made the hook, taken it over, or got the bot's token. For a token that an operator got, it is
-	// the bot itself. 0: it is not known.
+	// maker answers for the token: it has made the hook, taken it over, or got the bot's token. For a token that an
+	// operator got, it is the bot itself. 0: it is not known.
 	maker UID
 
 	// These are for a hook.
@@ -52,7 +52,8 @@ func (s *State) IsProgram(uid UID) bool { return s.program(uid) != nil }
 // HasToken says whether an account is a bot or a webhook whose token is not revoked.
 func (s *State) HasToken(uid UID) bool { return s.IsProgram(uid) && s.program(uid).hasToken() }
 
-// neverLived says that the account was made only to stand over messages: it is a label, or somebody who had left before an import.
+// neverLived says that the account was made only to stand over messages: it is a label, or somebody who
+// had left before an import.
 func (a *account) neverLived() bool { return a.ended == uint64(a.uid) }
 
 func (a *account) isLabel() bool { return a.program && a.neverLived() }
@@ -169,7 +170,8 @@ func (s *State) mayHaveToken(p *program) bool {
 	if p.room == 0 {
 		return s.isFreeToken(p.hash) && p.account.hash == TokenCredential(p.hash)
 	}
-	return s.isFreeToken(p.hash) && p.account.neverLived() && s.room(Where{ID: p.room}) != nil && s.byUID(p.maker) != nil
+	return s.isFreeToken(p.hash) && p.account.neverLived() && s.room(Where{ID: p.room}) != nil &&
+		s.byUID(p.maker) != nil
 }
 
 // programs keeps the mark of a program whose token cannot stand.

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Proof is what the leader has found out about a call that came with more than a password, or without one. Clients never supply it.
+// Proof is what the leader has found out about a call that came with more than a password, or without one. Clients
+// never supply it.
 type Proof struct {
 	Way     Way
 	Refusal Code   // why the leader's shell did not accept it
@@ -30,7 +31,8 @@ const (
 	// the identity provider during sign-in.
 	// Rejected: try signing in again. The web app retries once automatically.
 	ProofSpent Code = "E_PROOF_SPENT"
-	// ProofNeeded means that the command is sensitive, and the user has not authenticated on this device in the last ten minutes.
+	// ProofNeeded means that the command is sensitive, and the user has not authenticated on this device
+	// in the last ten minutes.
 	// Rejected: confirm your identity, then submit the command again.
 	ProofNeeded Code = "E_PROOF_NEEDED"
 )
@@ -101,9 +103,9 @@ func (s *State) originOf(x execution, a *account) origin {
 	}
 }
 
-// Prove shows again who uses the calling device, in any way that would open one. The device is then fresh for freshNs, and its age
-// begins anew. Where company sign-in is required, an account that is not linked yet can use the proof only for a LinkProvider.
-// One that lacks a required second factor can also use it for an AddFactor.
+// Prove shows again who uses the calling device, in any way that would open one. The device is then fresh for freshNs,
+// and its age begins anew. Where company sign-in is required, an account that is not linked yet can use the proof only
+// for a LinkProvider. One that lacks a required second factor can also use it for an AddFactor.
 type Prove struct{}
 
 func (Prove) info() Info {
@@ -163,7 +165,8 @@ func (s *State) refuseHolder(at Stamp, d *device, ev Evidence) Code {
 	return OK
 }
 
-// proofMark begins evidence that has a proof. No other evidence begins so, because it is no number in its shortest form.
+// proofMark begins evidence that has a proof. No other evidence begins so, because it is no number in its
+// shortest form.
 const proofMark = "\x80\x00"
 
 func (p *Proof) appendTo(b []byte) []byte {
@@ -178,5 +181,6 @@ func (r *reader) proof() *Proof {
 		return nil
 	}
 	r.take(len(proofMark))
-	return &Proof{Way(r.byte()), Code(r.text()), r.number(), r.claims(), UID(r.number()), r.number(), r.text(), r.number(), r.newFactor()}
+	return &Proof{Way(r.byte()), Code(r.text()), r.number(), r.claims(), UID(r.number()), r.number(), r.text(),
+		r.number(), r.newFactor()}
 }

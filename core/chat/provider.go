@@ -11,8 +11,8 @@ import (
 	"parley/core/row"
 )
 
-// Provider is the company's identity provider, and the rules by which it admits people. The client secret is not replicated.
-// Its lists are never changed.
+// Provider is the company's identity provider, and the rules by which it admits people. The client secret is not
+// replicated. Its lists are never changed.
 type Provider struct {
 	Issuer   string // empty: company sign-in is off
 	ClientID string
@@ -59,7 +59,8 @@ const (
 	// NoProvider means that SSO is not configured.
 	// Rejected: use another authentication method, or ask an operator to run `parleyd sso set`.
 	NoProvider Code = "E_NO_PROVIDER"
-	// ProviderAway means that the leader could not reach the identity provider, or the provider rejected the client secret.
+	// ProviderAway means that the leader could not reach the identity provider, or the provider rejected
+	// the client secret.
 	// Rejected: try again later. Existing sessions keep working, and the leader's log shows the cause.
 	ProviderAway Code = "E_PROVIDER_AWAY"
 	// NotAdmitted means that the user authenticated with SSO, but has no invite and is not in an allowed domain or
@@ -170,12 +171,13 @@ func (s *State) refuseClaims(p Proof) Code {
 // Provider is zero while company sign-in is off.
 func (s *State) Provider() Provider { return s.provider }
 
-// SetProvider turns company sign-in on, changes it, or with an empty Issuer turns it off. No device ends. The links to a former issuer
-// count for nothing, but they stay in case it comes back. Apply chooses the Version.
+// SetProvider turns company sign-in on, changes it, or with an empty Issuer turns it off. No device ends. The links to
+// a former issuer count for nothing, but they stay in case it comes back. Apply chooses the Version.
 type SetProvider struct{ Provider Provider }
 
 func (SetProvider) info() Info {
-	return Info{Kind: 211, Name: "setprovider", Level: Upkeep, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 211, Name: "setprovider", Level: Upkeep, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c SetProvider) appendTo(b []byte) []byte { return c.Provider.appendTo(b) }
@@ -324,7 +326,8 @@ func (r *reader) claims() Claims {
 	return c
 }
 
-var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("id"), blobColumns("config")...)}
+var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("id"), blobColumns("config")...)}
 
 var providerState = &table{
 	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded

@@ -33,7 +33,8 @@ func (s Settings) UnconfirmedNs() int64 {
 
 func (s *State) isInDoubt(a *account) bool { return s.newestToken(a).doubtSince != 0 }
 
-// RefreshFailed is the leader's: a renewal has not confirmed the person. It does nothing if the token has changed since.
+// RefreshFailed is the leader's: a renewal has not confirmed the person. It does nothing if the token has
+// changed since.
 type RefreshFailed struct {
 	Account      UID
 	TokenVersion uint64 // RefreshToken.Version
@@ -115,7 +116,8 @@ func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToke
 	}
 }
 
-// isDeparture says whether a refusal shows that the person has left. Below level Everyday, it is a refusal like any other.
+// isDeparture says whether a refusal shows that the person has left. Below level Everyday, it is a
+// refusal like any other.
 func (s *State) isDeparture(f TokenFailure) bool { return s.level >= Everyday && f == TokenDisowned }
 
 // markUnexplained ends what markRemoved ends, because many providers refuse a leaver as they refuse an old token.
@@ -152,7 +154,9 @@ func (s *State) askForSignIn(x execution, a *account) {
 // quoteReason makes the provider's words a piece of code, in which nothing is a link or a mention.
 func quoteReason(reason string) string {
 	const most = 300 // bytes
-	words := strings.FieldsFunc(reason[:min(len(reason), most)], func(r rune) bool { return r <= ' ' || r > '~' || r == '`' })
+	words := strings.FieldsFunc(reason[:min(len(reason), most)], func(r rune) bool {
+		return r <= ' ' || r > '~' || r == '`'
+	})
 	if len(words) == 0 {
 		return ""
 	}

@@ -43,10 +43,14 @@ func TestExpiryIsNoDeparture(t *testing.T) {
 		after               int64
 		ends, removed, told bool
 	}{
-		"removal":           {RefreshFailed{Failure: TokenDisowned, Final: true, Reason: "`@here`\ngone"}, 0, true, true, true},
-		"unknown words":     {RefreshFailed{Failure: TokenInvalid, Final: true, Reason: "@here gone"}, 0, true, false, true},
-		"another error":     {RefreshFailed{Failure: TokenRefused, Final: true, Reason: "@here gone"}, 0, true, false, true},
-		"removed late":      {RefreshFailed{Failure: TokenDisowned, Final: true, Reason: "@here gone"}, dayNs, true, true, true},
+		"removal": {RefreshFailed{Failure: TokenDisowned, Final: true, Reason: "`@here`\ngone"},
+			0, true, true, true},
+		"unknown words": {RefreshFailed{Failure: TokenInvalid, Final: true, Reason: "@here gone"},
+			0, true, false, true},
+		"another error": {RefreshFailed{Failure: TokenRefused, Final: true, Reason: "@here gone"},
+			0, true, false, true},
+		"removed late": {RefreshFailed{Failure: TokenDisowned, Final: true, Reason: "@here gone"},
+			dayNs, true, true, true},
 		"disowned for long": {RefreshFailed{Failure: TokenDisowned}, 3 * dayNs, true, true, false},
 		"said to expire":    {RefreshFailed{Failure: TokenExpired, Final: true}, 0, false, false, false},
 		"past its lifetime": {RefreshFailed{Failure: TokenInvalid, Final: true}, dayNs, false, false, false},
@@ -59,7 +63,8 @@ func TestExpiryIsNoDeparture(t *testing.T) {
 		w.signIn("lea", c, OK)
 		w.operated(SetRole{Name: "lea", Admin: true}, OK)
 		w.must(dev("lea"), CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: 7 * dayNs})
-		equal(t, name+": devices in doubt", w.failRefresh("lea", RefreshFailed{Failure: row.failure.Failure}).Devices, 1)
+		equal(t, name+": devices in doubt",
+			w.failRefresh("lea", RefreshFailed{Failure: row.failure.Failure}).Devices, 1)
 		w.at.Time += row.after
 		shown := w.failRefresh("lea", row.failure)
 		equal(t, name+": devices", shown.Devices, 0)

@@ -59,13 +59,15 @@ func TestOffboardingRefusesAddresses(t *testing.T) {
 		for _, bad := range []string{"lea", "a@b,", "Lea <a@b>", "*@b", strings.Repeat("a@b,", 10) + "a@b"} {
 			w.operated(Offboard{Name: "lea", UID: uid, Refuse: bad}, BadText)
 		}
-		w.operateAll(Offboard{Name: "lea", UID: uid, Refuse: "lb@corp,Lea.Berg@example.org"}, Offboard{Name: "lea", UID: uid},
+		w.operateAll(Offboard{Name: "lea", UID: uid, Refuse: "lb@corp,Lea.Berg@example.org"},
+			Offboard{Name: "lea", UID: uid},
 			CreateInvite{Hash: invite, Uses: 1, LifeNs: dayNs}, CreateReset{"twin", reset, dayNs})
 		for _, code := range []InviteHash{{}, invite, reset} {
 			equal(t, "label", w.shows("new", SignIn{}, w.vouched(her, code), NotAdmitted).Label, refusedAddress)
 		}
 		w.signIn("new", Claims{Subject: "x", Groups: []string{"chat"}, Username: "LB@corp"}, NotAdmitted)
-		unverified := Claims{Subject: "x", Groups: []string{"chat"}, TokenLifeSec: 600, Aliases: []string{"x", "LB@corp"}}
+		unverified := Claims{Subject: "x", Groups: []string{"chat"}, TokenLifeSec: 600,
+			Aliases: []string{"x", "LB@corp"}}
 		equal(t, "by an alias", w.signIn("new", unverified, NotAdmitted).Label, refusedAddress)
 		w.provePassword("twin")
 		w.shows("twin", LinkProvider{}, w.vouched(her, InviteHash{}), NotAdmitted)
@@ -116,7 +118,8 @@ func TestWarningRoomEndsWithTheRole(t *testing.T) {
 				_, code := w.s.Find(w.uid(name), in)
 				return code == OK
 			}
-			w.operated([]Command{SetRole{Name: "lea"}, SetRole{Name: "lea", Guest: true}, Offboard{Name: "lea", UID: w.lea}}[i], OK)
+			w.operated([]Command{SetRole{Name: "lea"}, SetRole{Name: "lea", Guest: true},
+				Offboard{Name: "lea", UID: w.lea}}[i], OK)
 			if level == Upkeep {
 				equal(t, "by the old rule", reads("lea", room), true)
 				w.at.Level = Continuity
@@ -132,7 +135,8 @@ func TestWarningRoomEndsWithTheRole(t *testing.T) {
 func TestHandoverNamesRooms(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
 	w.must(dev("lea"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#open"}})
-	for _, c := range [][3]string{{"", "bob", "[] [#open]"}, {"cy", "bob", "[] [#open]"}, {"cy", "cy", "[] [#board #open]"},
+	for _, c := range [][3]string{{"", "bob", "[] [#open]"}, {"cy", "bob", "[] [#open]"},
+		{"cy", "cy", "[] [#board #open]"},
 		{"lea", "bob", "[#board] [#open]"}, {"cy", "nobody", "[] []"}} {
 		asker, _ := w.s.Lookup(c[0])
 		b, _ := w.s.Belongings(asker, "lea", w.at.Time)
@@ -167,7 +171,9 @@ func TestNeedsAddress(t *testing.T) {
 	equal(t, "nothing to claim", w.s.NeedsAddress(newcomer, "", false), false)
 
 	w.imported("ivy", "ivy@example.org")
-	for address, want := range map[string]bool{"": true, "Ivy@Example.org": true, "twins@example.org": false, "a@b": false} {
+	for address, want := range map[string]bool{
+		"": true, "Ivy@Example.org": true, "twins@example.org": false, "a@b": false,
+	} {
 		equal(t, "unverified "+address, w.s.NeedsAddress(newcomer, address, false), want)
 		equal(t, "invited "+address, w.s.NeedsAddress(newcomer, address, true), false)
 	}

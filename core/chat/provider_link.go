@@ -7,7 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// OtherIdentity means that the SSO identity is linked to another account, or this account is linked to another identity.
+// OtherIdentity means that the SSO identity is linked to another account, or this account is linked to
+// another identity.
 // Rejected: choose the correct SSO account, or ask an administrator to unlink the account.
 const OtherIdentity Code = "E_OTHER_IDENTITY"
 
@@ -39,7 +40,9 @@ func (s *State) isLinked(a *account) bool {
 
 // linkedTo gives nil if no account has that subject of the present provider.
 func (s *State) linkedTo(subject string) *account {
-	if i := slices.IndexFunc(s.links, func(l providerLink) bool { return l.subject == subject && l.issuer == s.provider.Issuer }); i >= 0 {
+	if i := slices.IndexFunc(s.links, func(l providerLink) bool {
+		return l.subject == subject && l.issuer == s.provider.Issuer
+	}); i >= 0 {
 		return s.byUID(s.links[i].account)
 	}
 	return nil
@@ -85,12 +88,14 @@ func (s *State) dropToken(uid UID) {
 	}
 }
 
-// LinkProvider links the caller's account to the identity in the evidence. The device needs a fresh proof, or a thief of the device
-// could keep the account. The rules apply, or somebody could link a private identity that outlasts their employment.
+// LinkProvider links the caller's account to the identity in the evidence. The device needs a fresh proof, or a thief
+// of the device could keep the account. The rules apply, or somebody could link a private identity that outlasts their
+// employment.
 type LinkProvider struct{}
 
 func (LinkProvider) info() Info {
-	return Info{Kind: 207, Name: "linkprovider", Level: Upkeep, From: FromAccounts, Rate: Writing, Ways: waysOf(ByProvider)}
+	return Info{Kind: 207, Name: "linkprovider", Level: Upkeep, From: FromAccounts, Rate: Writing,
+		Ways: waysOf(ByProvider)}
 }
 
 func (LinkProvider) appendTo(b []byte) []byte { return b }
@@ -124,12 +129,14 @@ func (LinkProvider) apply(s *State, x execution) {
 
 func (LinkProvider) audit(out *Outcome) string { return out.Name }
 
-// Unlink takes an account's link away, and ends its devices. Its holder then needs a reset link, to choose a password or link another
-// identity. It does nothing to an account without a link. An administrator needs a fresh proof, or a stolen device could take any account.
+// Unlink takes an account's link away, and ends its devices. Its holder then needs a reset link, to choose a password
+// or link another identity. It does nothing to an account without a link. An administrator needs a fresh proof, or a
+// stolen device could take any account.
 type Unlink struct{ Name string }
 
 func (Unlink) info() Info {
-	return Info{Kind: 208, Name: "unlink", Level: Upkeep, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 208, Name: "unlink", Level: Upkeep, From: FromAdmins | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c Unlink) appendTo(b []byte) []byte { return appendText(b, c.Name) }

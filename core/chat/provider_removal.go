@@ -20,7 +20,8 @@ const (
 // RefreshNs is the time between the refreshes of one account.
 func (p Provider) RefreshNs() int64 { return cmp.Or(p.RefreshSec, 3600) * second }
 
-// Refreshed is the leader's: the provider has answered a refresh. It does nothing if a sign-in has brought another token since.
+// Refreshed is the leader's: the provider has answered a refresh. It does nothing if a sign-in has
+// brought another token since.
 type Refreshed struct {
 	Account      UID
 	TokenVersion uint64 // RefreshToken.Version
@@ -48,7 +49,8 @@ func (Refreshed) decode(r *reader) Command {
 }
 
 func (c Refreshed) apply(s *State, x execution) {
-	if c.Version != s.provider.Version { // the claims were gathered for other rules, but the old token is spent all the same
+	// the claims were gathered for other rules, but the old token is spent all the same
+	if c.Version != s.provider.Version {
 		c.Claims.Subject = ""
 	}
 	x.at.Date = cmp.Or(c.Date, x.at.Date)
@@ -113,8 +115,8 @@ func (Refreshed) audit(out *Outcome) string {
 	return "ended all devices of " + out.Name
 }
 
-// removeByProvider ends whatever would let a person back in. It does not suspend: a provider may answer alike for a token that has only
-// expired, and a suspension would stop the account's webhooks. So administrators decide the rest.
+// removeByProvider ends whatever would let a person back in. It does not suspend: a provider may answer alike for a
+// token that has only expired, and a suspension would stop the account's webhooks. So administrators decide the rest.
 func (s *State) removeByProvider(x execution, a *account, why string) {
 	s.signOutByProvider(x, a)
 	s.markRemoved(a)
@@ -147,8 +149,9 @@ func (s *State) markRemoved(a *account) {
 	s.endResets(a, true)
 }
 
-// EndProviderSession is a back-channel logout that a server has verified. It ends the devices and grants that go back to a sign-in of
-// Subject in Session, one of which may be empty. It spares those after IssuedAt, so a replay does no harm. Result.Discarded counts the devices.
+// EndProviderSession is a back-channel logout that a server has verified. It ends the devices and grants that go back
+// to a sign-in of Subject in Session, one of which may be empty. It spares those after IssuedAt, so a replay does no
+// harm. Result.Discarded counts the devices.
 type EndProviderSession struct {
 	Version  uint64 // Provider.Version
 	Subject  string
@@ -157,7 +160,8 @@ type EndProviderSession struct {
 }
 
 func (EndProviderSession) info() Info {
-	return Info{Kind: 213, Name: "endprovidersession", Level: Upkeep, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true, Background: true}
+	return Info{Kind: 213, Name: "endprovidersession", Level: Upkeep, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true, Background: true}
 }
 
 func (c EndProviderSession) appendTo(b []byte) []byte {
@@ -169,7 +173,8 @@ func (EndProviderSession) decode(r *reader) Command {
 }
 
 func (c EndProviderSession) apply(s *State, x execution) {
-	x.out.Result.Code = s.refuseClaims(Proof{Way: ByProvider, Version: c.Version, Claims: Claims{Subject: cmp.Or(c.Subject, c.Session)}})
+	x.out.Result.Code = s.refuseClaims(Proof{Way: ByProvider, Version: c.Version,
+		Claims: Claims{Subject: cmp.Or(c.Subject, c.Session)}})
 	if x.out.Result.Code != OK {
 		return
 	}
@@ -182,7 +187,8 @@ func (c EndProviderSession) apply(s *State, x execution) {
 
 func (c EndProviderSession) endFor(s *State, x execution, a *account) {
 	ends := func(o origin) bool { return o.issuedAt <= c.IssuedAt && (c.Session == "" || c.Session == o.session) }
-	if s.level >= Continuity && c.Session != "" { // a logout of all sessions may be a removal, which the tokens will show
+	// a logout of all sessions may be a removal, which the tokens will show
+	if s.level >= Continuity && c.Session != "" {
 		s.logOutToken(x.at, a, ends)
 	}
 	s.endSignIns(x, a, ends)
@@ -208,5 +214,6 @@ func (EndProviderSession) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
 	}
-	return fmt.Sprintf("ended %s of %s after a logout at the identity provider", countOf(int64(len(out.Closed)), "device"), out.Name)
+	return fmt.Sprintf("ended %s of %s after a logout at the identity provider",
+		countOf(int64(len(out.Closed)), "device"), out.Name)
 }

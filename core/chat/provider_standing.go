@@ -30,7 +30,8 @@ const RuleWarningTopic = "cluster provider rules"
 const (
 	// fewestWitnesses must pass to show that a rule still admits people. If more accounts are lost, as many must pass.
 	fewestWitnesses = 3
-	// fewestOutnumbering losses count as a change of the rule even if some witnesses pass, as long as fewer pass than are lost.
+	// fewestOutnumbering losses count as a change of the rule even if some witnesses pass, as long as
+	// fewer pass than are lost.
 	fewestOutnumbering = 3
 
 	witnessesAtOnce  = 4 // as many as the leader renews at a time
@@ -45,7 +46,8 @@ const (
 	awaitsWitnesses                     // it has lost its rules, and administrators have not heard of that
 	lostWithOthers                      // they were warned, and none of those people has signed in since
 	unexplained                         // nothing shows that the person has left
-	notBack                             // it was lost with others, of whom one has signed in since. The end of the warning names it
+	// it was lost with others, of whom one has signed in since. The end of the warning names it
+	notBack
 )
 
 // standing is how a linked account stands with the provider's rules.
@@ -139,7 +141,8 @@ func (s *State) notePassing(a *account, c Claims, askedAfter uint64) {
 		}
 	}
 	l, _ := s.linkOf(a)
-	s.standings.put(s, standing{account: a.uid, rules: cmp.Or(s.provider.rulesMatching(c), l.withoutRules()), after: askedAfter})
+	s.standings.put(s, standing{account: a.uid, rules: cmp.Or(s.provider.rulesMatching(c), l.withoutRules()),
+		after: askedAfter})
 }
 
 func (s *State) setSignOutState(st standing, state signOutState) {
@@ -268,8 +271,9 @@ func (s *State) weighLosses(rest []standing) (v lossVerdict) {
 	return v
 }
 
-// judgeLosses follows each answer of the provider. It reports the losses once their witnesses have answered. With mayAsk,
-// it makes further witnesses due. An entry writes one message, so if it has one already, the next answer reports them.
+// judgeLosses follows each answer of the provider. It reports the losses once their witnesses have answered. With
+// mayAsk, it makes further witnesses due. An entry writes one message, so if it has one already, the next answer
+// reports them.
 func (s *State) judgeLosses(x execution, mayAsk bool) {
 	lost := s.standingsIn(awaitsWitnesses)
 	if lost == nil {
@@ -323,7 +327,8 @@ func (s *State) reportLeavers(lost []standing) (reports []string) {
 		reports = append(reports, removalNotice(s.byUID(st.account), outsideRules))
 	}
 	if more := len(leavers) - maxNamedAccounts; more > 0 {
-		reports = append(reports, fmt.Sprintf("The same holds for %d more. `parley user list` marks them as removed.", more))
+		reports = append(reports,
+			fmt.Sprintf("The same holds for %d more. `parley user list` marks them as removed.", more))
 	}
 	return reports
 }
@@ -341,14 +346,17 @@ func (s *State) openRuleWarning(at Stamp, lost []standing) string {
 // RuleWarning is the text for RuleWarningTopic, or empty. It lasts until one of the people whom it names has signed in
 // again, or all are suspended.
 func (s *State) RuleWarning() string {
-	lost := slices.DeleteFunc(s.standingsIn(lostWithOthers), func(st standing) bool { return s.byUID(st.account).suspended })
+	lost := slices.DeleteFunc(s.standingsIn(lostWithOthers), func(st standing) bool {
+		return s.byUID(st.account).suspended
+	})
 	if len(lost) == 0 {
 		return ""
 	}
 	return s.describeLoss(lost)
 }
 
-// closeRuleWarning returns what to add to the end of the warning. The return of one person does not show that the others have stayed.
+// closeRuleWarning returns what to add to the end of the warning. The return of one person does not show that the
+// others have stayed.
 func (s *State) closeRuleWarning() string {
 	var absent []standing
 	for _, st := range s.standingsIn(notBack) {
@@ -360,7 +368,8 @@ func (s *State) closeRuleWarning() string {
 	if absent == nil {
 		return ""
 	}
-	return "\n\nNot signed in again so far: " + s.listNames(absent) + ". Their invites still work, so offboard those who have left."
+	return "\n\nNot signed in again so far: " + s.listNames(absent) +
+		". Their invites still work, so offboard those who have left."
 }
 
 func (s *State) listNames(lost []standing) string {

@@ -75,7 +75,8 @@ func (w *staff) wantTold(when string, warnings, offers int) {
 	equal(w.t, when+": offers to offboard", strings.Count(all, "user offboard"), offers)
 	equal(w.t, when+": invites", len(w.s.invites), len(w.claims)-offers)
 	shown := w.s.Accounts("p", 100)
-	equal(w.t, when+": shown as removed", len(slices.DeleteFunc(shown, func(a Account) bool { return !a.Removed })), offers)
+	equal(w.t, when+": shown as removed",
+		len(slices.DeleteFunc(shown, func(a Account) bool { return !a.Removed })), offers)
 }
 
 // Whoever loses the rules is signed out. Those who lose them together are one warning, and keep their invites.
@@ -91,13 +92,14 @@ func TestRenamedGroupIsNoDeparture(t *testing.T) {
 		offers  int
 		cause   string
 	}{
-		"renamed":               {byGroup, "a a a a a", 5, drop, 0, "group `a` was renamed"},
-		"renamed, team of two":  {byGroup, "a a", 2, drop, 0, "group `a`"},
-		"one of two groups":     {byGroup, "b b a a a a", 2, drop, 0, "group `b`"},
-		"claim dropped":         {byGroup, "a b c c a+b", 5, drop, 0, "claim with the groups"},
-		"most are moved":        {byGroup, "a a a a a", 4, drop, 0, "group `a`"},
-		"a large team":          {byGroup, strings.Repeat("a ", 13), 13, drop, 0, "p9, and 3 more"},
-		"new domain":            {byDomain, "a a a", 3, func(c *Claims) { c.Domain = "example.com" }, 0, "`example.org` to `example.com`"},
+		"renamed":              {byGroup, "a a a a a", 5, drop, 0, "group `a` was renamed"},
+		"renamed, team of two": {byGroup, "a a", 2, drop, 0, "group `a`"},
+		"one of two groups":    {byGroup, "b b a a a a", 2, drop, 0, "group `b`"},
+		"claim dropped":        {byGroup, "a b c c a+b", 5, drop, 0, "claim with the groups"},
+		"most are moved":       {byGroup, "a a a a a", 4, drop, 0, "group `a`"},
+		"a large team":         {byGroup, strings.Repeat("a ", 13), 13, drop, 0, "p9, and 3 more"},
+		"new domain": {byDomain, "a a a", 3, func(c *Claims) { c.Domain = "example.com" }, 0,
+			"`example.org` to `example.com`"},
 		"nothing is verified":   {byDomain, "a a a", 3, func(c *Claims) { c.Domain = "" }, 0, "verified"},
 		"new subjects":          {byDomain, "a a a", 3, func(c *Claims) { c.Subject += "x" }, 0, "new subjects"},
 		"one of five leaves":    {byGroup, "a a a a a", 1, drop, 1, ""},
@@ -113,7 +115,8 @@ func TestRenamedGroupIsNoDeparture(t *testing.T) {
 		}
 		w.renew(0)
 		for n := range w.claims {
-			equal(t, fmt.Sprint(name, ": p", n, " is signed out"), w.s.Accounts(fmt.Sprint("p", n), 1)[0].Devices == 0, n < row.changed)
+			equal(t, fmt.Sprint(name, ": p", n, " is signed out"), w.s.Accounts(fmt.Sprint("p", n), 1)[0].Devices == 0,
+				n < row.changed)
 		}
 		equal(t, name+": messages", len(w.told), 1)
 		w.wantTold(name, 1-min(1, row.offers), row.offers)
@@ -143,7 +146,8 @@ func TestOnlyLaterAnswersAreWitnesses(t *testing.T) {
 	first.Claims = w.claims[0]
 	w.answer(first)
 	w.answer(early)
-	w.answer(RefreshFailed{Account: early.Account, TokenVersion: w.refreshOf("p1").TokenVersion, Failure: TokenUnanswered})
+	w.answer(RefreshFailed{Account: early.Account, TokenVersion: w.refreshOf("p1").TokenVersion,
+		Failure: TokenUnanswered})
 	w.wantTold("in doubt", 0, 0)
 	w.renew(1)
 	w.wantTold("afterwards", 1, 0)
@@ -158,7 +162,8 @@ func TestRuleWarningEndsWithAReturn(t *testing.T) {
 	w.renew(0)
 	w.renew(2)
 	w.wantTold("after the change", 1, 0)
-	equal(t, w.s.RuleWarning(), strings.Contains(w.s.RuleWarning(), "p0, p1, p2. Probably the rule that admitted them"), true)
+	equal(t, w.s.RuleWarning(),
+		strings.Contains(w.s.RuleWarning(), "p0, p1, p2. Probably the rule that admitted them"), true)
 	w.claims[0].Groups = []string{"b"}
 	w.signIn("back", w.claims[0], OK)
 	equal(t, "warning", w.s.RuleWarning(), "")
@@ -177,7 +182,8 @@ func TestOmittedGroupsAreNoDeparture(t *testing.T) {
 	equal(t, "told", len(w.told) == 1 && strings.Contains(w.told[0], "too many"), true)
 }
 
-// People who lose a group together may really have left. So their reset links end, and the warning's end names those who are still out.
+// People who lose a group together may really have left. So their reset links end, and the warning's end names those
+// who are still out.
 func TestLeavingTogetherIsNotForgotten(t *testing.T) {
 	w := hire(t, Provider{Groups: []string{"a"}}, inGroups("a a a a")...)
 	w.must(dev("p1"), CreateReset{"root", InviteHash{9}, dayNs})

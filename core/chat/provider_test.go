@@ -9,7 +9,8 @@ import (
 	"parley/core/row"
 )
 
-var acme = Provider{Issuer: "https://id.example", ClientID: "parley", Domains: []string{"Example.org"}, Groups: []string{"chat"}, Epoch: 1}
+var acme = Provider{Issuer: "https://id.example", ClientID: "parley", Domains: []string{"Example.org"},
+	Groups: []string{"chat"}, Epoch: 1}
 
 // withProvider has the administrator root, who has a password.
 func withProvider(t *testing.T) *world {
@@ -84,21 +85,27 @@ func TestAdmissionByProvider(t *testing.T) {
 		want   Code
 		label  string
 	}{
-		"domain":                       {employee("ada"), none, OK, "ada"},
-		"group":                        {Claims{Subject: "x", Groups: []string{"chat"}, Username: "_Zoë O'Hara"}, none, OK, "ZoOHara"},
-		"no usable name":               {Claims{Subject: "x", Groups: []string{"chat"}, Username: "李", DisplayName: "a\nb"}, none, OK, "user"},
-		"reserved name":                {employee("system"), none, OK, "system2"},
-		"name of an account":           {employee("root"), none, OK, "root2"},
-		"other domain":                 {outsider, none, NotAdmitted, ""},
-		"unverified":                   {Claims{Subject: "x", Username: "ivy@example.org"}, none, NotAdmitted, "unverified"},
-		"too many groups":              {Claims{Subject: "x", GroupsOmitted: true}, none, NotAdmitted, "groups-omitted"},
-		"no subject":                   {Claims{Domain: "example.org"}, none, BadProof, ""},
-		"invite":                       {outsider, invite, OK, "Xavier"},
-		"wrong invite":                 {employee("ada"), InviteHash{9}, NoSuchInvite, ""},
-		"personal invite":              {employee("someone"), personal, OK, "ivy"},
-		"imported address":             {employee("IVY"), none, OK, "ivy"},
-		"imported, but unverified":     {Claims{Subject: "x", Groups: []string{"chat"}, Username: "ivy@example.org"}, none, OK, "ivy2"},
-		"imported, but not admitted":   {Claims{Subject: "x", Address: "ivy@example.org", Domain: "gmail.com"}, none, NotAdmitted, ""},
+		"domain": {employee("ada"), none, OK, "ada"},
+		"group": {Claims{Subject: "x", Groups: []string{"chat"}, Username: "_Zoë O'Hara"},
+			none, OK, "ZoOHara"},
+		"no usable name": {Claims{Subject: "x", Groups: []string{"chat"}, Username: "李",
+			DisplayName: "a\nb"}, none, OK, "user"},
+		"reserved name":      {employee("system"), none, OK, "system2"},
+		"name of an account": {employee("root"), none, OK, "root2"},
+		"other domain":       {outsider, none, NotAdmitted, ""},
+		"unverified": {Claims{Subject: "x", Username: "ivy@example.org"}, none,
+			NotAdmitted, "unverified"},
+		"too many groups": {Claims{Subject: "x", GroupsOmitted: true}, none,
+			NotAdmitted, "groups-omitted"},
+		"no subject":       {Claims{Domain: "example.org"}, none, BadProof, ""},
+		"invite":           {outsider, invite, OK, "Xavier"},
+		"wrong invite":     {employee("ada"), InviteHash{9}, NoSuchInvite, ""},
+		"personal invite":  {employee("someone"), personal, OK, "ivy"},
+		"imported address": {employee("IVY"), none, OK, "ivy"},
+		"imported, but unverified": {Claims{Subject: "x", Groups: []string{"chat"}, Username: "ivy@example.org"},
+			none, OK, "ivy2"},
+		"imported, but not admitted": {Claims{Subject: "x", Address: "ivy@example.org", Domain: "gmail.com"},
+			none, NotAdmitted, ""},
 		"address of two accounts":      {employee("twins"), none, OK, "twins"},
 		"address of a claimed account": {employee("held"), none, OK, "held2"},
 		"address of a suspended one":   {employee("sue"), none, Suspended, ""},
@@ -110,7 +117,8 @@ func TestAdmissionByProvider(t *testing.T) {
 			w.imported("tom", "twins@example.org")
 			w.imported("sue", "sue@example.org")
 			held := w.imported("held", "held@example.org")
-			for _, cmd := range []Command{SetPassword{"held", "hash"}, SetClaimAddress{held, "held@example.org"}, Suspend{"sue"},
+			for _, cmd := range []Command{SetPassword{"held", "hash"},
+				SetClaimAddress{held, "held@example.org"}, Suspend{"sue"},
 				CreateInvite{Hash: invite, Uses: 1, LifeNs: dayNs}, CreateReset{"ivy", personal, dayNs}} {
 				w.operated(cmd, OK)
 			}
@@ -132,7 +140,8 @@ func TestAdmissionByProvider(t *testing.T) {
 	}
 }
 
-// Linking needs a fresh proof and an identity that is free and admitted. It removes the password, and nothing brings one back but Unlink.
+// Linking needs a fresh proof and an identity that is free and admitted. It removes the password, and nothing brings
+// one back but Unlink.
 func TestLinkingAnAccount(t *testing.T) {
 	w := withProvider(t)
 	w.signup("ada")
@@ -183,9 +192,12 @@ func TestChangeOfProvider(t *testing.T) {
 	equal(t, "account", w.signIn("back", employee("root"), OK).Label, "root")
 }
 
-// The provider's refusal ends all that would let a person back in, and tells administrators. It spares somebody who has signed in since.
+// The provider's refusal ends all that would let a person back in, and tells administrators. It spares somebody who has
+// signed in since.
 func TestRemovalAtTheProvider(t *testing.T) {
-	for _, answer := range []Refreshed{{Revoked: true}, {Claims: Claims{Subject: "id-lea"}}, {Claims: employee("other")}} {
+	for _, answer := range []Refreshed{
+		{Revoked: true}, {Claims: Claims{Subject: "id-lea"}}, {Claims: employee("other")},
+	} {
 		w := withProvider(t)
 		refusal := func() Refreshed {
 			c := w.refreshOf("lea")
@@ -199,7 +211,8 @@ func TestRemovalAtTheProvider(t *testing.T) {
 		w.internal(late)
 		equal(t, "closed by a late answer", w.closed(), "")
 		w.operated(SetRole{Name: "lea", Admin: true}, OK)
-		for _, cmd := range []Command{CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: dayNs}, CreateReset{"root", InviteHash{2}, dayNs},
+		for _, cmd := range []Command{CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: dayNs},
+			CreateReset{"root", InviteHash{2}, dayNs},
 			ApproveDevice{Approval{3}}, CreateSinglePassword{InviteHash{4}}} {
 			w.must(dev("lea"), cmd)
 		}
@@ -367,7 +380,8 @@ func FuzzParseApproval(f *testing.F) {
 	})
 }
 
-// Somebody who was shut out before linking gets no new account by the rules alone. An invite lets a namesake in, but not into that account.
+// Somebody who was shut out before linking gets no new account by the rules alone. An invite lets a namesake in, but
+// not into that account.
 func TestLeaverGetsNoNewAccount(t *testing.T) {
 	known := func(username, displayName string) Claims {
 		return Claims{Subject: "x", Groups: []string{"chat"}, Username: username, DisplayName: displayName}
@@ -391,8 +405,10 @@ func TestLeaverGetsNoNewAccount(t *testing.T) {
 			w.signup("sue")
 			w.signIn("lea", employee("lea"), OK)
 			w.must(dev("Ada"), SetProfile{Parts: ProfileName, DisplayName: "Ada Lovelace"})
-			for _, cmd := range []Command{Offboard{Name: "Ada", UID: w.s.recipient("Ada").uid, To: "root"}, Suspend{"sue"}, Suspend{"lea"},
-				CreateBot{Name: "echo", Hash: InviteHash{2}}, Suspend{"echo"}, CreateInvite{Hash: invite, Uses: 1, LifeNs: dayNs}} {
+			for _, cmd := range []Command{Offboard{Name: "Ada", UID: w.s.recipient("Ada").uid, To: "root"},
+				Suspend{"sue"}, Suspend{"lea"},
+				CreateBot{Name: "echo", Hash: InviteHash{2}}, Suspend{"echo"},
+				CreateInvite{Hash: invite, Uses: 1, LifeNs: dayNs}} {
 				w.operated(cmd, OK)
 			}
 			equal(t, "verdict", w.s.Verdict(c.claims).Code, c.want)

@@ -11,7 +11,8 @@ const allDays = 1<<7 - 1
 // NoQuietDays, as the QuietDays of a SetNotify, ends the quiet days while quiet hours go on.
 const NoQuietDays = 1 << 7
 
-// quietDaysAfter keeps the days if only hours are given, because a client of 0.3 knows no days. Ending the hours ends the days too.
+// quietDaysAfter keeps the days if only hours are given, because a client of 0.3 knows no days. Ending the hours ends
+// the days too.
 func quietDaysAfter(days uint8, given *NotifySettings) uint8 {
 	switch {
 	case given.QuietDays == NoQuietDays:
@@ -33,7 +34,8 @@ func (n NotifySettings) isQuietDay(minute int64) bool {
 }
 
 // quietDaysTable has a row for each account whose NotifySettings.QuietDays is not 0.
-var quietDaysTable = &row.Table{Name: "quiet_days", Key: 1, Hot: true, Later: true, Columns: numberColumns("account", "days")}
+var quietDaysTable = &row.Table{Name: "quiet_days", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("account", "days")}
 
 var quietDaysState = &table{
 	Table: quietDaysTable, forget: notifySettingState.forget, check: checkedElsewhere, // when they are set or loaded

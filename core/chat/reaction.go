@@ -16,7 +16,8 @@ type React struct {
 }
 
 func (c React) info() Info {
-	info := Info{Kind: 23, Name: "react", Level: Teams, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq, NeedsMessage: true, NeedsActivity: true}
+	info := Info{Kind: 23, Name: "react", Level: Teams, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq,
+		NeedsMessage: true, NeedsActivity: true}
 	if !c.Remove { // an account at its daily limit can still take reactions away
 		info.Bytes = len(c.Emoji)
 	}
@@ -157,8 +158,8 @@ const (
 // emojiKey is what a reaction is unique by. Keyboards differ in whether they ask for the coloured style of a symbol.
 func emojiKey(emoji string) string { return strings.ReplaceAll(emoji, string(emojiStyle), "") }
 
-// validEmoji says whether a text has the form of one emoji. It knows only Unicode's blocks, which never move. So emoji of later
-// versions pass, and so do some symbols that are none.
+// validEmoji says whether a text has the form of one emoji. It knows only Unicode's blocks, which never move. So emoji
+// of later versions pass, and so do some symbols that are none.
 func validEmoji(emoji string) bool {
 	if emoji == "" || len(emoji) > maxEmoji || !utf8.ValidString(emoji) {
 		return false
@@ -180,12 +181,15 @@ func onePicture(runes []rune) bool {
 	if len(runes) == 2 && flagLetter(runes[0]) && flagLetter(runes[1]) {
 		return true
 	}
-	return len(runes) > 0 && symbols.has(runes[0]) && !slices.ContainsFunc(runes[1:], func(r rune) bool { return !emojiModifiers.has(r) })
+	return len(runes) > 0 && symbols.has(runes[0]) && !slices.ContainsFunc(runes[1:], func(r rune) bool {
+		return !emojiModifiers.has(r)
+	})
 }
 
 var (
 	symbols = runeRanges{
-		{0xa9, 0xa9}, {0xae, 0xae}, {0x203c, 0x203c}, {0x2049, 0x2049}, {0x2122, 0x2122}, {0x2139, 0x2139}, {0x2190, 0x27bf}, {0x2900, 0x2bff},
+		{0xa9, 0xa9}, {0xae, 0xae}, {0x203c, 0x203c}, {0x2049, 0x2049}, {0x2122, 0x2122}, {0x2139, 0x2139},
+		{0x2190, 0x27bf}, {0x2900, 0x2bff},
 		{0x3030, 0x3030}, {0x303d, 0x303d}, {0x3297, 0x3297}, {0x3299, 0x3299}, {0x1f000, 0x1faff},
 	}
 	emojiModifiers = runeRanges{{emojiStyle, emojiStyle}, {0x1f3fb, 0x1f3ff}, {0xe0020, 0xe007f}}

@@ -6,8 +6,9 @@ import (
 	"parley/core/row"
 )
 
-// RemoveMessage erases anybody's message as Unsend does, at any age, and readers see who did it. A room's owners and administrators may
-// remove what they can read there. An administrator may also remove a message that is reported: In.ID then names its conversation.
+// RemoveMessage erases anybody's message as Unsend does, at any age, and readers see who did it. A room's owners and
+// administrators may remove what they can read there. An administrator may also remove a message that is reported:
+// In.ID then names its conversation.
 type RemoveMessage struct {
 	In  Where
 	Seq uint64
@@ -39,7 +40,8 @@ func (c RemoveMessage) apply(s *State, x execution) {
 		v.viewer = v.thread.members[bit(v.thread.members[0].uid != msg.Author)]
 	}
 	s.rewrite(x, v, msg)
-	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: numberRow(removalTable, uint64(msg.Conversation), msg.Seq, msg.Index, uint64(caller.uid))})
+	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put,
+		Row: numberRow(removalTable, uint64(msg.Conversation), msg.Seq, msg.Index, uint64(caller.uid))})
 	s.closeReports(func(r *report) bool { return r.message == msg.Index })
 	if caller.admin {
 		x.out.Name = s.describeMessage(msg.Conversation, msg.Seq, msg.Author)
@@ -73,7 +75,8 @@ func (s *State) moderated(a *account, in Where, seq uint64) (view, Code) {
 	return v, OK
 }
 
-// Locate finds the conversation whose message seq the leader reads as evidence for a command of an account. 0: Apply will refuse it.
+// Locate finds the conversation whose message seq the leader reads as evidence for a command of an account. 0: Apply
+// will refuse it.
 func (s *State) Locate(uid UID, in Where, seq uint64) ConversationID {
 	a := s.byUID(uid)
 	if a == nil {
@@ -103,7 +106,8 @@ func (s *State) ConversationName(id ConversationID) string {
 }
 
 // removalTable says who has removed a message.
-var removalTable = &row.Table{Name: "removal", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "message", "account")}
+var removalTable = &row.Table{Name: "removal", Key: 2, Later: true,
+	Columns: numberColumns("conversation", "seq", "message", "account")}
 
 var removalState = &table{
 	Table: removalTable, forget: outlivesAccounts,

@@ -2,7 +2,8 @@ package chat
 
 import "time"
 
-// Repeat is a time of day in a named zone, on some days of the week or on one day of the month. The zero value means "once".
+// Repeat is a time of day in a named zone, on some days of the week or on one day of the month. The zero
+// value means "once".
 type Repeat struct {
 	Zone     string // an IANA name, such as Europe/Berlin
 	Minute   int    // of the local day
@@ -24,7 +25,8 @@ const (
 	dayMs    = dayMin * minuteMs
 )
 
-// isValid says whether r repeats, and has a zone, a time and days. Only a server's shell can tell whether the zone exists.
+// isValid says whether r repeats, and has a zone, a time and days. Only a server's shell can tell whether
+// the zone exists.
 func (r Repeat) isValid() bool {
 	validZone := r.Zone != "" && len(r.Zone) <= maxZone && printableASCII(r.Zone)
 	weekly := r.MonthDay == 0 && 0 < r.Days && r.Days <= EveryDay
@@ -33,9 +35,9 @@ func (r Repeat) isValid() bool {
 	return validZone && validTime && (weekly || monthly)
 }
 
-// Next returns the first occurrence after a date, or 0 if r is not valid. Dates are Unix milliseconds, and offsetSec says how many
-// seconds the zone is east of UTC at one. A time that the zone skips means the first moment after the gap, and one that it has
-// twice means the first of the two.
+// Next returns the first occurrence after a date, or 0 if r is not valid. Dates are Unix milliseconds, and offsetSec
+// says how many seconds the zone is east of UTC at one. A time that the zone skips means the first moment after the
+// gap, and one that it has twice means the first of the two.
 func (r Repeat) Next(after int64, offsetSec func(date int64) int) int64 {
 	if !r.isValid() {
 		return 0
@@ -61,8 +63,8 @@ func (r Repeat) fallsOn(day time.Time) bool {
 	return day.Day() == r.MonthDay || (isLast && day.Day() < r.MonthDay)
 }
 
-// firstDateAt returns the first date at which a zone's clocks show a local time, or a later one. It relies on zones changing at
-// most once within two days.
+// firstDateAt returns the first date at which a zone's clocks show a local time, or a later one. It relies on zones
+// changing at most once within two days.
 func firstDateAt(local int64, offsetMs func(date int64) int64) int64 {
 	early := local - dayMs // no zone is a day ahead of UTC
 	before := offsetMs(early)
@@ -89,7 +91,8 @@ func (r *reader) repeat() Repeat {
 	return Repeat{r.text(), int(unzigzag(r.number())), Weekdays(r.byte()), int(unzigzag(r.number()))}
 }
 
-// ZoneOf returns the time zone in which a command asks for repetitions, or "". The leader's shell checks it: see Evidence.UnknownZone.
+// ZoneOf returns the time zone in which a command asks for repetitions, or "". The leader's shell checks it: see
+// Evidence.UnknownZone.
 func ZoneOf(cmd Command) string {
 	switch c := cmd.(type) {
 	case Schedule:

@@ -9,11 +9,12 @@ import (
 	"parley/core/row"
 )
 
-// Threads of replies. A reply is a message of its conversation, with the next number, whose ReplyTo names the thread's first message:
-// its root. So order, feeds, rights and search need to know nothing of threads, and older clients show a quoted reply.
+// Threads of replies. A reply is a message of its conversation, with the next number, whose ReplyTo names the thread's
+// first message: its root. So order, feeds, rights and search need to know nothing of threads, and older clients show a
+// quoted reply.
 //
-// The root's activity counts the replies and lists the followers. reply_runs.go finds the messages that are no replies. In older
-// names, such as those of thread.go, "thread" means a whole conversation.
+// The root's activity counts the replies and lists the followers. reply_runs.go finds the messages that are no replies.
+// In older names, such as those of thread.go, "thread" means a whole conversation.
 
 // Placement says where a message is shown.
 type Placement uint8
@@ -191,7 +192,8 @@ func namedIn(body string, level uint8) string {
 	return names.String()
 }
 
-// Follow makes the caller follow the thread that begins with message Seq, or stop. What is there already counts as read.
+// Follow makes the caller follow the thread that begins with message Seq, or stop. What is there already
+// counts as read.
 type Follow struct {
 	In   Where
 	Seq  uint64
@@ -237,8 +239,8 @@ func (c Follow) apply(s *State, x execution) {
 	x.out.Unseen = true
 }
 
-// MarkThread moves the caller's read mark in the thread of message Root forward to Seq. Result.Seq is the mark, or 0 if the caller
-// does not follow the thread: then it has no mark there.
+// MarkThread moves the caller's read mark in the thread of message Root forward to Seq. Result.Seq is the mark, or 0 if
+// the caller does not follow the thread: then it has no mark there.
 type MarkThread struct {
 	In        Where
 	Root, Seq uint64
@@ -347,13 +349,18 @@ func (r *reader) threadOfReplies() threadOfReplies {
 }
 
 var (
-	// replyTable finds the replies of a thread. place is root<<32 | seq. ordinal counts from 1, so a reader notices a gap.
-	replyTable = &row.Table{Name: "reply", Key: 2, Later: true, Columns: numberColumns("conversation", "place", "ordinal", "message")}
+	// replyTable finds the replies of a thread. place is root<<32 | seq. ordinal counts from 1, so a
+	// reader notices a gap.
+	replyTable = &row.Table{Name: "reply", Key: 2, Later: true,
+		Columns: numberColumns("conversation", "place", "ordinal", "message")}
 	// followedTable lists the roots of the threads that an account follows, by the position of their last messages.
-	followedTable = &row.Table{Name: "followed", Key: 2, Later: true, Columns: numberColumns("account", "last_entry", "message")}
+	followedTable = &row.Table{Name: "followed", Key: 2, Later: true,
+		Columns: numberColumns("account", "last_entry", "message")}
 
-	replyState    = &table{Table: replyTable, forget: outlivesAccounts, salvage: salvagedElsewhere}    // with the activities
-	followedState = &table{Table: followedTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the activities
+	// with the activities
+	replyState = &table{Table: replyTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
+	// with the activities
+	followedState = &table{Table: followedTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
 func replyRow(msg *Message, ordinal uint64) row.Row {
@@ -378,7 +385,8 @@ func ReplyRange(id ConversationID, root, from, to uint64) row.Range {
 	return row.Range{Table: replyTable, Eq: int64(id), From: place(from), To: place(to)}
 }
 
-// RepliesOf gives the positions of the replies in the rows of a ReplyRange, in the order of the rows. It fails if one is missing between them.
+// RepliesOf gives the positions of the replies in the rows of a ReplyRange, in the order of the rows. It fails if one
+// is missing between them.
 func RepliesOf(rows []row.Row) (entries []uint64, err error) {
 	for i, r := range rows {
 		if err := fits(r, replyTable); err != nil {

@@ -8,12 +8,12 @@ import (
 	"parley/core/row"
 )
 
-// A run is a series of messages that are shown only in threads. Between two runs stands at least one message of the conversation itself.
-// So n runs tell a reader the numbers of n such messages, however long the threads are.
+// A run is a series of messages that are shown only in threads. Between two runs stands at least one message of the
+// conversation itself. So n runs tell a reader the numbers of n such messages, however long the threads are.
 type run struct{ first, last uint64 }
 
-// keptRuns is how many of a conversation's last runs are in memory, for unread counts. More than 200 messages of others stand
-// between them, so a count up to 200 is exact.
+// keptRuns is how many of a conversation's last runs are in memory, for unread counts. More than 200 messages of others
+// stand between them, so a count up to 200 is exact.
 const keptRuns = 256
 
 // active is what a conversation has once one of its messages has an activity.
@@ -21,7 +21,8 @@ type active struct {
 	runs []run // the last keptRuns, in order
 }
 
-// HasActivity says whether any message of a conversation has an activity. If none has, readers need no ActivityRanges or RunRanges.
+// HasActivity says whether any message of a conversation has an activity. If none has, readers need no ActivityRanges
+// or RunRanges.
 func (s *State) HasActivity(id ConversationID) bool {
 	c := s.threadOf(id)
 	return c != nil && c.active != nil
@@ -69,7 +70,8 @@ func (c *conversation) unreadReplies(m readMark) (n uint64) {
 }
 
 var (
-	runTable = &row.Table{Name: "reply_run", Key: 2, Later: true, Columns: numberColumns("conversation", "first", "last")}
+	runTable = &row.Table{Name: "reply_run", Key: 2, Later: true,
+		Columns: numberColumns("conversation", "first", "last")}
 	runState = &table{Table: runTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the activities
 )
 
@@ -90,11 +92,12 @@ func (w Window) RunRanges(id ConversationID) []row.Range {
 	if w.Last {
 		return []row.Range{upTo(w.To, w.Limit+1)}
 	}
-	return []row.Range{upTo(w.From, 1), {Table: runTable, Eq: int64(id), From: int64(w.From) + 1, To: int64(w.To), Limit: w.Limit + 1}}
+	return []row.Range{upTo(w.From, 1),
+		{Table: runTable, Eq: int64(id), From: int64(w.From) + 1, To: int64(w.To), Limit: w.Limit + 1}}
 }
 
-// WithoutReplies gives the numbers of the window's messages that are shown in the conversation itself, from the rows of RunRanges.
-// They begin at the end from which the window is read.
+// WithoutReplies gives the numbers of the window's messages that are shown in the conversation itself, from the rows of
+// RunRanges. They begin at the end from which the window is read.
 func (w Window) WithoutReplies(rows []row.Row) (seqs []uint64) {
 	runs := make([]run, len(rows))
 	for i, r := range rows {
@@ -107,7 +110,9 @@ func (w Window) WithoutReplies(rows []row.Row) (seqs []uint64) {
 	}
 	for w.From <= seq && seq <= w.To && len(seqs) < w.Limit {
 		passed := run{seq, seq}
-		if i, _ := slices.BinarySearchFunc(runs, seq, func(r run, seq uint64) int { return cmp.Compare(r.last, seq) }); i < len(runs) && runs[i].first <= seq {
+		if i, _ := slices.BinarySearchFunc(
+			runs, seq, func(r run, seq uint64) int { return cmp.Compare(r.last, seq) },
+		); i < len(runs) && runs[i].first <= seq {
 			passed = runs[i]
 		} else {
 			seqs = append(seqs, seq)
@@ -120,9 +125,11 @@ func (w Window) WithoutReplies(rows []row.Row) (seqs []uint64) {
 	return seqs
 }
 
-// activeTable has a row for each conversation with an activity. runs has two numbers for each: its distance from the one before, and its length less one.
+// activeTable has a row for each conversation with an activity. runs has two numbers for each: its distance from the
+// one before, and its length less one.
 var activeTable = &row.Table{
-	Name: "active_conversation", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("conversation"), blobColumns("runs")...),
+	Name: "active_conversation", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("conversation"), blobColumns("runs")...),
 }
 
 var activeState = &table{
@@ -167,8 +174,10 @@ func (s *State) loadActive(v []row.Value) error {
 	for before := uint64(0); len(r.rest) > 0; {
 		distance := r.number()
 		more := r.number()
-		if distance < 2 || distance > c.last-before || more > c.last-before-distance || len(a.runs) == s.sizes.KeptRuns {
-			return fmt.Errorf("the runs of replies %x do not fit conversation %d with %d messages", v[1].Str, c.id, c.last)
+		if distance < 2 || distance > c.last-before || more > c.last-before-distance ||
+			len(a.runs) == s.sizes.KeptRuns {
+			return fmt.Errorf("the runs of replies %x do not fit conversation %d with %d messages",
+				v[1].Str, c.id, c.last)
 		}
 		a.runs = append(a.runs, run{before + distance, before + distance + more})
 		before += distance + more

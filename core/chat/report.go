@@ -9,9 +9,11 @@ import (
 	"parley/core/row"
 )
 
-// A report shows one message to administrators, wherever it stands, and lets them remove it. It holds no copy of the text.
+// A report shows one message to administrators, wherever it stands, and lets them remove it. It holds no
+// copy of the text.
 
-// ReportMessage reports a message of somebody else that the caller may read. If the caller has reported it already, nothing happens.
+// ReportMessage reports a message of somebody else that the caller may read. If the caller has reported it already,
+// nothing happens.
 type ReportMessage struct {
 	In     Where
 	Seq    uint64
@@ -72,7 +74,8 @@ func (c ReportMessage) apply(s *State, x execution) {
 		if s.reportOn(msg.Conversation, msg.Seq) == nil {
 			s.tellAdministrators(x.at, reportedText, x.out)
 		}
-		s.reports = append(s.reports, &report{x.at.Index, msg.Conversation, msg.Seq, msg.Index, msg.Author, by, x.at.Date, strings.Clone(c.Reason)})
+		s.reports = append(s.reports, &report{x.at.Index, msg.Conversation, msg.Seq, msg.Index, msg.Author, by,
+			x.at.Date, strings.Clone(c.Reason)})
 		s.touchRow(reportTable, rowKey{x.at.Index})
 	}
 	x.out.Result = Result{Conversation: msg.Conversation, Seq: msg.Seq}
@@ -218,7 +221,8 @@ func (r *report) row() row.Row { return rowOf(reportTable, r) }
 func (s *State) loadReport(v []row.Value) error {
 	r := new(report)
 	readRow(v, r)
-	if c := s.threadOf(r.conversation); c == nil || r.seq <= c.erasedPart().through || r.seq > c.last || refuseReason(r.reason) != OK {
+	if c := s.threadOf(r.conversation); c == nil || r.seq <= c.erasedPart().through || r.seq > c.last ||
+		refuseReason(r.reason) != OK {
 		return fmt.Errorf("no message %d in conversation %d, or a bad reason", r.seq, r.conversation)
 	}
 	s.reports = append(s.reports, r)

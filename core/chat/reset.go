@@ -9,7 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// A reset link lets its holder choose a new password for one account, once. As with an invite, only the hash of its code enters a machine.
+// A reset link lets its holder choose a new password for one account, once. As with an invite, only the hash of its
+// code enters a machine.
 
 // The refusals of reset links.
 const (
@@ -25,14 +26,15 @@ const (
 	NoPasswords Code = "E_NO_PASSWORDS"
 )
 
-// How long a reset link may last. For an account without a password it is a personal invite, which must outlast a holiday.
+// How long a reset link may last. For an account without a password it is a personal invite, which must
+// outlast a holiday.
 const (
 	MaxResetLifeNs = 7 * dayNs
 	MaxClaimLifeNs = 30 * dayNs
 )
 
-// CreateReset makes the code with this hash the account's reset link, for LifeNs of cluster time. An earlier link ends. The password
-// and the devices stay until the link is used.
+// CreateReset makes the code with this hash the account's reset link, for LifeNs of cluster time. An earlier link ends.
+// The password and the devices stay until the link is used.
 type CreateReset struct {
 	Name   string
 	Hash   InviteHash
@@ -85,8 +87,8 @@ func (c CreateReset) audit(*Outcome) string {
 	return fmt.Sprintf("made a reset link for %s, good for %v", c.Name, time.Duration(c.LifeNs))
 }
 
-// UseReset gives an account the credential in the evidence, closes its devices, and logs the calling device in. First contact.
-// The link's code travels as an invite's does: see Evidence.Invite. The result is that of a Login.
+// UseReset gives an account the credential in the evidence, closes its devices, and logs the calling device in. First
+// contact. The link's code travels as an invite's does: see Evidence.Invite. The result is that of a Login.
 type UseReset struct {
 	Name  string
 	Token Token
@@ -96,7 +98,8 @@ type UseReset struct {
 func (c UseReset) info() Info {
 	return Info{
 		Kind: 21, Name: "usereset", Level: Teams, From: FromAccounts, Rate: Unlimited,
-		Account: c.Name, FirstContact: true, Token: c.Token, SetsPassword: true, Ways: waysOf(ByCode, ByRecoveryCode, ByNewFactor),
+		Account: c.Name, FirstContact: true, Token: c.Token, SetsPassword: true,
+		Ways: waysOf(ByCode, ByRecoveryCode, ByNewFactor),
 	}
 }
 
@@ -219,7 +222,9 @@ func (s *State) checkResets() error {
 // resets keeps the links whose accounts and makers stand. Roles and suspensions are still rows by then.
 func (m *mender) resets(rows []row.Row) {
 	is := func(prefix string, uid UID) bool {
-		return slices.ContainsFunc(m.by[settingTable], func(r row.Row) bool { return compareSettings(r, flagRow(prefix, uid, true)) == 0 })
+		return slices.ContainsFunc(m.by[settingTable], func(r row.Row) bool {
+			return compareSettings(r, flagRow(prefix, uid, true)) == 0
+		})
 	}
 	active := func(uid UID) bool {
 		a := m.s.byUID(uid)

@@ -71,7 +71,9 @@ func TestSalvagedResetLink(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		w := linked(t)
 		role := flagRow(rolePrefix, w.uid("bob"), true)
-		rows, _ := Sound(Remains{Applied: w.at.Index, Rows: slices.DeleteFunc(w.store.hot(), func(r row.Row) bool { return lost && sameRow(r, role) })})
+		rows, _ := Sound(Remains{Applied: w.at.Index, Rows: slices.DeleteFunc(w.store.hot(), func(r row.Row) bool {
+			return lost && sameRow(r, role)
+		})})
 		if err := w.s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })); err != nil {
 			t.Fatal(err)
 		}

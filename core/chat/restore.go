@@ -18,7 +18,8 @@ type ConfirmRestore struct {
 }
 
 func (ConfirmRestore) info() Info {
-	return Info{Kind: 48, Name: "confirmrestore", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 48, Name: "confirmrestore", Level: Teams, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 func (c ConfirmRestore) appendTo(b []byte) []byte { return appendNumber(b, c.Epoch) }
 func (ConfirmRestore) decode(r *reader) Command   { return ConfirmRestore{Epoch: r.number()} }

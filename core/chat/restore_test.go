@@ -2,7 +2,8 @@ package chat
 
 import "testing"
 
-// One confirmation gives a restored cluster its ancestor's bucket and domain. Setting the same domain again confirms nothing.
+// One confirmation gives a restored cluster its ancestor's bucket and domain. Setting the same domain
+// again confirms nothing.
 func TestConfirmRestore(t *testing.T) {
 	w := withDomain(t)
 	w.issue(testDomain, 1)
@@ -23,7 +24,8 @@ func TestConfirmRestore(t *testing.T) {
 	equal(t, "repeated", w.s.Bucket(), confirmed)
 }
 
-// A domain that a restored cluster has chosen itself needs no confirmation, and a cluster with nothing to confirm stays as it is.
+// A domain that a restored cluster has chosen itself needs no confirmation, and a cluster with nothing to
+// confirm stays as it is.
 func TestOwnDomainIsNotInherited(t *testing.T) {
 	w := withDomain(t)
 	fork := w.s.Domain().Since

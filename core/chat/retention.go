@@ -20,8 +20,8 @@ import (
 // entry's own time and the period then in effect, and ignores messages that are already erased. The leader stores no
 // progress, and a new leader simply searches again.
 
-// SetRetention says for how long the cluster, or one room, keeps messages. The cluster's retention holds for direct conversations,
-// groups, and rooms without one of their own.
+// SetRetention says for how long the cluster, or one room, keeps messages. The cluster's retention holds for direct
+// conversations, groups, and rooms without one of their own.
 type SetRetention struct {
 	Cluster bool // instead of Room. A missing id must not be taken for the whole cluster
 	Room    ConversationID
@@ -40,7 +40,8 @@ const (
 const BadRetention Code = "E_BAD_RETENTION"
 
 func (SetRetention) info() Info {
-	return Info{Kind: 39, Name: "setretention", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 39, Name: "setretention", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c SetRetention) appendTo(b []byte) []byte {
@@ -86,7 +87,8 @@ func (c SetRetention) audit(out *Outcome) string {
 // retentionTarget finds the room that a command is for; nil: the cluster.
 func (s *State) retentionTarget(c SetRetention) (*room, Code) {
 	switch {
-	case c.Cluster == (c.Room != 0), c.Seconds > MaxRetentionSec, c.Seconds < 0 && (c.Cluster || c.Seconds != KeepForever):
+	case c.Cluster == (c.Room != 0), c.Seconds > MaxRetentionSec,
+		c.Seconds < 0 && (c.Cluster || c.Seconds != KeepForever):
 		return nil, BadRetention
 	case c.Cluster:
 		return nil, OK
@@ -120,7 +122,8 @@ func (s *State) putRetention(r *room, seconds int64) bool {
 	return true
 }
 
-// retentionIn is the one in force in a room, or with nil in a direct conversation. 0: none. A room that is being imported has none yet.
+// retentionIn is the one in force in a room, or with nil in a direct conversation. 0: none. A room that is being
+// imported has none yet.
 func (s *State) retentionIn(r *room) int64 {
 	if r != nil && r.importing {
 		return 0
@@ -169,7 +172,8 @@ func (s *State) aging(now int64, retention func(*room) int64) (list []Aging) {
 	return list
 }
 
-// ExpireMessages is the leader's: it erases the first messages of conversations, if they are as old as the retention that is in force now.
+// ExpireMessages is the leader's: it erases the first messages of conversations, if they are as old as the retention
+// that is in force now.
 type ExpireMessages struct{ Items []Expiry }
 
 // Expiry says that message Through of a conversation was said at a cluster time, and so all before it no later.
@@ -192,7 +196,9 @@ func (c ExpireMessages) appendTo(b []byte) []byte {
 }
 
 func (ExpireMessages) decode(r *reader) Command {
-	return ExpireMessages{readList(r, 3, func() Expiry { return Expiry{ConversationID(r.number()), r.number(), unzigzag(r.number())} })}
+	return ExpireMessages{readList(r, 3, func() Expiry {
+		return Expiry{ConversationID(r.number()), r.number(), unzigzag(r.number())}
+	})}
 }
 
 func (c ExpireMessages) apply(s *State, x execution) {
@@ -207,7 +213,8 @@ func (c ExpireMessages) apply(s *State, x execution) {
 	}
 }
 
-// FirstExpiries gives as many from the front of a list as one entry should hold: each may move the read marks of all members.
+// FirstExpiries gives as many from the front of a list as one entry should hold: each may move the read
+// marks of all members.
 func (s *State) FirstExpiries(list []Expiry) []Expiry {
 	for i, marks := 0, 0; i < len(list); i++ {
 		if r := s.roomByID(list[i].Conversation); r != nil {
@@ -221,7 +228,8 @@ func (s *State) FirstExpiries(list []Expiry) []Expiry {
 }
 
 // retentionTable has a row for each room with a retention of its own, and one with the key 0 for the cluster's.
-var retentionTable = &row.Table{Name: "retention", Key: 1, Hot: true, Later: true, Columns: numberColumns("room", "seconds")}
+var retentionTable = &row.Table{Name: "retention", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("room", "seconds")}
 
 var retentionState = &table{
 	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
@@ -229,7 +237,8 @@ var retentionState = &table{
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		r := s.roomByID(ConversationID(key[0]))
 		seconds := *s.ownRetention(r)
-		return numberRow(retentionTable, key[0], uint64(seconds)), seconds != 0 && (r != nil || key[0] == 0) // see roomAt
+		// see roomAt
+		return numberRow(retentionTable, key[0], uint64(seconds)), seconds != 0 && (r != nil || key[0] == 0)
 	},
 	rows: func(s *State, each func(row.Row)) {
 		if seconds := s.erasure.retention; seconds != 0 {

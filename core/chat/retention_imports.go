@@ -6,8 +6,8 @@ import (
 	"parley/core/row"
 )
 
-// An imported message ages from its import, until an operator has it age by its date. For that the operator says once what the date is,
-// and cluster time counts on from there. So no server's clock erases anything early.
+// An imported message ages from its import, until an operator has it age by its date. For that the operator says once
+// what the date is, and cluster time counts on from there. So no server's clock erases anything early.
 
 // AgeImports says how retention counts the age of imported messages, also of those that are imported later.
 type AgeImports struct {
@@ -21,7 +21,8 @@ const maxDateMs = 1e15
 type calendar struct{ dateMs, time int64 }
 
 func (AgeImports) info() Info {
-	return Info{Kind: 165, Name: "ageimports", Level: Upkeep, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 165, Name: "ageimports", Level: Upkeep, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c AgeImports) appendTo(b []byte) []byte { return appendNumber(b, zigzag(c.DateMs)) }
@@ -64,12 +65,13 @@ func (s *State) importedFront(id ConversationID) uint64 {
 	return 0
 }
 
-// WithImports takes the result of Aging(now), and adds an item ByDate for each conversation that has imported messages. dateMs is the
-// date at cluster time now. With 0 it adds nothing.
+// WithImports takes the result of Aging(now), and adds an item ByDate for each conversation that has imported messages.
+// dateMs is the date at cluster time now. With 0 it adds nothing.
 func (s *State) WithImports(list []Aging, now, dateMs int64) []Aging {
 	for _, a := range list {
 		if last := s.importedFront(a.Conversation); dateMs > 0 && last > s.ErasedThrough(a.Conversation) {
-			list = append(list, Aging{Conversation: a.Conversation, Last: last, Cutoff: dateMs - (now-a.Cutoff)/1e6, ByDate: true})
+			list = append(list,
+				Aging{Conversation: a.Conversation, Last: last, Cutoff: dateMs - (now-a.Cutoff)/1e6, ByDate: true})
 		}
 	}
 	return list
@@ -99,8 +101,8 @@ func (s *State) CountWithImports(p *Preview, byTime, byDate []Expiry) {
 	p.Imported = all.Messages - p.Messages
 }
 
-// ExpireImported is the leader's: it is ExpireMessages for imported messages that age by their dates. The Time of each item is the
-// latest date of its messages, in Unix milliseconds.
+// ExpireImported is the leader's: it is ExpireMessages for imported messages that age by their dates. The Time of each
+// item is the latest date of its messages, in Unix milliseconds.
 type ExpireImported struct{ Items []Expiry }
 
 func (ExpireImported) info() Info {
@@ -119,14 +121,16 @@ func (c ExpireImported) apply(s *State, x execution) {
 		t := s.threadOf(e.Conversation)
 		seconds := s.retentionIn(s.roomByID(e.Conversation))
 		old := today != 0 && seconds > 0 && e.Time <= today-seconds*1000
-		if old && t != nil && t.erasedPart().through < e.Through && e.Through <= min(t.last, s.importedFront(e.Conversation)) {
+		if old && t != nil && t.erasedPart().through < e.Through &&
+			e.Through <= min(t.last, s.importedFront(e.Conversation)) {
 			s.eraseThrough(x.at, t, e.Through, x.out)
 		}
 	}
 }
 
 // calendarTable has one row while imported messages age by their dates.
-var calendarTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later: true, Columns: numberColumns("id", "date", "time")}
+var calendarTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("id", "date", "time")}
 
 var calendarState = &table{
 	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded

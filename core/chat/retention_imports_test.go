@@ -2,7 +2,8 @@ package chat
 
 import "testing"
 
-// Apply erases by date only what is imported and old enough, and only while an operator wants that, whatever the leader has found.
+// Apply erases by date only what is imported and old enough, and only while an operator wants that,
+// whatever the leader has found.
 func TestExpiryByDateIsCheckedAgain(t *testing.T) {
 	for _, c := range []struct {
 		name          string

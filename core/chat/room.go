@@ -126,7 +126,8 @@ func (m *membership) first() uint64 {
 	return max(kept, m.firstUnread()-m.earlier)
 }
 
-// firstUnread is the first number that can be behind the member's read mark. It stays readable when a history is hidden again.
+// firstUnread is the first number that can be behind the member's read mark. It stays readable when a
+// history is hidden again.
 func (m *membership) firstUnread() uint64 {
 	if m.room.private {
 		return m.joined + 1
@@ -161,7 +162,8 @@ func (c ChangeRoom) appendTo(b []byte) []byte {
 }
 
 func (ChangeRoom) decode(r *reader) Command {
-	c := ChangeRoom{Op: RoomOp(r.byte()), Room: r.where(), User: r.text(), Topic: r.text(), Private: r.flag(), Owner: r.flag()}
+	c := ChangeRoom{Op: RoomOp(r.byte()), Room: r.where(), User: r.text(), Topic: r.text(),
+		Private: r.flag(), Owner: r.flag()}
 	if !c.Op.Known() {
 		r.fail(errKind)
 	}

@@ -2,16 +2,17 @@ package chat
 
 import "slices"
 
-// From level Teams on, a private room announces who adds or removes whom, and who leaves: its members must know who reads along.
-// An entry holds one message, so the commands that end memberships in many rooms announce nothing.
+// From level Teams on, a private room announces who adds or removes whom, and who leaves: its members must know who
+// reads along. An entry holds one message, so the commands that end memberships in many rooms announce nothing.
 
-// announce writes the notice of a change of members, if the command has made one. It comes after the change, so a newcomer reads
-// it and a former member does not. The result stays that of the change, and gets the notice's date.
+// announce writes the notice of a change of members, if the command has made one. It comes after the change, so a
+// newcomer reads it and a former member does not. The result stays that of the change, and gets the notice's date.
 func (s *State) announce(at Stamp, r *room, caller, user *account, wasMember bool, out *Outcome) {
 	if at.Level < Teams || !r.private || r.archived || wasMember == (r.member(user) != nil) {
 		return
 	}
-	// Without a third person there is nobody to tell. Programs that make a room for two rely on the numbers of its messages.
+	// Without a third person there is nobody to tell. Programs that make a room for two rely on the
+	// numbers of its messages.
 	if !slices.ContainsFunc(r.members, func(m *membership) bool { return m.account != caller && m.account != user }) {
 		return
 	}
@@ -34,8 +35,9 @@ func (s *State) announce(at Stamp, r *room, caller, user *account, wasMember boo
 	out.Result = result
 }
 
-// announcementCost is what an invitation to a private room counts against the daily limit: its own notice, and that of the
-// membership's end. So leaving and removing are free, and still bounded. Outsiders pay nothing, or a refusal would give the room away.
+// announcementCost is what an invitation to a private room counts against the daily limit: its own notice, and that of
+// the membership's end. So leaving and removing are free, and still bounded. Outsiders pay nothing, or a refusal would
+// give the room away.
 func (s *State) announcementCost(d *device, cmd Command) int64 {
 	if c, ok := cmd.(ChangeRoom); ok && c.Op == InviteMember {
 		if r := s.room(c.Room); r != nil && r.private && r.member(d.owner) != nil {

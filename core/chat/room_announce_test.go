@@ -21,7 +21,8 @@ func TestPrivateRoomAnnouncesMembers(t *testing.T) {
 		var told []string
 		for _, e := range w.out.Events {
 			if e.Kind == MessageEvent {
-				told = append(told, fmt.Sprintf("%s: %s %s, %d unread", w.s.ShownName(e.Account), w.s.ShownName(w.out.Message.Author),
+				told = append(told, fmt.Sprintf("%s: %s %s, %d unread",
+					w.s.ShownName(e.Account), w.s.ShownName(w.out.Message.Author),
 					w.out.Message.Body, w.summary(w.s.ShownName(e.Account), in).Unread))
 			}
 		}
@@ -33,7 +34,8 @@ func TestPrivateRoomAnnouncesMembers(t *testing.T) {
 	w.raiseToTeams()
 	change("ada", RemoveMember, secret, "bob", "")
 	change("ada", InviteMember, secret, "bob", "")
-	change("bob", InviteMember, secret, "EVE", "ada: bob added eve, 0 unread; bob: bob added eve, 0 unread; eve: bob added eve, 0 unread")
+	change("bob", InviteMember, secret, "EVE",
+		"ada: bob added eve, 0 unread; bob: bob added eve, 0 unread; eve: bob added eve, 0 unread")
 	change("bob", InviteMember, secret, "eve", "")
 	change("ada", SetMemberRole, secret, "eve", "")
 	w.send("ada", secret.Name, "hi")
@@ -45,7 +47,8 @@ func TestPrivateRoomAnnouncesMembers(t *testing.T) {
 	change("ada", LeaveRoom, general, "", "")
 }
 
-// Adding and removing somebody again and again ends at the daily limit. Removing still works there, and outsiders learn nothing.
+// Adding and removing somebody again and again ends at the daily limit. Removing still works there, and
+// outsiders learn nothing.
 func TestAnnouncementsCountAgainstTheDay(t *testing.T) {
 	w := withRooms(t)
 	w.raiseToTeams()

@@ -14,15 +14,15 @@ const (
 	excessBatch = 10_000
 )
 
-// CleanRooms archives the rooms that an account has created, without a notice. It also removes from them those whom that account
-// invited, and who have written nothing there. Result.Seq counts the rooms, Result.Discarded the memberships. One command does
-// a bounded part of the work: repeat it until both are 0.
+// CleanRooms archives the rooms that an account has created, without a notice. It also removes from them those whom
+// that account invited, and who have written nothing there. Result.Seq counts the rooms, Result.Discarded the
+// memberships. One command does a bounded part of the work: repeat it until both are 0.
 //
-// From level Upkeep on it does nothing that cannot be undone: groups stay as they are, and a private room with a history keeps its
-// members. Result.Queued counts the groups and rooms that are spared.
+// From level Upkeep on it does nothing that cannot be undone: groups stay as they are, and a private room with a
+// history keeps its members. Result.Queued counts the groups and rooms that are spared.
 type CleanRooms struct {
-	// Name means the living account of that name, or else all deleted ones. If it is empty, the command archives the rooms
-	// without members whose creator is deleted or not known.
+	// Name means the living account of that name, or else all deleted ones. If it is empty, the command archives the
+	// rooms without members whose creator is deleted or not known.
 	Name    string
 	Deleted bool // the deleted accounts are meant, even if a living one has the name
 	Spam    bool // nothing is spared
@@ -49,7 +49,8 @@ func (c CleanRooms) audit(out *Outcome) string {
 	if c.Name != "" {
 		whose = "rooms of " + c.Name
 	}
-	return fmt.Sprintf("cleaned up the %s: %d archived, %d memberships ended", whose, out.Result.Seq, out.Result.Discarded)
+	return fmt.Sprintf("cleaned up the %s: %d archived, %d memberships ended",
+		whose, out.Result.Seq, out.Result.Discarded)
 }
 
 func (c CleanRooms) apply(s *State, x execution) {
@@ -71,7 +72,9 @@ func (c CleanRooms) apply(s *State, x execution) {
 	}
 	spares := x.at.Level >= Upkeep && !c.Spam
 	spared := uint64(0)
-	archived := s.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool { return r.createdBy(bearers) && !(spares && r.isGroup()) })
+	archived := s.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool {
+		return r.createdBy(bearers) && !(spares && r.isGroup())
+	})
 	var unwanted []*membership
 	for _, r := range s.rooms.all {
 		switch {
@@ -82,10 +85,12 @@ func (c CleanRooms) apply(s *State, x execution) {
 			unwanted = appendUnwanted(unwanted, r.members, bearers)
 		}
 	}
-	x.out.Result = Result{Seq: archived, Queued: spared, Discarded: s.dismiss(x, unwanted, s.sizes.Cleaned-int(archived), true)}
+	x.out.Result = Result{Seq: archived, Queued: spared,
+		Discarded: s.dismiss(x, unwanted, s.sizes.Cleaned-int(archived), true)}
 }
 
-// hasPrivateHistory says that the room has messages which a member loses for good by leaving. The notice of its creation does not count.
+// hasPrivateHistory says that the room has messages which a member loses for good by leaving. The notice of its
+// creation does not count.
 func (r *room) hasPrivateHistory() bool { return r.isGroup() || (r.private && r.thread.last > 1) }
 
 // LeaveRooms takes the caller out of the rooms to which an account has invited it, unless the caller has written there.
@@ -93,8 +98,8 @@ func (r *room) hasPrivateHistory() bool { return r.isGroup() || (r.private && r.
 //
 // From level Upkeep on the caller stays in open groups, which would close for everybody. Result.Queued counts those.
 type LeaveRooms struct {
-	// InvitedBy means every account that has or had this name. If it is empty, the caller leaves the archived rooms in which
-	// it has written nothing, however it got there.
+	// InvitedBy means every account that has or had this name. If it is empty, the caller leaves the archived rooms in
+	// which it has written nothing, however it got there.
 	InvitedBy string
 }
 
@@ -109,7 +114,9 @@ func (LeaveRooms) decode(r *reader) Command { return LeaveRooms{InvitedBy: r.tex
 func (c LeaveRooms) apply(s *State, x execution) {
 	var unwanted []*membership
 	if mine := x.caller().rooms; c.InvitedBy == "" {
-		unwanted = slices.DeleteFunc(slices.Clone(mine), func(m *membership) bool { return !m.room.archived || m.hasWritten() })
+		unwanted = slices.DeleteFunc(slices.Clone(mine), func(m *membership) bool {
+			return !m.room.archived || m.hasWritten()
+		})
 	} else if bearers := s.bearers(c.InvitedBy); len(bearers) > 0 || x.caller().isGuest() { // a guest learns no names
 		unwanted = appendUnwanted(nil, mine, bearers)
 	} else {
@@ -133,8 +140,9 @@ func (s *State) bearers(name string) (list []*account) {
 	return list
 }
 
-// createdBy says whether one of the bearers of a name is known to have created the room. If the creator left below level Teams,
-// the hash chain still shows who it was, as long as the room has only the notices of its creation and its end.
+// createdBy says whether one of the bearers of a name is known to have created the room. If the creator left below
+// level Teams, the hash chain still shows who it was, as long as the room has only the notices of its creation and its
+// end.
 func (r *room) createdBy(bearers []*account) bool {
 	t := &r.thread
 	i, _ := slices.BinarySearchFunc(bearers, UID(t.id), compareUID)
@@ -149,11 +157,12 @@ func (r *room) createdBy(bearers []*account) bool {
 	return t.chain == created || (r.archived && t.chain == created.Next(2, uid, archivedNotice))
 }
 
-// appendUnwanted appends the memberships that one of the bearers of a name has made, and whose members have written nothing. Where
-// no row says who made one, the room's creator is taken for it.
+// appendUnwanted appends the memberships that one of the bearers of a name has made, and whose members have written
+// nothing. Where no row says who made one, the room's creator is taken for it.
 func appendUnwanted(list, from []*membership, bearers []*account) []*membership {
 	for _, m := range from {
-		if !m.hasWritten() && (lookup(bearers, m.inviter(), compareUID) != nil || (m.by == 0 && m.room.createdBy(bearers))) {
+		if !m.hasWritten() &&
+			(lookup(bearers, m.inviter(), compareUID) != nil || (m.by == 0 && m.room.createdBy(bearers))) {
 			list = append(list, m)
 		}
 	}
@@ -183,8 +192,8 @@ func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 	return n
 }
 
-// archiveExcess belongs to the deletion of an account. If it has more active rooms than the limit, as it can where that is off,
-// those without members are archived. The rooms of other accounts stay: people may read them without joining.
+// archiveExcess belongs to the deletion of an account. If it has more active rooms than the limit, as it can where that
+// is off, those without members are archived. The rooms of other accounts stay: people may read them without joining.
 func (s *State) archiveExcess(d deletion) {
 	if uid := d.account.uid; d.at.Level >= Teams && int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
 		s.archiveWhere(excessBatch, func(r *room) bool { return r.creator == uid && len(r.members) == 0 })

@@ -29,7 +29,8 @@ const (
 func (op ConfigureOp) Known() bool { return RenameRoom <= op && op <= HideHistory }
 
 func (c ConfigureRoom) info() Info {
-	info := Info{Kind: 28, Name: "configureroom", Level: Teams, From: FromAccounts, Rate: Writing, In: c.Room, Quiet: c.Op == FreeRoomName}
+	info := Info{Kind: 28, Name: "configureroom", Level: Teams, From: FromAccounts, Rate: Writing, In: c.Room,
+		Quiet: c.Op == FreeRoomName}
 	if !info.Quiet {
 		info.Bytes = len(noticeShared) + len(c.Name) // about its notice, which counts against the daily limit
 	}
@@ -148,7 +149,8 @@ func (s *State) unarchive(r *room) (notice string, refusal Result) {
 }
 
 // sharedHistoryTable has a row for each private room whose members read all of it.
-var sharedHistoryTable = &row.Table{Name: "shared_history", Key: 1, Hot: true, Later: true, Columns: numberColumns("room")}
+var sharedHistoryTable = &row.Table{Name: "shared_history", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("room")}
 
 var sharedHistoryState = &table{
 	Table: sharedHistoryTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded

@@ -2,8 +2,9 @@ package chat
 
 import "fmt"
 
-// DeleteRoom ends all memberships of a room, and erases all that was said there. Result.Discarded counts the messages. Only the room's
-// id and name are kept, because events in feeds may still name it. If it is deleted already, nothing happens.
+// DeleteRoom ends all memberships of a room, and erases all that was said there. Result.Discarded counts the messages.
+// Only the room's id and name are kept, because events in feeds may still name it. If it is deleted already, nothing
+// happens.
 type DeleteRoom struct {
 	Room ConversationID
 	Name string // the room's, typed again
@@ -16,7 +17,8 @@ const NotConfirmed Code = "E_NOT_CONFIRMED"
 
 func (c DeleteRoom) info() Info {
 	return Info{
-		Kind: 37, Name: "deleteroom", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, In: Where{ID: c.Room}, WhenDiskIsShort: true,
+		Kind: 37, Name: "deleteroom", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited,
+		In: Where{ID: c.Room}, WhenDiskIsShort: true,
 	}
 }
 

@@ -2,8 +2,8 @@ package chat
 
 import "parley/core/checksum"
 
-// What a room writes into the feeds of its members. A feed has each message once and in order: as an event of its own, or
-// within a catch-up event.
+// What a room writes into the feeds of its members. A feed has each message once and in order: as an event of its own,
+// or within a catch-up event.
 
 func (s *State) sendToRoom(at Stamp, from *account, c *Send, out *Outcome) {
 	r := s.room(Where{Name: c.To})
@@ -79,7 +79,8 @@ func (r *room) event(at Stamp, kind EventKind, from, to uint64) Event {
 	return Event{Kind: kind, Index: at.Index, Conversation: r.thread.id, From: from, To: to}
 }
 
-// feedOpen says whether rooms and edits may write into the feed of a. They leave at least half of a queue to direct messages.
+// feedOpen says whether rooms and edits may write into the feed of a. They leave at least half of a queue
+// to direct messages.
 func (s *State) feedOpen(a *account) bool {
 	return a.queued() < min(uint64(s.sizes.RoomQueue), (s.queueLimit()+1)/2)
 }

@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// From level Teams on, a room counts against its creator, and a membership against who made it: the member who joined, or the
-// account that invited. So nobody can use up the limit of somebody else.
+// From level Teams on, a room counts against its creator, and a membership against who made it: the member who joined,
+// or the account that invited. So nobody can use up the limit of somebody else.
 
 // tally is what counts against an account. It follows from the rows of rooms and memberships, at every level.
 type tally struct {
@@ -94,8 +94,8 @@ func (m *membership) inviter() UID {
 
 func (m *membership) hasWritten() bool { return m.own != "" }
 
-// chosen says that a membership counts against the member's own limit. Where no row says who made it, it counts once the member
-// has written in the room, as every creator has.
+// chosen says that a membership counts against the member's own limit. Where no row says who made it, it counts once
+// the member has written in the room, as every creator has.
 func (m *membership) chosen() bool {
 	if m.room.archived {
 		return false
@@ -103,8 +103,9 @@ func (m *membership) chosen() bool {
 	return m.by == m.account.uid || (m.by == 0 && !m.room.isClusters() && m.hasWritten())
 }
 
-// A room's creator is the member who joined before its first message. So a room needs a row only once its creator has left, and
-// rooms of level Rooms count without being converted. If the creator left below level Teams, the room counts against nobody.
+// A room's creator is the member who joined before its first message. So a room needs a row only once its creator has
+// left, and rooms of level Rooms count without being converted. If the creator left below level Teams, the room counts
+// against nobody.
 
 // findCreator follows a change of the members who joined before the first message.
 func (s *State) findCreator(r *room) {
@@ -161,7 +162,8 @@ func (s *State) checkTallies() error {
 	counted := State{rooms: rooms{tallies: map[UID]tally{}}}
 	for _, r := range s.rooms.all {
 		if !r.hasCreatorRow && !r.isClusters() && r.creator != r.firstMember() {
-			return fmt.Errorf("room %d has the creator %d, and the first member %d", r.thread.id, r.creator, r.firstMember())
+			return fmt.Errorf("room %d has the creator %d, and the first member %d",
+				r.thread.id, r.creator, r.firstMember())
 		}
 		counted.addToTally(r.creator, tally{created: 1, active: int(bit(!r.archived))})
 		for _, m := range r.members {
@@ -178,9 +180,10 @@ func (s *State) checkTallies() error {
 	return nil
 }
 
-// roomCreatorTable has a row for each room whose creator left it at level Teams, and for each group that a message has made. A room
-// that was imported without messages has a row with the account 0.
-var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later: true, Columns: numberColumns("room", "account")}
+// roomCreatorTable has a row for each room whose creator left it at level Teams, and for each group that a message has
+// made. A room that was imported without messages has a row with the account 0.
+var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("room", "account")}
 
 var roomCreatorState = &table{
 	Table: roomCreatorTable, check: (*State).checkTallies, forget: (*State).archiveExcess,

@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// The names of rooms. Beyond ASCII, two names are the same only if their bytes are: the server's shell gives every name its normal
-// form before the log (realnet/wire/room_names.go), because that needs Unicode's tables.
+// The names of rooms. Beyond ASCII, two names are the same only if their bytes are: the server's shell gives every name
+// its normal form before the log (realnet/wire/room_names.go), because that needs Unicode's tables.
 
 const (
 	// MaxRoomName is how many characters a room's name may have behind its '#', from level Teams on.
@@ -23,8 +23,8 @@ const (
 // Rejected: release a name with `parley room free OLD`.
 const TooManyNames Code = "E_TOO_MANY_NAMES"
 
-// validRoomName says whether a room may be called so. From level Teams on a name may be longer than an account's, and have all
-// visible characters beyond ASCII.
+// validRoomName says whether a room may be called so. From level Teams on a name may be longer than an account's, and
+// have all visible characters beyond ASCII.
 func validRoomName(name string, level uint8) bool {
 	if !IsRoom(name) || level < Teams {
 		return IsRoom(name) && validName(name[1:])

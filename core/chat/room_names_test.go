@@ -45,11 +45,14 @@ func TestOldNamesAreBounded(t *testing.T) {
 func TestRoomNamesInAnyScript(t *testing.T) {
 	older := withRooms(t)
 	w := withLimits(t)
-	for _, name := range []string{"#ärger", "#开发", "#отдел-2", "#🎉", "#" + strings.Repeat("x", 33), "#" + strings.Repeat("開", 80)} {
+	for _, name := range []string{
+		"#ärger", "#开发", "#отдел-2", "#🎉", "#" + strings.Repeat("x", 33), "#" + strings.Repeat("開", 80),
+	} {
 		older.refused(dev("ada"), ChangeRoom{Op: CreateRoom, Room: Where{Name: name}}, BadName)
 		w.inRoom("ada", name, CreateRoom)
 	}
-	for _, name := range []string{"#", "#-a", "#a b", "#a\u00a0b", "#a\u3000b", "#a\u200bb", "#a\u200db", "#a\u202eb", "#a\ufe0f", "#\u3164",
+	for _, name := range []string{"#", "#-a", "#a b", "#a\u00a0b", "#a\u3000b", "#a\u200bb", "#a\u200db", "#a\u202eb",
+		"#a\ufe0f", "#\u3164",
 		"#a,b", "#a:1", "#é\xff", "#é\n", "#System", "#" + strings.Repeat("開", 81)} {
 		w.refused(dev("ada"), ChangeRoom{Op: CreateRoom, Room: Where{Name: name}}, BadName)
 		w.refused(dev("ada"), ConfigureRoom{RenameRoom, Where{Name: "#ärger"}, name}, BadName)

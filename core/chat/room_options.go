@@ -18,15 +18,16 @@ type RoomOption uint8
 
 // The options.
 const (
-	// OwnersOnly lets only those who manage the room begin messages, and its webhooks. Other members reply in threads. Those who manage
-	// the room set it, and that leaves a notice.
+	// OwnersOnly lets only those who manage the room begin messages, and its webhooks. Other members reply in threads.
+	// Those who manage the room set it, and that leaves a notice.
 	OwnersOnly RoomOption = iota + 1
-	// AutoJoin has new accounts join a public room, as they join #general. Only administrators and operators set it, or anybody could
-	// reach all newcomers. It leaves no notice.
+	// AutoJoin has new accounts join a public room, as they join #general. Only administrators and operators set it, or
+	// anybody could reach all newcomers. It leaves no notice.
 	AutoJoin
 )
 
-// OwnersOnlyLabel is the Result.Label of a Send that OwnersOnly refuses. The code is NotAllowed, for which older clients have words.
+// OwnersOnlyLabel is the Result.Label of a Send that OwnersOnly refuses. The code is NotAllowed, for which older
+// clients have words.
 const OwnersOnlyLabel = "owners-only"
 
 const (
@@ -37,7 +38,8 @@ const (
 func (o RoomOption) known() bool { return o == OwnersOnly || o == AutoJoin }
 
 func (c SetRoomOption) info() Info {
-	info := Info{Kind: 176, Name: "setroomoption", Level: Upkeep, From: FromAccounts | FromOperators, Rate: Writing, In: c.Room, Quiet: true}
+	info := Info{Kind: 176, Name: "setroomoption", Level: Upkeep, From: FromAccounts | FromOperators, Rate: Writing,
+		In: c.Room, Quiet: true}
 	if c.Option == OwnersOnly { // its notice counts against the daily limit
 		info.Bytes = len(noticeOwnersOnly)
 		info.Quiet = false
@@ -65,7 +67,8 @@ func (c SetRoomOption) apply(s *State, x execution) {
 	}
 	s.putRoomOption(r, c.Option, c.On)
 	if c.Option == OwnersOnly {
-		s.post(x.at, r, caller, Message{Notice: true, Body: [...]string{noticeAllWrite, noticeOwnersOnly}[bit(c.On)]}, x.out)
+		s.post(x.at, r, caller, Message{Notice: true, Body: [...]string{noticeAllWrite, noticeOwnersOnly}[bit(c.On)]},
+			x.out)
 	}
 	if c.Option == AutoJoin || !r.ownedBy(caller) {
 		x.out.Name = r.name
@@ -123,7 +126,8 @@ func (s *State) joinAsNewcomer(a *account) {
 }
 
 // roomOptionTable has a row for each option that is on.
-var roomOptionTable = &row.Table{Name: "room_option", Key: 2, Hot: true, Later: true, Columns: numberColumns("room", "kind")}
+var roomOptionTable = &row.Table{Name: "room_option", Key: 2, Hot: true, Later: true,
+	Columns: numberColumns("room", "kind")}
 
 var roomOptionState = &table{
 	Table: roomOptionTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded

@@ -2,7 +2,8 @@ package chat
 
 import "testing"
 
-// A newcomer is in a room with AutoJoin as if it had joined. So cleaning up after the room's creator does not take it out.
+// A newcomer is in a room with AutoJoin as if it had joined. So cleaning up after the room's creator does
+// not take it out.
 func TestNewcomerIsNotInvitedByTheCreator(t *testing.T) {
 	w := withLeaver(t, Upkeep)
 	w.inRoom("lea", "#news", CreateRoom)

@@ -21,9 +21,10 @@ var membershipTable = &row.Table{
 }
 
 var membershipState = &table{
-	Table: membershipTable, rows: (*State).membershipRows, rowAt: (*State).membershipAt, loadRow: (*State).loadMembership,
-	check: checkedElsewhere, // with their rooms
-	learn: (*mender).learnMembership, salvage: (*mender).memberships,
+	Table: membershipTable, rows: (*State).membershipRows, rowAt: (*State).membershipAt,
+	loadRow: (*State).loadMembership,
+	check:   checkedElsewhere, // with their rooms
+	learn:   (*mender).learnMembership, salvage: (*mender).memberships,
 	forget: func(s *State, d deletion) { s.leaveAll(d.at, d.account, d.out) },
 }
 
@@ -84,7 +85,8 @@ func (r *room) columns(c *columns) {
 func (r *room) row() row.Row { return rowOf(roomTable, r) }
 
 func (m *membership) row() row.Row {
-	return numberRow(membershipTable, uint64(m.room.thread.id), uint64(m.account.uid), m.joined, m.deferred, bit(m.unannounced), bit(m.owner))
+	return numberRow(membershipTable, uint64(m.room.thread.id), uint64(m.account.uid), m.joined, m.deferred,
+		bit(m.unannounced), bit(m.owner))
 }
 
 func (s *State) loadRoom(v []row.Value) error {

@@ -62,7 +62,8 @@ func crowd(n int) (*State, func(who int, cmd Command) *Outcome) {
 	}
 }
 
-// Accounts from before rooms and new ones are in #general. Deleted ones leave it. Only an administrator can make it anew.
+// Accounts from before rooms and new ones are in #general. Deleted ones leave it. Only an administrator
+// can make it anew.
 func TestGeneral(t *testing.T) {
 	w := newWorld(t)
 	w.signup("ada", "eve")
@@ -186,7 +187,8 @@ func TestUnreadCounts(t *testing.T) {
 				own = own[1:]
 			}
 			got := w.summary("ada", in)
-			equal(t, "mark, unread, position", [3]uint64{got.Read, got.Unread, got.LastIndex}, [3]uint64{read, last - read - uint64(len(own)), w.at.Index})
+			equal(t, "mark, unread, position", [3]uint64{got.Read, got.Unread, got.LastIndex},
+				[3]uint64{read, last - read - uint64(len(own)), w.at.Index})
 			if last%150 == 0 {
 				read = w.must(dev("ada"), MarkRead{In: in, Seq: math.MaxUint64}).Seq
 				own = nil
@@ -275,9 +277,12 @@ func TestLoadRefusesBadRoomRows(t *testing.T) {
 		column int
 		value  row.Value
 	}{
-		{roomTable, 1, row.I(9)}, {roomTable, 2, row.I(2)}, {roomTable, 5, row.S("general")}, {roomTable, 7, row.S("short")},
-		{membershipTable, 1, row.I(1)}, {membershipTable, 2, row.I(9)}, {membershipTable, 3, row.I(9)}, {membershipTable, 4, row.I(1)},
-		{readMarkTable, 1, row.I(1)}, {readMarkTable, 2, row.I(9)}, {readMarkTable, 3, row.S("\x01\x00")}, {readMarkTable, 4, row.S("\x09")},
+		{roomTable, 1, row.I(9)}, {roomTable, 2, row.I(2)}, {roomTable, 5, row.S("general")},
+		{roomTable, 7, row.S("short")},
+		{membershipTable, 1, row.I(1)}, {membershipTable, 2, row.I(9)}, {membershipTable, 3, row.I(9)},
+		{membershipTable, 4, row.I(1)},
+		{readMarkTable, 1, row.I(1)}, {readMarkTable, 2, row.I(9)}, {readMarkTable, 3, row.S("\x01\x00")},
+		{readMarkTable, 4, row.S("\x09")},
 	} {
 		w := busyRooms(t)
 		w.store.rows(c.table)[0].Values[c.column] = c.value

@@ -7,8 +7,8 @@ import (
 
 // The names, limits and events of rooms, and what can be read of them. core/chat/rules/rooms.md has the rules.
 
-// Where names a conversation: by ID if that is not 0, else by Name, which is "#room", the name of an account, or a group: see IsGroup.
-// Archived rooms and conversations with deleted accounts have only their ID.
+// Where names a conversation: by ID if that is not 0, else by Name, which is "#room", the name of an account, or a
+// group: see IsGroup. Archived rooms and conversations with deleted accounts have only their ID.
 type Where struct {
 	Name string
 	ID   ConversationID
@@ -41,7 +41,8 @@ const (
 
 // The refusals of rooms and edits.
 const (
-	// NoSuchRoom means that the room or group DM does not exist, is hidden from the caller, or is archived and read-only.
+	// NoSuchRoom means that the room or group DM does not exist, is hidden from the caller, or is
+	// archived and read-only.
 	// Rejected: check the name with `parley room list`. To join a private room, ask a member to add you.
 	NoSuchRoom Code = "E_NO_SUCH_ROOM"
 	// NotAllowed means that the caller does not have permission. For example, only owners can change a room, only
@@ -66,12 +67,13 @@ const (
 
 // The events of rooms and edits. In the last five, From and To are the room's last number.
 const (
-	EditEvent    EventKind = iota + CatchUpEvent + 1 // message From was edited or taken back
-	JoinedEvent                                      // the account became a member; its feed has the messages after From
-	LeftEvent                                        // it left
-	RemovedEvent                                     // somebody else removed it
-	OwnerEvent                                       // it became an owner
-	MemberEvent                                      // it is an owner no longer
+	EditEvent EventKind = iota + CatchUpEvent + 1 // message From was edited or taken back
+	// the account became a member; its feed has the messages after From
+	JoinedEvent
+	LeftEvent    // it left
+	RemovedEvent // somebody else removed it
+	OwnerEvent   // it became an owner
+	MemberEvent  // it is an owner no longer
 )
 
 // IsRoom says whether a name is written as that of a room.
@@ -99,8 +101,8 @@ type Summary struct {
 	Private  bool
 	Archived bool
 
-	// UnreadReplies is how many of Unread are shown only in threads. A client that knows threads counts the others, which is exact up
-	// to 200.
+	// UnreadReplies is how many of Unread are shown only in threads. A client that knows threads counts the others,
+	// which is exact up to 200.
 	UnreadReplies uint64
 	Group         bool
 	SharedHistory bool // of a private room: members read what was said before they joined

@@ -70,7 +70,9 @@ func (l *rowSet[T]) removeAll(s *State, a *account) {
 }
 
 // rowSetTable describes a table of level Upkeep whose rows end with their account. read says whether a row can stand.
-func rowSetTable[T keyedRow](t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool)) *table {
+func rowSetTable[T keyedRow](
+	t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
+) *table {
 	owned := unownedRowSetTable(t, Upkeep, set, read)
 	load := owned.loadRow
 	owned.loadRow = func(s *State, values []row.Value) error {

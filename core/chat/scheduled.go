@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// An item is a message, a reminder or the end of a status that waits for its time (rules/later.md). Only its writer sees it.
-// This file has the writer's commands. scheduled_fire.go has the leader's, scheduled_due.go tells the leader what is due, and
-// scheduled_rows.go keeps the items.
+// An item is a message, a reminder or the end of a status that waits for its time (rules/later.md). Only its writer
+// sees it. This file has the writer's commands. scheduled_fire.go has the leader's, scheduled_due.go tells the leader
+// what is due, and scheduled_rows.go keeps the items.
 
-// ScheduledID names an item: a scheduled message, a reminder or the end of a status. It is the log index of the entry that made it.
+// ScheduledID names an item: a scheduled message, a reminder or the end of a status. It is the log index of the entry
+// that made it.
 type ScheduledID uint64
 
 // ScheduledKind says what an item does at its time.
@@ -20,8 +21,9 @@ type ScheduledKind uint8
 // The kinds of items.
 const (
 	ScheduledMessage ScheduledKind = iota + 1 // is sent as its writer's Send
-	Reminder                                  // without To it is the writer's own, and the servers write it. Else the writer does
-	StatusEnd                                 // clears the writer's status
+	// without To it is the writer's own, and the servers write it. Else the writer does
+	Reminder
+	StatusEnd // clears the writer's status
 )
 
 // ScheduledState says how the last occurrence of an item has ended. Scheduled.Due says whether another one comes.
@@ -36,7 +38,8 @@ const (
 	SentLate                // it has gone, and stays only until its writer is told
 )
 
-// Scheduled is a scheduled message, a reminder or the end of a status, as its writer sees it. Dates are Unix milliseconds.
+// Scheduled is a scheduled message, a reminder or the end of a status, as its writer sees it. Dates are Unix
+// milliseconds.
 type Scheduled struct {
 	ID      ScheduledID
 	Kind    ScheduledKind
@@ -45,8 +48,8 @@ type Scheduled struct {
 	Repeat  Repeat
 	Created int64
 
-	// To is the present name of the conversation, or the last one that the writer may know. It is empty for the writer's own
-	// reminder, and for a status.
+	// To is the present name of the conversation, or the last one that the writer may know. It is empty for the
+	// writer's own reminder, and for a status.
 	To        string
 	ToUID     UID // the partner, or the id of the room or group. 0: there is none, or the group had no message yet
 	Body      string
@@ -94,8 +97,9 @@ const (
 	BadSchedule Code = "E_BAD_SCHEDULE"
 )
 
-// Schedule makes an item: a message that is sent later, a reminder, or the end of a status. Result.Seq is its ScheduledID, and
-// Result.Date its time. A StatusEnd also sets the status to Body, and replaces the account's earlier StatusEnd.
+// Schedule makes an item: a message that is sent later, a reminder, or the end of a status. Result.Seq is its
+// ScheduledID, and Result.Date its time. A StatusEnd also sets the status to Body, and replaces the account's earlier
+// StatusEnd.
 type Schedule struct {
 	Kind   ScheduledKind
 	Due    int64  // in Unix milliseconds. It is the first time, also of one that repeats: see Repeat.Next
@@ -115,7 +119,8 @@ type Schedule struct {
 }
 
 func (c Schedule) info() Info {
-	info := Info{Kind: 226, Name: "schedule", Level: Everyday, From: FromAccounts, Rate: Writing, Bytes: len(c.Body), Account: c.To}
+	info := Info{Kind: 226, Name: "schedule", Level: Everyday, From: FromAccounts, Rate: Writing,
+		Bytes: len(c.Body), Account: c.To}
 	info.In = c.About
 	info.Quiet = true
 	if c.Placement != InConversation && c.About == (Where{}) { // only the root itself says whether it is a reply
@@ -161,7 +166,8 @@ func (c Schedule) apply(s *State, x execution) {
 	a := x.caller()
 	it := item{account: a.uid, version: x.at.Index, files: FileIDs(strings.Clone(string(c.Files)))}
 	it.Scheduled = Scheduled{
-		ID: ScheduledID(x.at.Index), Kind: c.Kind, Created: x.at.Date, To: c.To, ToUID: c.ToUID, Body: strings.Clone(c.Body),
+		ID: ScheduledID(x.at.Index), Kind: c.Kind, Created: x.at.Date, To: c.To, ToUID: c.ToUID,
+		Body:    strings.Clone(c.Body),
 		ReplyTo: c.ReplyTo, Placement: c.Placement, About: c.About, AboutSeq: c.AboutSeq,
 	}
 	if !c.fitsKind() {
@@ -317,7 +323,8 @@ func (l Schedules) refuseBytes(a *account, more int) Result {
 	return Result{}
 }
 
-// keepFiles makes an item the owner of its files, so that they do not expire. It removes those that the item has had and dropped.
+// keepFiles makes an item the owner of its files, so that they do not expire. It removes those that the
+// item has had and dropped.
 func (l Schedules) keepFiles(it *item, had FileIDs, out *Outcome) {
 	ids := it.files.List()
 	for _, id := range had.List() {
@@ -336,7 +343,8 @@ func (l Schedules) keepFiles(it *item, had FileIDs, out *Outcome) {
 	}
 }
 
-// fileOf returns a file that an item owns. It is nil only if the item does not own it, or a damaged store has lost its row.
+// fileOf returns a file that an item owns. It is nil only if the item does not own it, or a damaged store
+// has lost its row.
 func (l Schedules) fileOf(it *item, id FileID) *file {
 	if f := l.s.files.byID(id); f != nil && f.use == isScheduled && f.message == uint64(it.ID) {
 		return f
@@ -387,7 +395,8 @@ const (
 )
 
 func (c ChangeScheduled) info() Info {
-	return Info{Kind: 227, Name: "changescheduled", Level: Everyday, From: FromAccounts, Rate: Writing, Bytes: len(c.Body)}
+	return Info{Kind: 227, Name: "changescheduled", Level: Everyday, From: FromAccounts,
+		Rate: Writing, Bytes: len(c.Body)}
 }
 
 func (c ChangeScheduled) appendTo(b []byte) []byte {
@@ -396,7 +405,8 @@ func (c ChangeScheduled) appendTo(b []byte) []byte {
 }
 
 func (ChangeScheduled) decode(r *reader) Command {
-	return ChangeScheduled{ScheduledID(r.number()), ScheduledParts(r.byte()), r.text(), FileIDs(r.text()), unzigzag(r.number()), r.repeat()}
+	return ChangeScheduled{ScheduledID(r.number()), ScheduledParts(r.byte()), r.text(), FileIDs(r.text()),
+		unzigzag(r.number()), r.repeat()}
 }
 
 func (c ChangeScheduled) apply(s *State, x execution) {
@@ -442,7 +452,8 @@ func (c ChangeScheduled) change(l Schedules, x execution, it *item) Result {
 	return cmp.Or(Result{Code: code}, l.refuseText(it), l.refuseBytes(x.caller(), grown))
 }
 
-// reschedule stores an item that its writer has changed. Its new version makes the leader's entries stale that are on their way.
+// reschedule stores an item that its writer has changed. Its new version makes the leader's entries stale
+// that are on their way.
 func (l Schedules) reschedule(x execution, it item) {
 	it.version = x.at.Index
 	it.untold = 0
@@ -450,8 +461,8 @@ func (l Schedules) reschedule(x execution, it item) {
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }
 
-// ManageScheduled cancels an item, sends it now, puts it off or marks it as done. The result of SendScheduledNow is that of a Send.
-// Otherwise Result.Seq is the id.
+// ManageScheduled cancels an item, sends it now, puts it off or marks it as done. The result of SendScheduledNow is
+// that of a Send. Otherwise Result.Seq is the id.
 type ManageScheduled struct {
 	ID  ScheduledID
 	Op  ScheduledOp

@@ -1,9 +1,10 @@
 package chat
 
-// What a replica asks about the items: which are due, and how many there are. Only core/replica/scheduler.go acts on the answers.
+// What a replica asks about the items: which are due, and how many there are. Only
+// core/replica/scheduler.go acts on the answers.
 
-// Schedules are the scheduled items of a state. Its exported methods are for the leader, which proposes Fire and TellWriter, and for
-// a server's status. A client lists its own items with replica.ListScheduled.
+// Schedules are the scheduled items of a state. Its exported methods are for the leader, which proposes Fire and
+// TellWriter, and for a server's status. A client lists its own items with replica.ListScheduled.
 type Schedules struct{ s *State }
 
 // Schedules returns the scheduled messages, reminders and ends of statuses.
@@ -20,12 +21,13 @@ func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
 	}
 }
 
-// DueOf yields a Fire for each of the first items of an account that are due at a date, by their times and ids, and how the item
-// repeats. The leader still has to set Next, Fork and Evidence.
+// DueOf yields a Fire for each of the first items of an account that are due at a date, by their times and ids, and how
+// the item repeats. The leader still has to set Next, Fork and Evidence.
 func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Repeat) bool) {
 	return func(yield func(Fire, Repeat) bool) {
 		for i, it := range l.agenda(uid).due {
-			if i == most || it.Due > date || !yield(Fire{Account: uid, ID: it.ID, Version: it.version, Due: it.Due}, it.Repeat) {
+			if i == most || it.Due > date ||
+				!yield(Fire{Account: uid, ID: it.ID, Version: it.version, Due: it.Due}, it.Repeat) {
 				return
 			}
 		}
@@ -70,8 +72,8 @@ func (l Schedules) AwaitsConfirmation(fork uint64) bool {
 	return false
 }
 
-// SendOf returns the Send that an item would make now, without its files. The leader reads the evidence for that. It is nil if
-// the item makes none.
+// SendOf returns the Send that an item would make now, without its files. The leader reads the evidence for that. It is
+// nil if the item makes none.
 func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
 	if it := l.find(uid, id); it != nil && it.To != "" {
 		if c, code := l.sendOf(it); code == OK {

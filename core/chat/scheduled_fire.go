@@ -26,8 +26,8 @@ const (
 	firedAtOnce = 256
 )
 
-// Fire is the leader's command for a scheduled item that is due. The date of its entry is one that a majority's clocks have reached.
-// It does nothing unless the item still has that Version and that time.
+// Fire is the leader's command for a scheduled item that is due. The date of its entry is one that a majority's clocks
+// have reached. It does nothing unless the item still has that Version and that time.
 type Fire struct {
 	Account UID
 	ID      ScheduledID
@@ -51,7 +51,8 @@ func (c Fire) appendTo(b []byte) []byte {
 }
 
 func (Fire) decode(r *reader) Command {
-	return Fire{UID(r.number()), ScheduledID(r.number()), r.number(), unzigzag(r.number()), unzigzag(r.number()), r.number(), r.text()}
+	return Fire{UID(r.number()), ScheduledID(r.number()), r.number(), unzigzag(r.number()), unzigzag(r.number()),
+		r.number(), r.text()}
 }
 
 func (c Fire) apply(s *State, x execution) {
@@ -97,8 +98,8 @@ func (c Fire) apply(s *State, x execution) {
 	}
 }
 
-// keepFailed stores an item that was refused. If the cause passes by itself, one that repeats keeps its next time. Its writer then
-// hears only of the first failure in a row, because notices are written even into a full feed.
+// keepFailed stores an item that was refused. If the cause passes by itself, one that repeats keeps its next time. Its
+// writer then hears only of the first failure in a row, because notices are written even into a full feed.
 func (l Schedules) keepFailed(it item, refusal Result, out *Outcome) {
 	passes := refusal.Code == QueueFull || refusal.Code == DailyLimit
 	if !passes {
@@ -137,7 +138,8 @@ func (c Fire) deliver(l Schedules, x execution, it *item) {
 // EvidenceTooLarge stands in Fire.Evidence for evidence that fits into no entry. The item then fails.
 const EvidenceTooLarge = "\xff"
 
-// isHeld says that the cluster which this one was restored from may have sent the item's present occurrence, or may still do so.
+// isHeld says that the cluster which this one was restored from may have sent the item's present
+// occurrence, or may still do so.
 func (l Schedules) isHeld(it *item, fork uint64) bool {
 	confirmed := l.s.agendas.confirmed
 	return it.version <= fork && (confirmed.index <= fork || it.Due <= confirmed.date)
@@ -260,7 +262,8 @@ func (l Schedules) keepSent(it item, out *Outcome) {
 	l.put(it, out)
 }
 
-// reminderText is the message of the writer's own reminder. It never quotes the message that it is about, which may be taken back.
+// reminderText is the message of the writer's own reminder. It never quotes the message that it is about,
+// which may be taken back.
 func (l Schedules) reminderText(it *item) string {
 	text := "Reminder"
 	switch name := l.show(it).About.Name; {
@@ -278,8 +281,8 @@ func (l Schedules) reminderText(it *item) string {
 	return text
 }
 
-// writeToSelf has the servers write into an account's conversation with itself. Their uid is 0, so every client takes the message
-// for somebody else's: it is unread, and notifies.
+// writeToSelf has the servers write into an account's conversation with itself. Their uid is 0, so every client takes
+// the message for somebody else's: it is unread, and notifies.
 func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) {
 	s := l.s
 	servers := &account{}
@@ -298,8 +301,8 @@ func (it *item) noteUntold(writer *account, news ScheduledState) {
 	}
 }
 
-// TellWriter is the leader's command that tells an account, in one message, of all its items that have failed, are held, or were
-// sent late. It is an entry of its own, because an entry writes only one message.
+// TellWriter is the leader's command that tells an account, in one message, of all its items that have failed, are
+// held, or were sent late. It is an entry of its own, because an entry writes only one message.
 type TellWriter struct{ Account UID }
 
 // maxToldItems is how many items the message of a TellWriter names.
@@ -339,7 +342,8 @@ func (l Schedules) notice(untold []*item) string {
 		lines = append(lines, fmt.Sprintf("And %d more.", more))
 	}
 	if slices.ContainsFunc(untold, func(it *item) bool { return it.untold != SentLate }) {
-		lines = append(lines, "What was not sent keeps its text. Find it under Later in the page, or with `parley later`.")
+		lines = append(lines,
+			"What was not sent keeps its text. Find it under Later in the page, or with `parley later`.")
 	}
 	return strings.Join(lines, "\n")
 }
@@ -362,7 +366,8 @@ func (l Schedules) describe(it *item) string {
 		}
 		return text + "is held: the servers were restored from a backup, so it may have been sent or cancelled already."
 	}
-	text += fmt.Sprintf("was not sent: %s (%s).", causeInWords(it.Cause), strings.TrimSpace(string(it.Cause)+" "+it.Label))
+	text += fmt.Sprintf("was not sent: %s (%s).",
+		causeInWords(it.Cause), strings.TrimSpace(string(it.Cause)+" "+it.Label))
 	switch {
 	case it.Due != 0:
 		text += " It comes again at its next time."

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// A hold stops messages and reminders, even if the leader has already proposed one, until their writer reschedules them.
+// A hold stops messages and reminders, even if the leader has already proposed one, until their writer
+// reschedules them.
 func TestHoldScheduled(t *testing.T) {
 	w := withSchedules(t)
 	id := w.schedule(Schedule{To: "bob", Body: "pay"})

@@ -40,8 +40,8 @@ type agenda struct {
 	bytes   int64   // of their texts
 }
 
-// agendas are those of all accounts that have items. They are in memory, and sorted so that nothing has to search for what is due.
-// Only index and unindex change them.
+// agendas are those of all accounts that have items. They are in memory, and sorted so that nothing has to search for
+// what is due. Only index and unindex change them.
 type agendas struct {
 	all    []*agenda // by account
 	byDue  []*agenda // those with a time, by their first one and their account
@@ -126,7 +126,8 @@ func (l Schedules) unindex(it *item) {
 	})
 }
 
-// changeAgenda lets change add an item to its account's agenda, or take it out, and keeps the other lists and the counts right.
+// changeAgenda lets change add an item to its account's agenda, or take it out, and keeps the other lists and the
+// counts right.
 func (l Schedules) changeAgenda(it *item, sign int, change func(*agenda)) {
 	all := &l.s.agendas
 	g := l.agenda(it.account)
@@ -222,7 +223,8 @@ func (it *item) wellFormed() bool {
 	}
 	validState := Pending <= it.State && it.State <= SentLate && it.untold <= SentLate && it.version >= uint64(it.ID)
 	validTime := it.Due >= 0 && (!it.repeats() || (it.Kind == Reminder && it.Repeat.isValid()))
-	validTexts := validText(it.Body) && validText(it.To) && validText(it.Label) && FileIDsOf(it.files.List()...) == it.files
+	validTexts := validText(it.Body) && validText(it.To) && validText(it.Label) &&
+		FileIDsOf(it.files.List()...) == it.files
 	return made.fitsKind() && validState && validTime && validTexts
 }
 
@@ -259,7 +261,8 @@ func (l Schedules) check() error {
 		waiting += len(g.due)
 	}
 	if totals != l.Totals() || waiting != totals.Waiting {
-		return fmt.Errorf("scheduled items come to %+v, counted were %+v, and %d are listed by time", totals, l.Totals(), waiting)
+		return fmt.Errorf("scheduled items come to %+v, counted were %+v, and %d are listed by time",
+			totals, l.Totals(), waiting)
 	}
 	if i := slices.IndexFunc(l.s.files.all, l.isOrphan); i >= 0 {
 		return fmt.Errorf("file %d belongs to no scheduled message", l.s.files.all[i].ID)
@@ -295,7 +298,8 @@ func (v *confirmation) columns(c *columns) {
 	numberColumn(c, "date", &v.date)
 }
 
-var confirmationTable = &row.Table{Name: "scheduled_restore", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(confirmation))}
+var confirmationTable = &row.Table{Name: "scheduled_restore", Key: 1, Hot: true, Later: true,
+	Columns: columnsOf(new(confirmation))}
 
 var confirmationState = &table{
 	Table: confirmationTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded

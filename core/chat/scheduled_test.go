@@ -38,7 +38,8 @@ func (w *world) fireOf(uid UID, id ScheduledID) Fire {
 	l := w.s.Schedules()
 	it := l.find(uid, id)
 	w.at.Date = max(w.at.Date, it.Due-1000)
-	c := Fire{Account: uid, ID: id, Version: it.version, Due: it.Due, Next: it.Repeat.Next(w.at.Date+1000, func(int64) int { return 0 })}
+	c := Fire{Account: uid, ID: id, Version: it.version, Due: it.Due,
+		Next: it.Repeat.Next(w.at.Date+1000, func(int64) int { return 0 })}
 	if send, devices := l.SendOf(uid, id), w.s.byUID(uid).devices; len(devices) > 0 {
 		c.Evidence = string(AppendEvidence(nil, w.evidence(devices[0].id, send)))
 	}
@@ -58,7 +59,8 @@ func (w *world) items() string {
 	for _, it := range list {
 		state := [...]string{"", "pending", "failed", "held", "reminded", "late"}[it.State]
 		due := strings.Repeat("due", int(bit(it.Due != 0)))
-		lines = append(lines, strings.Join(strings.Fields(fmt.Sprintln(state, due, it.To, it.Body, it.Cause, it.Label)), " "))
+		lines = append(lines,
+			strings.Join(strings.Fields(fmt.Sprintln(state, due, it.To, it.Body, it.Cause, it.Label)), " "))
 	}
 	return strings.Join(lines, "; ")
 }
@@ -104,7 +106,9 @@ func TestScheduledMessageIsSentOnce(t *testing.T) {
 func TestWriterWinsAgainstAnEntryOnItsWay(t *testing.T) {
 	w := withSchedules(t)
 	for want, cmd := range map[string]func(ScheduledID) Command{
-		"pending due bob new": func(id ScheduledID) Command { return ChangeScheduled{ID: id, Parts: ScheduledText, Body: "new"} },
+		"pending due bob new": func(id ScheduledID) Command {
+			return ChangeScheduled{ID: id, Parts: ScheduledText, Body: "new"}
+		},
 		"pending due bob old": func(id ScheduledID) Command {
 			return ChangeScheduled{ID: id, Parts: ScheduledTime, Due: w.at.Date + hourMs}
 		},
@@ -169,11 +173,13 @@ func TestScheduledMessageFailsAsASendWould(t *testing.T) {
 
 // Nothing is sent in the name of somebody whom the provider has removed, or of a bot whose token is revoked.
 func TestNothingIsSentForWhoHasLeft(t *testing.T) {
-	for _, issuer := range []string{"", "https://former.example"} { // the present provider, and one that was replaced since
+	// the present provider, and one that was replaced since
+	for _, issuer := range []string{"", "https://former.example"} {
 		w := withSchedules(t)
 		id := w.schedule(Schedule{To: "bob", Body: "hi"})
 		w.s.links.put(w.s, providerLink{account: w.uid("ada"), issuer: issuer, subject: "ada", removed: true})
-		w.s.ApplyInternal(Stamp{Index: 99, Date: w.at.Date + dayMs, Level: Everyday}, w.fireOf(w.uid("ada"), id), &w.out)
+		w.s.ApplyInternal(Stamp{Index: 99, Date: w.at.Date + dayMs, Level: Everyday},
+			w.fireOf(w.uid("ada"), id), &w.out)
 		equal(t, "removed", w.out.Result, Result{Code: Suspended, Label: "provider"})
 	}
 
@@ -211,12 +217,15 @@ func TestScheduledReplyWithFiles(t *testing.T) {
 	root := w.send("bob", "#ops", "root").Seq
 	a := w.upload("ada", "a.png", 1)
 	files := FileIDsOf(a, w.upload("ada", "b.png", 1))
-	id := w.schedule(Schedule{To: "#ops", Body: WithFiles("", "a.png", "b.png"), ReplyTo: root, Placement: InThread, Files: files})
+	id := w.schedule(Schedule{To: "#ops", Body: WithFiles("", "a.png", "b.png"), ReplyTo: root,
+		Placement: InThread, Files: files})
 	w.refused(dev("ada"), DropFile{a}, NoSuchFile)
 	w.refused(dev("ada"), sharing("bob", "a.png", a), NoSuchFile)
-	equal(t, "ada and bob may read it", fmt.Sprint(w.s.MayReadFile(w.uid("ada"), a), w.s.MayReadFile(w.uid("bob"), a)), "true false")
+	equal(t, "ada and bob may read it",
+		fmt.Sprint(w.s.MayReadFile(w.uid("ada"), a), w.s.MayReadFile(w.uid("bob"), a)), "true false")
 	c := w.upload("ada", "c.png", 1)
-	w.must(dev("ada"), ChangeScheduled{ID: id, Parts: ScheduledText, Body: WithFiles("", "c.png", "a.png"), Files: FileIDsOf(c, a)})
+	w.must(dev("ada"), ChangeScheduled{ID: id, Parts: ScheduledText, Body: WithFiles("", "c.png", "a.png"),
+		Files: FileIDsOf(c, a)})
 	w.at.Time += 2 * dayNs
 	w.internal(ExpireFiles{})
 	w.s = w.reload()
@@ -230,7 +239,8 @@ func TestScheduledReplyWithFiles(t *testing.T) {
 	equal(t, "names", fmt.Sprint(w.out.Message.Files.Names()), "[c.png a.png]")
 	equal(t, "replies", w.out.Activity.activity.replies, 1)
 	equal(t, "bob may read it", w.s.MayReadFile(w.uid("bob"), a), true)
-	nested := Schedule{Kind: ScheduledMessage, Due: w.at.Date + hourMs, To: "#ops", Body: "x", ReplyTo: reply, Placement: InThread}
+	nested := Schedule{Kind: ScheduledMessage, Due: w.at.Date + hourMs, To: "#ops", Body: "x", ReplyTo: reply,
+		Placement: InThread}
 	w.refused(dev("ada"), nested, IsReply)
 
 	d := w.upload("ada", "d.png", 1)
@@ -298,7 +308,8 @@ func TestRepeatingReminderAfterAnOutage(t *testing.T) {
 	}
 	equal(t, "more is due", w.s.Schedules().HasDue(w.uid("ada"), w.at.Date), false)
 	notice := w.tellAda()
-	equal(t, notice, fmt.Sprint(strings.Count(notice, "was sent late."), strings.HasSuffix(notice, "And 2 more.")), "5 true")
+	equal(t, notice, fmt.Sprint(strings.Count(notice, "was sent late."), strings.HasSuffix(notice, "And 2 more.")),
+		"5 true")
 	equal(t, "the list", w.items(), "pending due #ops stand-up")
 
 	c = w.fireOf(w.uid("ada"), daily)
@@ -307,7 +318,8 @@ func TestRepeatingReminderAfterAnOutage(t *testing.T) {
 	equal(t, "in an unknown zone", w.written()+w.items(), "failed #ops stand-up E_BAD_TIME zone")
 }
 
-// A refusal that passes by itself costs a repeating reminder only that time. Its writer hears of the first one in a row.
+// A refusal that passes by itself costs a repeating reminder only that time. Its writer hears of the
+// first one in a row.
 func TestRepeatingReminderOutlastsAPassingRefusal(t *testing.T) {
 	for _, c := range []struct{ to, setting, tight, wide, want string }{
 		{"#ops", "daily-bytes", "100", "10000", "failed due #ops tea E_DAILY_LIMIT daily-bytes=100"},
@@ -345,7 +357,8 @@ func TestRepeatingReminderStops(t *testing.T) {
 // Sending one's own reminder again and again is no way around the daily limit.
 func TestOwnReminderCountsAgainstTheDailyLimit(t *testing.T) {
 	w := withSchedules(t, "daily-bytes", "10000")
-	id := w.schedule(Schedule{Kind: Reminder, Body: strings.Repeat("x", maxReminder), Repeat: Repeat{"UTC", 540, EveryDay, 0}})
+	id := w.schedule(Schedule{Kind: Reminder, Body: strings.Repeat("x", maxReminder),
+		Repeat: Repeat{"UTC", 540, EveryDay, 0}})
 	w.must(dev("ada"), ManageScheduled{ID: id, Op: SendScheduledNow})
 	w.refused(dev("ada"), ManageScheduled{ID: id, Op: SendScheduledNow}, DailyLimit)
 }
@@ -422,8 +435,10 @@ func TestScheduleRefusals(t *testing.T) {
 	}
 	refuses("ada", Schedule{Kind: Reminder, Due: w.at.Date + 1000, Body: "x"}, BadTime, "past")
 	refuses("ada", Schedule{Kind: Reminder, Due: w.at.Date + 1001 + maxAheadMs, Body: "x"}, BadTime, "max-ahead=366d")
-	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: "x", Repeat: Repeat{"UTC", 0, EveryDay, 1}}, BadTime, "repeat")
-	refuses("ada", Schedule{Kind: ScheduledMessage, Due: soon, Repeat: Repeat{"UTC", 0, EveryDay, 0}}, BadTime, "repeat")
+	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: "x", Repeat: Repeat{"UTC", 0, EveryDay, 1}},
+		BadTime, "repeat")
+	refuses("ada", Schedule{Kind: ScheduledMessage, Due: soon, Repeat: Repeat{"UTC", 0, EveryDay, 0}},
+		BadTime, "repeat")
 	onMars := Schedule{Kind: Reminder, Due: soon, Body: "x", Repeat: Repeat{"Mars", 0, EveryDay, 0}}
 	equal(t, "zone", w.try(dev("ada"), onMars, Evidence{UnknownZone: true}).Label, "zone")
 	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: "x", Files: FileIDsOf(1)}, BadSchedule, "")
@@ -431,12 +446,14 @@ func TestScheduleRefusals(t *testing.T) {
 	refuses("ada", Schedule{Kind: Reminder, Due: soon, To: "#ops"}, Empty, "")
 	refuses("ada", Schedule{Kind: StatusEnd, Due: soon}, Empty, "")
 	refuses("ada", Schedule{Kind: StatusEnd, Due: soon, Body: "a\nb"}, BadText, "status=140")
-	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: strings.Repeat("x", maxReminder+1)}, TooLarge, "reminder=4000")
+	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: strings.Repeat("x", maxReminder+1)},
+		TooLarge, "reminder=4000")
 	refuses("eve", message("#ops", "hi"), NoSuchRoom, "")
 	refuses("ada", message("nobody", "hi"), NoSuchUser, "")
 	refuses("ada", message("bob", strings.Repeat("x", 8193)), TooManyScheduled, "scheduled-bytes=8192")
 	id := w.schedule(message("bob", "hi"))
-	refuses("ada", ChangeScheduled{ID: id, Parts: ScheduledText, Body: strings.Repeat("x", 8193)}, TooManyScheduled, "scheduled-bytes=8192")
+	refuses("ada", ChangeScheduled{ID: id, Parts: ScheduledText, Body: strings.Repeat("x", 8193)}, TooManyScheduled,
+		"scheduled-bytes=8192")
 	refuses("ada", ChangeScheduled{ID: id, Parts: ScheduledText | ScheduledTime, Due: soon}, Empty, "")
 	refuses("ada", ManageScheduled{ID: id, Op: PutOffReminder, Due: soon}, BadSchedule, "")
 	w.schedule(message("bob", "hi"))
@@ -483,7 +500,8 @@ func TestErasureTakesThePinOfAReminder(t *testing.T) {
 	}
 }
 
-// The servers also write into the room of warnings. If little of that is left, it must not displace a conversation with oneself.
+// The servers also write into the room of warnings. If little of that is left, it must not displace a
+// conversation with oneself.
 func TestSalvageKeepsTheOwnerOfReminders(t *testing.T) {
 	w := withSchedules(t)
 	w.operated(SetRole{Name: "ada", Admin: true}, OK)
@@ -499,7 +517,8 @@ func TestSalvageKeepsTheOwnerOfReminders(t *testing.T) {
 		if r.Table == messageTable {
 			msg, _ = MessageOf(r)
 		}
-		return msg.Notice || !slices.Contains([]*row.Table{settingTable, accountTable, conversationTable, messageTable}, r.Table)
+		return msg.Notice ||
+			!slices.Contains([]*row.Table{settingTable, accountTable, conversationTable, messageTable}, r.Table)
 	})
 	rows, _ := Sound(Remains{Rows: left, Applied: w.at.Index, Level: w.at.Level, Settings: w.s.settings})
 	s := New(Settings{})
@@ -523,7 +542,8 @@ func TestSalvageOfScheduledFiles(t *testing.T) {
 	}
 }
 
-// A store that does not know how far it was applied counts the last change of an item. A recovered cluster then holds that item.
+// A store that does not know how far it was applied counts the last change of an item. A recovered
+// cluster then holds that item.
 func TestReachedCountsTheChangeOfAnItem(t *testing.T) {
 	w := withSchedules(t)
 	id := w.schedule(Schedule{To: "bob", Body: "hi"})
@@ -531,7 +551,8 @@ func TestReachedCountsTheChangeOfAnItem(t *testing.T) {
 	equal(t, "reached", Reached(w.store.hot()), w.at.Index)
 }
 
-// The note for a lost message has no author either. Below level Everyday its text outlasts an erasure, as on older servers.
+// The note for a lost message has no author either. Below level Everyday its text outlasts an erasure, as
+// on older servers.
 func TestOlderLevelErasesNoMessageOfTheServers(t *testing.T) {
 	w := withLeaver(t, Continuity)
 	note := Message{Conversation: w.send("bob", "bob", "hi").Conversation}
@@ -547,7 +568,8 @@ func TestScheduledFileOfABotKeepsItsKey(t *testing.T) {
 	w.internal(reservation)
 	id := FileID(w.at.Index)
 	w.internal(StoreFiles{Files: FileIDsOf(id), LifeNs: dayNs})
-	c := Schedule{Kind: ScheduledMessage, Due: w.at.Date + hourMs, To: "ada", Body: WithFiles("", "a.png"), Files: FileIDsOf(id)}
+	c := Schedule{Kind: ScheduledMessage, Due: w.at.Date + hourMs, To: "ada", Body: WithFiles("", "a.png"),
+		Files: FileIDsOf(id)}
 	w.internal(Post{Hash: roboHash, Key: PostKey{1}, Date: w.at.Date, Command: string(EncodeCommand(c))})
 	item := ScheduledID(w.out.Result.Seq)
 	w.s = w.reload()

@@ -4,8 +4,8 @@ import "parley/core/row"
 
 // The tables of the first feature level. Later ones stand in the files of their features.
 
-// settingTable is written at the birth of a cluster: see Genesis. It also holds blocks, invites and roles; new state gets a
-// table of its own.
+// settingTable is written at the birth of a cluster: see Genesis. It also holds blocks, invites and roles; new state
+// gets a table of its own.
 var settingTable = &row.Table{
 	Name:    "setting",
 	Columns: []row.Column{{Name: "name", Kind: row.Text}, {Name: "value", Kind: row.Int}},

@@ -44,8 +44,8 @@ func AudienceOf(r row.Row) (ConversationID, Audience) {
 	return ConversationID(v[0].Int), Audience{Pair: [2]UID{UID(v[1].Int), UID(v[2].Int)}}
 }
 
-// PrivateRooms lists what an account may read of private rooms. Its imported direct conversations are among them, because an index may
-// have met them as hidden rooms.
+// PrivateRooms lists what an account may read of private rooms. Its imported direct conversations are among them,
+// because an index may have met them as hidden rooms.
 func (s *State) PrivateRooms(uid UID) (list []Span) {
 	for _, c := range s.byUID(uid).conversations {
 		if s.imported(c.id) != nil {
@@ -60,7 +60,8 @@ func (s *State) PrivateRooms(uid UID) (list []Span) {
 	return list
 }
 
-// HiddenRooms lists the public rooms that are still being imported. Their Audience is public, but nobody may read them yet.
+// HiddenRooms lists the public rooms that are still being imported. Their Audience is public, but nobody
+// may read them yet.
 func (s *State) HiddenRooms() (list []ConversationID) {
 	for _, c := range s.imports.conversations {
 		if !c.done && !s.roomByID(c.id).private {
@@ -70,8 +71,9 @@ func (s *State) HiddenRooms() (list []ConversationID) {
 	return list
 }
 
-// AuthorsMeant lists the accounts that a viewer's search for a name means, as far as it sees them. The first is that of lastCalled.
-// Unless that is a living person, all accounts of this name that never lived follow: several hooks are often called alike.
+// AuthorsMeant lists the accounts that a viewer's search for a name means, as far as it sees them. The first is that of
+// lastCalled. Unless that is a living person, all accounts of this name that never lived follow: several hooks are
+// often called alike.
 func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
 	last, known := s.lastCalled(name)
 	if !known {
@@ -91,7 +93,9 @@ func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
 // isHookBeside says whether an account is the label of a hook in one of a member's rooms.
 func (s *State) isHookBeside(member, label UID) bool {
 	p := s.program(label)
-	return p != nil && slices.ContainsFunc(s.byUID(member).rooms, func(m *membership) bool { return m.room.thread.id == p.room })
+	return p != nil && slices.ContainsFunc(s.byUID(member).rooms, func(m *membership) bool {
+		return m.room.thread.id == p.room
+	})
 }
 
 // lastCalled finds the account that has a name, or else the last one that had it. A deleted account's messages stay.
@@ -105,8 +109,8 @@ func (s *State) lastCalled(name string) (UID, bool) {
 	return 0, false
 }
 
-// authorsCalled gives the bearers of a name, and before them the accounts of that name that never lived, labels first. So nobody
-// can put a hook in the place of a person.
+// authorsCalled gives the bearers of a name, and before them the accounts of that name that never lived, labels first.
+// So nobody can put a hook in the place of a person.
 func (s *State) authorsCalled(name string) (list []*account) {
 	key := fold(name)
 	for _, labels := range [...]bool{true, false} {

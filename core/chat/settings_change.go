@@ -62,7 +62,8 @@ func (c Set) apply(s *State, x execution) {
 		x.out.Result.Code = s.setWebPush(x, c)
 		return
 	}
-	if (c.Name == takeBackName || c.Name == editName) && x.device != nil && x.at.Level >= teamSettingLevel(c.Name) { // below, there is no such setting
+	// below, there is no such setting
+	if (c.Name == takeBackName || c.Name == editName) && x.device != nil && x.at.Level >= teamSettingLevel(c.Name) {
 		x.out.Result.Code = NotAllowed
 		return
 	}
@@ -109,15 +110,20 @@ func (s *Settings) options() []option {
 		i := slices.IndexFunc(stored, func(f setting) bool { return f.name == row })
 		return option{name: name, meaning: meaning, number: stored[i], unit: 1}
 	}
-	lease := number("lease", "lease_ns", "seconds for which a device still counts as in use after its last command or connection")
+	lease := number("lease", "lease_ns",
+		"seconds for which a device still counts as in use after its last command or connection")
 	lease.unit = second
 	lease.number.min = minLeaseNs
 	return append([]option{
-		{name: "auth", meaning: "whether a login needs a password; fixed", words: []string{"password", "open"}, flags: []*bool{&s.OpenAuth}},
-		{name: "login-policy", meaning: "whether an account uses one device at a time, or several", words: []string{"exclusive", "multi"}, flags: []*bool{&s.MultiLogin}},
-		{name: "registration", meaning: "who can sign up: anybody, people with an invite, or nobody", words: []string{"open", "invite", "closed"}, flags: []*bool{&s.InviteOnly, &s.ClosedRegistration}},
+		{name: "auth", meaning: "whether a login needs a password; fixed", words: []string{"password", "open"},
+			flags: []*bool{&s.OpenAuth}},
+		{name: "login-policy", meaning: "whether an account uses one device at a time, or several",
+			words: []string{"exclusive", "multi"}, flags: []*bool{&s.MultiLogin}},
+		{name: "registration", meaning: "who can sign up: anybody, people with an invite, or nobody",
+			words: []string{"open", "invite", "closed"}, flags: []*bool{&s.InviteOnly, &s.ClosedRegistration}},
 		number("send-rate", "send_per_sec", "messages that one account may send per second; 0 means no limit"),
-		number("send-burst", "send_burst", "messages that one account may send at once, before send-rate slows it down"),
+		number("send-burst", "send_burst",
+			"messages that one account may send at once, before send-rate slows it down"),
 		number("max-body", "max_body", "bytes that the text of a message may have"),
 		number("max-queue", "max_queue", "messages and other events that may wait for one account"),
 		number("max-devices", "max_devices", "devices on which one account may be logged in"),
@@ -248,8 +254,8 @@ func (s *State) set(at Stamp, c Set, out *Outcome) {
 	}
 }
 
-// allowSeveral takes an account to the policy multi, where each device has its own cursor and none is fenced. Fenced devices are
-// closed: one that was taken over must not come back without the password.
+// allowSeveral takes an account to the policy multi, where each device has its own cursor and none is fenced. Fenced
+// devices are closed: one that was taken over must not come back without the password.
 func (s *State) allowSeveral(a *account, out *Outcome) {
 	for _, d := range slices.Clone(a.devices) {
 		if d.epoch != a.epoch {

@@ -25,7 +25,9 @@ func TestSetEverySetting(t *testing.T) {
 	w.operated(SetProvider{acme}, OK) // company sign-in can be required once an administrator has used it
 	w.operated(SetRole{Name: w.signIn("linked", employee("linked"), OK).Label, Admin: true}, OK)
 	for i, s := range w.s.Settings().Describe()[1:] {
-		for _, value := range strings.Fields(strings.NewReplacer(",", "", " or ", " ", " to ", " ").Replace(s.Allowed)) {
+		for _, value := range strings.Fields(
+			strings.NewReplacer(",", "", " or ", " ", " to ", " ").Replace(s.Allowed),
+		) {
 			equal(t, s.Name, w.operate(Set{s.Name, value}).Code, OK)
 			equal(t, s.Name, w.reload().Settings().Describe()[1+i].Value, value)
 		}
@@ -37,7 +39,8 @@ func TestSetEverySetting(t *testing.T) {
 // A bad name or value changes nothing, and neither does a member.
 func TestSetRefused(t *testing.T) {
 	w := newWorld(t)
-	for _, c := range []Set{{"auth", "open"}, {"", ""}, {"login-policy", "0"}, {"max-body", "0"}, {"max-body", "many"}, {"lease", "19"}, {"lease", "9223372036854775807"}} {
+	for _, c := range []Set{{"auth", "open"}, {"", ""}, {"login-policy", "0"}, {"max-body", "0"}, {"max-body", "many"},
+		{"lease", "19"}, {"lease", "9223372036854775807"}} {
 		equal(t, c.Name, w.operate(c).Code, BadSetting)
 	}
 	w.signup("ada")

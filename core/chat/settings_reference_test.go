@@ -76,14 +76,16 @@ func settingsReference(list []Setting) (page string, lacking []string) {
 		if strings.HasSuffix(s.Meaning, "; fixed") {
 			level = ""
 		}
-		row := []string{refpage.Code(s.Name), refpage.Code(s.Value), s.Allowed, refpage.Escape(meaningInManual(s)), level}
+		row := []string{refpage.Code(s.Name), refpage.Code(s.Value), s.Allowed,
+			refpage.Escape(meaningInManual(s)), level}
 		if _, isLimit := limitNamed(s.Name); isLimit {
 			limits = append(limits, row)
 		} else {
 			settings = append(settings, row)
 		}
 	}
-	return "## Settings\n\n" + refpage.Table(settings) + "\n## Limits of accounts and rooms\n\n" + refpage.Table(limits), lacking
+	return "## Settings\n\n" + refpage.Table(settings) + "\n## Limits of accounts and rooms\n\n" +
+		refpage.Table(limits), lacking
 }
 
 // The reference has every setting and limit, as a new cluster describes it.

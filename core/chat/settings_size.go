@@ -21,7 +21,8 @@ func (s Settings) LargestFile() int64 { return cmp.Or(s.MaxFile, defaultMaxFile)
 var sizeUnits = []struct {
 	name  string
 	bytes int64
-}{{"TiB", 1 << 40}, {"TB", 1e12}, {"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"kB", 1e3}, {"B", 1}}
+}{{"TiB", 1 << 40}, {"TB", 1e12}, {"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10},
+	{"kB", 1e3}, {"B", 1}}
 
 // formatSize writes bytes in the largest unit that divides them.
 func formatSize(bytes int64) string {

@@ -8,9 +8,9 @@ import (
 	"parley/core/row"
 )
 
-// The settings of level Teams that tell servers what to do: the minimum for passwords, the schedule of backups, the sizes of files,
-// and how long authors can take messages back. A cluster can be founded with them, so their rows may be there before that level is in force. Older programs
-// refuse such a store, because they do not know the table.
+// The settings of level Teams that tell servers what to do: the minimum for passwords, the schedule of backups, the
+// sizes of files, and how long authors can take messages back. A cluster can be founded with them, so their rows may be
+// there before that level is in force. Older programs refuse such a store, because they do not know the table.
 
 // DefaultBackupKeep is how many backups a server keeps if Settings.BackupKeep is 0.
 const DefaultBackupKeep = 7
@@ -66,20 +66,34 @@ func (s *Settings) teamOptions() []option {
 		{name: password.name, meaning: "characters that a new password must have", number: password, unit: 1},
 		{name: every.name, meaning: "time between the backups of each server", number: every, unit: 1, period: true},
 		{name: keep.name, meaning: "backups that each server keeps", number: keep, unit: 1, unset: DefaultBackupKeep},
-		{name: file.name, meaning: "size that one file may have", number: file, unit: 1, size: true, unset: defaultMaxFile},
+		{name: file.name, meaning: "size that one file may have", number: file, unit: 1, size: true,
+			unset: defaultMaxFile},
 		{name: own.name, meaning: "size that one person's files may have together", number: own, unit: 1, size: true},
 		{name: all.name, meaning: "size that all files may have together", number: all, unit: 1, size: true},
-		{name: takeBackName, meaning: "how long authors can take a message back; only operators set it", words: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
-		{name: editName, meaning: "how long authors can edit a message; only operators set it", words: []string{"day", "always"}, flags: []*bool{&s.EditAlways}},
-		{name: names.name, meaning: "whether an unknown name gets the same answer as a wrong password", words: []string{"off", "on"}, flags: []*bool{names.flag}},
-		{name: guests.name, meaning: "size of the files that one guest may upload per day", number: guests, unit: 1, size: true},
-		{name: requireProviderName, meaning: "whether members must sign in through the identity provider; guests and bots never must", words: []string{"optional", "required"}, flags: []*bool{&s.RequireProvider}},
-		{name: idle.name, meaning: "time after which a person's unused device is signed out; off means 90 days", number: idle, unit: 1, period: true},
-		{name: age.name, meaning: "time after which a person must sign in again; off means never, or 30 days with company sign-in", number: age, unit: 1, period: true},
-		{name: "second-factor", meaning: "whether people without company sign-in need a one-time code or a passkey to sign in", words: []string{"optional", "required"}, flags: []*bool{&s.RequireFactor}},
-		{name: doubt.name, meaning: "time for which people stay signed in while the identity provider does not confirm them",
-			number: doubt, unit: 1, period: true, unset: defaultUnconfirmedSec},
-		{name: addEmojiName, meaning: "who can add custom emoji; guests never can", words: []string{"members", "admins"},
+		{name: takeBackName, meaning: "how long authors can take a message back; only operators set it",
+			words: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
+		{name: editName, meaning: "how long authors can edit a message; only operators set it",
+			words: []string{"day", "always"}, flags: []*bool{&s.EditAlways}},
+		{name: names.name, meaning: "whether an unknown name gets the same answer as a wrong password",
+			words: []string{"off", "on"}, flags: []*bool{names.flag}},
+		{name: guests.name, meaning: "size of the files that one guest may upload per day", number: guests,
+			unit: 1, size: true},
+		{name: requireProviderName,
+			meaning: "whether members must sign in through the identity provider; guests and bots never must",
+			words:   []string{"optional", "required"}, flags: []*bool{&s.RequireProvider}},
+		{name: idle.name, meaning: "time after which a person's unused device is signed out; off means 90 days",
+			number: idle, unit: 1, period: true},
+		{name: age.name,
+			meaning: "time after which a person must sign in again; off means never, or 30 days with company sign-in",
+			number:  age, unit: 1, period: true},
+		{name: "second-factor",
+			meaning: "whether people without company sign-in need a one-time code or a passkey to sign in",
+			words:   []string{"optional", "required"}, flags: []*bool{&s.RequireFactor}},
+		{name: doubt.name,
+			meaning: "time for which people stay signed in while the identity provider does not confirm them",
+			number:  doubt, unit: 1, period: true, unset: defaultUnconfirmedSec},
+		{name: addEmojiName, meaning: "who can add custom emoji; guests never can",
+			words: []string{"members", "admins"},
 			flags: []*bool{&s.AdminsAddEmoji}},
 	}
 }
@@ -157,7 +171,8 @@ func parsePeriod(text string) (seconds int64, err error) {
 }
 
 // teamSettingTable has a row for each of these settings that is not 0.
-var teamSettingTable = &row.Table{Name: "team_setting", Key: 1, Hot: true, Later: true, Columns: numberColumns("id", "value")}
+var teamSettingTable = &row.Table{Name: "team_setting", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("id", "value")}
 
 var teamSettingState = &table{
 	Table: teamSettingTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded

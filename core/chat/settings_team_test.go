@@ -24,8 +24,10 @@ func TestFoundedWithTeamSettings(t *testing.T) {
 		taken.Take(r)
 	}
 	equal(t, "taken", taken, want)
-	equal(t, "a row out of range", loaded.Load(append(Genesis(DefaultSettings()), numberRow(teamSettingTable, 0, 129))) != nil, true)
-	equal(t, "an unknown row", loaded.Load(append(Genesis(DefaultSettings()), numberRow(teamSettingTable, 99, 1))) != nil, true)
+	equal(t, "a row out of range",
+		loaded.Load(append(Genesis(DefaultSettings()), numberRow(teamSettingTable, 0, 129))) != nil, true)
+	equal(t, "an unknown row",
+		loaded.Load(append(Genesis(DefaultSettings()), numberRow(teamSettingTable, 99, 1))) != nil, true)
 }
 
 // They change only in entries of level Teams, and a value that is turned off stays off after a restart.
@@ -40,15 +42,18 @@ func TestSetTeamSettings(t *testing.T) {
 		equal(t, value, w.reload().Settings().BackupEverySec, seconds)
 	}
 	for _, c := range []Set{
-		{"backup-every", ""}, {"backup-every", "6"}, {"backup-every", "0s"}, {"backup-every", "-1h"}, {"backup-every", "1.5h"}, {"backup-every", "500ms"},
-		{"backup-every", "366d"}, {"backup-every", "daily"}, {"backup-every", "1m1h"}, {"backup-keep", "0"}, {"min-password", "-1"}, {"min-password", "129"},
+		{"backup-every", ""}, {"backup-every", "6"}, {"backup-every", "0s"}, {"backup-every", "-1h"},
+		{"backup-every", "1.5h"}, {"backup-every", "500ms"},
+		{"backup-every", "366d"}, {"backup-every", "daily"}, {"backup-every", "1m1h"}, {"backup-keep", "0"},
+		{"min-password", "-1"}, {"min-password", "129"},
 	} {
 		equal(t, c.Name+" "+c.Value, w.operate(c).Code, BadSetting)
 	}
 	equal(t, "min-password", w.reload().Settings().MinPassword, 10)
 }
 
-// Version 0.2 answers E_BAD_SETTING to an administrator who names a later setting, and so must every version that applies its log.
+// Version 0.2 answers E_BAD_SETTING to an administrator who names a later setting, and so must every version that
+// applies its log.
 func TestOlderEntryKnowsNoLaterSetting(t *testing.T) {
 	w := administeredAt(t, Rooms)
 	for _, setting := range w.s.DescribeSettings() {

@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// textSetting is a setting whose value is a line of text. Everybody who reaches a server can read it, so administrators choose its
-// words, and nothing is derived from the accounts.
+// textSetting is a setting whose value is a line of text. Everybody who reaches a server can read it, so administrators
+// choose its words, and nothing is derived from the accounts.
 type textSetting struct {
 	name, meaning string
 	maxBytes      int
@@ -51,7 +51,8 @@ func textSettingNamed(name string) *textSetting {
 }
 
 func (t *textSetting) check(text string) error {
-	// It is shown at terminals, also by parleyd set: so no control characters, nor those that end a line or turn its direction.
+	// It is shown at terminals, also by parleyd set: so no control characters, nor those that end a line
+	// or turn its direction.
 	controls := func(r rune) bool {
 		isControl := r < ' ' || (0x7f <= r && r < 0xa0)
 		endsOrTurnsLine := (0x2028 <= r && r <= 0x202e) || (0x2066 <= r && r <= 0x2069)

@@ -7,12 +7,13 @@ import (
 	"strings"
 )
 
-// SignIn is a Login without a password: the proof finds the account. With the provider's proof it may also link an account or make one,
-// and Evidence.Invite may be an invite or a reset link. A refusal changes nothing.
+// SignIn is a Login without a password: the proof finds the account. With the provider's proof it may also link an
+// account or make one, and Evidence.Invite may be an invite or a reset link. A refusal changes nothing.
 //
 // The result is that of a Login. Its Label is the account's name, and Sent says that the account is new.
 type SignIn struct {
-	// Name is needed for a rescue. If it is set, only this account's approval counts. With the provider it is a wish for a new account.
+	// Name is needed for a rescue. If it is set, only this account's approval counts. With the provider it is a wish
+	// for a new account.
 	Name     string
 	Token    Token
 	Label    string
@@ -131,8 +132,9 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Re
 
 const suspendedName = "suspended-name" // a Label of NotAdmitted
 
-// suspendedNamesake finds a suspended person whom the claims may stand for, or nil. Without a link only names can tell. They prove
-// nothing, so they never give an account: they leave the decision to an administrator, who can invite the person.
+// suspendedNamesake finds a suspended person whom the claims may stand for, or nil. Without a link only names can tell.
+// They prove nothing, so they never give an account: they leave the decision to an administrator, who can invite the
+// person.
 func (s *State) suspendedNamesake(c Claims) *account {
 	names := c.knownAs()
 	shown := fold(c.DisplayName)
@@ -210,7 +212,8 @@ func nameIn(text string) string {
 	return string(name)
 }
 
-// Verdict is what a company sign-in without an invite would do. With neither flag, it would claim an imported account by its address.
+// Verdict is what a company sign-in without an invite would do. With neither flag, it would claim an imported account
+// by its address.
 type Verdict struct {
 	Code    Code
 	Why     string // the Label of the refusal
@@ -222,7 +225,9 @@ type Verdict struct {
 // Verdict judges the claims of a trial sign-in, and changes nothing.
 func (s *State) Verdict(c Claims) Verdict {
 	c = s.provider.Trim(c)
-	switch who, refusal := s.identify(SignIn{}, Evidence{Proof: &Proof{Way: ByProvider, Version: s.provider.Version, Claims: c}}, 0); {
+	switch who, refusal := s.identify(
+		SignIn{}, Evidence{Proof: &Proof{Way: ByProvider, Version: s.provider.Version, Claims: c}}, 0,
+	); {
 	case refusal.Label == refusedAddress:
 		return Verdict{Code: refusal.Code, Why: refusal.Label, Account: s.leaverWithAddress(c).name}
 	case refusal.Label == suspendedName:

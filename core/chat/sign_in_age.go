@@ -5,14 +5,16 @@ import "parley/core/row"
 // A device ends when it is older than session-max, or was unused for session-idle. The leader's CloseIdle does that.
 
 const (
-	linkedMaxNs    = 30 * dayNs // where the provider is the way in, unless session-max is set
-	uncheckedMaxNs = dayNs      // without a refresh token, only a new sign-in shows that the provider still knows the person
-	minIdleSec     = 60         // an attached device is heard of only every few seconds
+	linkedMaxNs = 30 * dayNs // where the provider is the way in, unless session-max is set
+	// without a refresh token, only a new sign-in shows that the provider still knows the person
+	uncheckedMaxNs = dayNs
+	minIdleSec     = 60 // an attached device is heard of only every few seconds
 
 	byTimeLimit = "the time limit for sessions"
 )
 
-// deviceSignIn says how and when an open device last showed who uses it. A cluster with only passwords and no limit of age keeps none.
+// deviceSignIn says how and when an open device last showed who uses it. A cluster with only passwords and no limit of
+// age keeps none.
 type deviceSignIn struct {
 	account UID
 	place   uint64 // any number that no other device of the account has
@@ -35,8 +37,9 @@ func (s *State) signInOf(d *device) (in deviceSignIn, found bool) {
 	return in, false
 }
 
-// entered spends the proof with which the calling device has got into an account, and notes it. A device that a grant opens is not
-// fresh, in case its owner was tricked into that. A second approval makes it as fresh as the approver, so grants cannot renew each other for ever.
+// entered spends the proof with which the calling device has got into an account, and notes it. A device that a grant
+// opens is not fresh, in case its owner was tricked into that. A second approval makes it as fresh as the approver, so
+// grants cannot renew each other for ever.
 func (s *State) entered(x execution, a *account) {
 	way := x.evidence.proof().Way
 	if in, found := s.signInOf(s.devices[x.id]); found || way != ByPassword || s.limitsAges() {
@@ -51,7 +54,8 @@ func (s *State) entered(x execution, a *account) {
 	s.watchAges(a)
 }
 
-// endOtherProofs takes the fresh proofs from the other devices of an account. They may have been given with the old password.
+// endOtherProofs takes the fresh proofs from the other devices of an account. They may have been given
+// with the old password.
 func (s *State) endOtherProofs(d *device) {
 	for _, in := range s.signIns.of(d.owner) {
 		if in.device != d.id && in.freshUntil != 0 {
@@ -87,7 +91,8 @@ func (s *State) beginAges(at Stamp) {
 	}
 }
 
-// restartAges is for an account that gets a shorter limit which nobody has chosen. Its devices would otherwise end at once.
+// restartAges is for an account that gets a shorter limit which nobody has chosen. Its devices would
+// otherwise end at once.
 func (s *State) restartAges(at Stamp, a *account) {
 	for _, d := range a.devices {
 		in, _ := s.signInOf(d)
@@ -97,7 +102,8 @@ func (s *State) restartAges(at Stamp, a *account) {
 	s.watchAges(a)
 }
 
-// giveTimeToLink restarts the ages of an account's devices if it must link from now on, because linking needs an open device.
+// giveTimeToLink restarts the ages of an account's devices if it must link from now on, because linking
+// needs an open device.
 func (s *State) giveTimeToLink(at Stamp, a *account) {
 	if s.mustLink(a) && s.settings.SessionMaxSec == 0 {
 		s.restartAges(at, a)
@@ -112,8 +118,8 @@ func (s *Settings) seenEveryNs() int64 {
 	return min(seenNs, int64(s.SessionIdleSec)*second/4)
 }
 
-// sharpenLastUses prepares for a shorter session-idle. A device's stored last use may lag by seenEveryNs, so each is moved forward by
-// that much. Otherwise a device that is in use could end at once.
+// sharpenLastUses prepares for a shorter session-idle. A device's stored last use may lag by seenEveryNs, so each is
+// moved forward by that much. Otherwise a device that is in use could end at once.
 func (s *State) sharpenLastUses(at Stamp, next Settings) {
 	was := s.settings.seenEveryNs()
 	if next.seenEveryNs() >= was {

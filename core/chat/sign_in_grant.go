@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// A signInGrant opens one device of an account, once. It is an approval, a single-use password or a rescue link. An account has at most
-// one of each, so a grant that has expired may stay.
+// A signInGrant opens one device of an account, once. It is an approval, a single-use password or a rescue link. An
+// account has at most one of each, so a grant that has expired may stay.
 type signInGrant struct {
 	account UID
 	kind    Way
@@ -61,7 +61,8 @@ func (s *State) delegate(x execution, kind Way, hash InviteHash) Code {
 	return OK
 }
 
-// Approval is the code that a terminal shows: 80 bits of its token. It is no secret, because only that terminal can use it.
+// Approval is the code that a terminal shows: 80 bits of its token. It is no secret, because only that
+// terminal can use it.
 type Approval [10]byte
 
 // ApprovalOf gives the code of the device that has a token.
@@ -73,7 +74,8 @@ func (c Approval) String() string {
 	return t[:4] + "-" + t[4:8] + "-" + t[8:12] + "-" + t[12:]
 }
 
-// ParseApproval reads a code in either case, with any hyphens and spaces. It takes the digits 0, 1 and 8 for the letters that they look like.
+// ParseApproval reads a code in either case, with any hyphens and spaces. It takes the digits 0, 1 and 8 for the
+// letters that they look like.
 func ParseApproval(typed string) (Approval, bool) {
 	plain := strings.NewReplacer("-", "", " ", "", "\t", "", "0", "o", "1", "i", "8", "b").Replace(fold(typed))
 	b, err := base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").DecodeString(plain)
@@ -88,7 +90,8 @@ func (c Approval) hash() (h InviteHash) {
 	return h
 }
 
-// ApproveDevice lets the device with this code give a SignIn for the caller's account, within freshNs. It needs a fresh proof.
+// ApproveDevice lets the device with this code give a SignIn for the caller's account, within freshNs. It
+// needs a fresh proof.
 type ApproveDevice struct{ Code Approval }
 
 func (ApproveDevice) info() Info {
@@ -107,8 +110,8 @@ func (c ApproveDevice) apply(s *State, x execution) {
 	x.out.Result.Code = s.delegate(x, ByApproval, c.Code.hash())
 }
 
-// CreateSinglePassword lets the password with this SHA-256 pass one Login within freshNs. It is for clients that know only passwords,
-// and needs a fresh proof.
+// CreateSinglePassword lets the password with this SHA-256 pass one Login within freshNs. It is for clients that know
+// only passwords, and needs a fresh proof.
 type CreateSinglePassword struct{ Hash InviteHash }
 
 func (CreateSinglePassword) info() Info {
@@ -138,8 +141,8 @@ func (s *State) SinglePassword(name string, now int64) (credential string, versi
 // MaxRescueLifeNs is how long a rescue link may last.
 const MaxRescueLifeNs = dayNs
 
-// CreateRescue lets the code with this hash open one device of an account, without the provider or a second factor. Only operators give it,
-// who can read all data anyway. Both the link and its use are recorded.
+// CreateRescue lets the code with this hash open one device of an account, without the provider or a second factor.
+// Only operators give it, who can read all data anyway. Both the link and its use are recorded.
 type CreateRescue struct {
 	Name   string
 	Hash   InviteHash
@@ -147,7 +150,8 @@ type CreateRescue struct {
 }
 
 func (CreateRescue) info() Info {
-	return Info{Kind: 212, Name: "createrescue", Level: Upkeep, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 212, Name: "createrescue", Level: Upkeep, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c CreateRescue) appendTo(b []byte) []byte { return CreateReset(c).appendTo(b) }
@@ -158,7 +162,8 @@ func (CreateRescue) decode(r *reader) Command {
 
 func (c CreateRescue) apply(s *State, x execution) {
 	if a := s.linkTarget(x, CreateReset(c), MaxRescueLifeNs); a != nil {
-		s.grants.put(s, signInGrant{account: a.uid, kind: ByRescue, entry: x.at.Index, expires: x.at.Time + c.LifeNs, hash: c.Hash})
+		s.grants.put(s, signInGrant{account: a.uid, kind: ByRescue, entry: x.at.Index,
+			expires: x.at.Time + c.LifeNs, hash: c.Hash})
 	}
 }
 

@@ -2,8 +2,9 @@ package chat
 
 import "fmt"
 
-// Sizes bound what the chat keeps, shows and does in one step. A field that is 0 has its default, which is also its largest value.
-// They decide results and rows, so all replicas must have the same ones for the whole life of a cluster. parleyd uses the defaults.
+// Sizes bound what the chat keeps, shows and does in one step. A field that is 0 has its default, which is also its
+// largest value. They decide results and rows, so all replicas must have the same ones for the whole life of a cluster.
+// parleyd uses the defaults.
 type Sizes struct {
 	KeptPosts     int `json:"kept_posts,omitempty"`      // keys of one program
 	KeptNumbers   int `json:"kept_numbers,omitempty"`    // own messages of a read mark, and replies of a thread
@@ -40,8 +41,10 @@ type Sizes struct {
 	Warnings     int `json:"warnings,omitempty"`
 	WaitingFiles int `json:"waiting_files,omitempty"` // of one account
 
-	LateAfterMs int `json:"late_after_ms,omitempty"` // the writer of a scheduled message is told if it is sent so much too late
-	FiredAtOnce int `json:"fired_at_once,omitempty"` // scheduled items that the leader has taken up, and not applied yet
+	// the writer of a scheduled message is told if it is sent so much too late
+	LateAfterMs int `json:"late_after_ms,omitempty"`
+	// scheduled items that the leader has taken up, and not applied yet
+	FiredAtOnce int `json:"fired_at_once,omitempty"`
 
 	UserGroups       int `json:"user_groups,omitempty"`
 	UserGroupMembers int `json:"user_group_members,omitempty"`

@@ -39,7 +39,8 @@ func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
 		if c.Late.Update != 0 { // it has no numbers, only ordinals
 			return Said{dev, Send{Body: c.Body}, time, c.Date}, !c.Late.Amends
 		}
-		return Said{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, c.timeAt(time), c.Date}, true
+		return Said{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, c.timeAt(time), c.Date},
+			true
 	}
 	return Said{}, false
 }
@@ -75,9 +76,11 @@ func (l Lost) String() string {
 	case LostAccount:
 		return fmt.Sprintf("the name and password of an account, now called %s: nobody can log in to it", l.Account)
 	case LostFeed:
-		return fmt.Sprintf("what waits to be delivered to %s: all that is not known to be delivered is announced again", l.Account)
+		return fmt.Sprintf("what waits to be delivered to %s: all that is not known to be delivered is announced again",
+			l.Account)
 	case LostConversation:
-		return fmt.Sprintf("how far the messages of conversation %d, between %s and %s, were delivered", l.Conversation, l.Members[0], l.Members[1])
+		return fmt.Sprintf("how far the messages of conversation %d, between %s and %s, were delivered",
+			l.Conversation, l.Members[0], l.Members[1])
 	case LostRetention:
 		return "perhaps the retention of some rooms: the cluster's own is turned off, so check them before you set it again"
 	case LostRoom:
@@ -86,14 +89,15 @@ func (l Lost) String() string {
 	if IsRoom(l.Members[0]) || IsGroup(l.Members[0]) {
 		return fmt.Sprintf("message %d of %s", l.Seq, l.Members[0])
 	}
-	return fmt.Sprintf("message %d of conversation %d, between %s and %s", l.Seq, l.Conversation, l.Members[0], l.Members[1])
+	return fmt.Sprintf("message %d of conversation %d, between %s and %s",
+		l.Seq, l.Conversation, l.Members[0], l.Members[1])
 }
 
 // lostBody is what people see in the place of a message whose text is gone.
 const lostBody = "[This message was lost: the server's disk was damaged.]"
 
-// Sound makes of what is left rows that load, table by table and by key, and lists what is missing. Every row that can stand
-// is among them as it was. What others point at is made up: accounts, conversations, and messages, so that the
+// Sound makes of what is left rows that load, table by table and by key, and lists what is missing. Every row that can
+// stand is among them as it was. What others point at is made up: accounts, conversations, and messages, so that the
 // numbers of a conversation stay dense. A feed stands only if it is whole.
 func Sound(left Remains) ([]row.Row, []Lost) {
 	m := gathered(left)
@@ -108,8 +112,8 @@ func Sound(left Remains) ([]row.Row, []Lost) {
 	return m.rows(), m.lost
 }
 
-// Reached is an entry that rows have surely been applied up to: each message and each account is an entry of its own. It is for a
-// store that has lost its own word on that.
+// Reached is an entry that rows have surely been applied up to: each message and each account is an entry of its own.
+// It is for a store that has lost its own word on that.
 func Reached(rows []row.Row) (at uint64) {
 	m := gathered(Remains{Rows: rows})
 	by := m.by
@@ -126,7 +130,8 @@ func Reached(rows []row.Row) (at uint64) {
 		}
 	}
 	at = max(at, messages, m.lastFile)
-	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable], by[reportTable], by[actionTable], by[importedAccountTable]) {
+	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable],
+		by[reportTable], by[actionTable], by[importedAccountTable]) {
 		at = max(at, uint64(r.Values[0].Int))
 	}
 	for _, r := range slices.Concat(by[deviceTable], by[oldNameTable], by[erasureTable], by[confirmationTable]) {
@@ -144,7 +149,8 @@ func Reached(rows []row.Row) (at uint64) {
 
 // gathered sorts the remains, and notes what they say of conversations.
 func gathered(left Remains) *mender {
-	m := &mender{s: New(left.Settings), left: left, threads: map[ConversationID]*remainder{}, messages: map[uint64]*Message{}, made: map[uint64]bool{},
+	m := &mender{s: New(left.Settings), left: left, threads: map[ConversationID]*remainder{},
+		messages: map[uint64]*Message{}, made: map[uint64]bool{},
 		feeds: map[UID]map[uint64]row.Row{}, by: map[*row.Table][]row.Row{}}
 	for _, r := range left.Rows {
 		m.by[r.Table] = append(m.by[r.Table], r)
@@ -190,7 +196,8 @@ type remainder struct {
 	isRoom  bool
 	room    *room // as its row has it; nil: there is none
 
-	mayHaveReminder bool // the servers have written here: reminders in a conversation with oneself, or warnings in a room
+	// the servers have written here: reminders in a conversation with oneself, or warnings in a room
+	mayHaveReminder bool
 }
 
 func (m *mender) lose(l Lost) { m.lost = append(m.lost, l) }
@@ -294,8 +301,10 @@ func (m *mender) blocksAndRoles() {
 	for _, r := range blocks {
 		_ = m.s.loadBlocks([]row.Row{r}) // one of an account that is gone needs no block
 	}
-	m.s.settings.InviteOnly = m.left.Settings.InviteOnly && !m.s.settings.ClosedRegistration // a lost row must not open the cluster
-	_ = m.s.loadAdmin(admin)                                                                 // an account that is gone has no role and no invites
+	// a lost row must not open the cluster
+	m.s.settings.InviteOnly = m.left.Settings.InviteOnly && !m.s.settings.ClosedRegistration
+	// an account that is gone has no role and no invites
+	_ = m.s.loadAdmin(admin)
 	if len(admin) > 0 {
 		m.s.level = max(m.s.level, Administrators)
 	}
@@ -373,7 +382,8 @@ func (m *mender) fill(c *conversation, t *remainder) {
 	var before Message
 	var places []byte
 	swept := t.erased.swept
-	for seq := min(swept/threadBlock*threadBlock, placesStart(t.last)) + 1; seq <= swept; seq++ { // their places share a row with later ones
+	// their places share a row with later ones
+	for seq := min(swept/threadBlock*threadBlock, placesStart(t.last)) + 1; seq <= swept; seq++ {
 		places = appendNumber(places, max(t.places[seq], uint64(c.id))-uint64(c.id))
 	}
 	if swept > 0 {
@@ -391,7 +401,8 @@ func (m *mender) fill(c *conversation, t *remainder) {
 			if seq < t.last {
 				next = m.messages[t.places[seq+1]]
 			}
-			msg = m.again(c, Message{Index: index, Conversation: c.id, Seq: seq, Time: before.Time, Date: before.Date}, before.Chain, next, end)
+			msg = m.again(c, Message{Index: index, Conversation: c.id, Seq: seq, Time: before.Time, Date: before.Date},
+				before.Chain, next, end)
 			m.messages[index] = msg
 		}
 		before = *msg
@@ -408,8 +419,8 @@ func (m *mender) fill(c *conversation, t *remainder) {
 	}
 }
 
-// free finds an entry that made no message, from an index on if there is one: each message that is missing has left such a
-// place. It is never one that the cluster has yet to write.
+// free finds an entry that made no message, from an index on if there is one: each message that is missing has left
+// such a place. It is never one that the cluster has yet to write.
 func (m *mender) free(index uint64) uint64 {
 	for from := index; m.made[index]; {
 		if index++; index > m.left.Applied {
@@ -468,7 +479,8 @@ func (m *mender) announce() {
 		m.announceRooms(a, &out)
 		for _, c := range a.conversations {
 			if had := c.side(a).delivered; had < c.last {
-				m.s.tell(a, Event{Kind: CatchUpEvent, Index: m.left.Applied, Conversation: c.id, From: had + 1, To: c.last}, &out)
+				m.s.tell(a, Event{Kind: CatchUpEvent, Index: m.left.Applied, Conversation: c.id,
+					From: had + 1, To: c.last}, &out)
 			}
 		}
 	}
@@ -479,7 +491,9 @@ func (m *mender) announce() {
 
 // withStanding gives the rows whose message stands. A column has its position.
 func (m *mender) withStanding(rows []row.Row, column int) []row.Row {
-	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return m.standing(uint64(r.Values[column].Int)) == nil })
+	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
+		return m.standing(uint64(r.Values[column].Int)) == nil
+	})
 }
 
 func (m *mender) keepStanding(rows []row.Row, column int) {

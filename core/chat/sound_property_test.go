@@ -12,12 +12,15 @@ import (
 // damaged gives the rows without some percent of them. Some tables are spared.
 func (g *generator) damaged(percent int, spared ...*row.Table) []row.Row {
 	g.flush()
-	return slices.DeleteFunc(g.store.all(), func(r row.Row) bool { return g.draw(100) < percent && !slices.Contains(spared, r.Table) })
+	return slices.DeleteFunc(g.store.all(), func(r row.Row) bool {
+		return g.draw(100) < percent && !slices.Contains(spared, r.Table)
+	})
 }
 
 // salvaged gives a world of what Sound makes of the rows that are left, with the log or without.
 func (g *generator) salvaged(left []row.Row) (*generator, []Lost) {
-	rows, lost := Sound(Remains{Settings: g.s.Settings(), Applied: g.at.Index, Level: g.at.Level, Rows: left, Said: pick(g, g.said, g.said, nil)})
+	rows, lost := Sound(Remains{Settings: g.s.Settings(), Applied: g.at.Index, Level: g.at.Level, Rows: left,
+		Said: pick(g, g.said, g.said, nil)})
 	w := &world{t: g.t, s: New(Settings{}), at: g.at, store: store{}, every: 64}
 	for _, r := range stands(g.t, rows) {
 		w.put(row.Effect{Op: row.Insert, Row: r})
@@ -26,18 +29,20 @@ func (g *generator) salvaged(left []row.Row) (*generator, []Lost) {
 	return &generator{world: w, t: g.t, draw: g.draw, leader: testLeader{w: w, draw: g.draw}}, lost
 }
 
-// wantWholeBack demands that Sound changes nothing in a store without damage, but for some tables. It would give up unfinished
-// imports, and it always drops the cluster's retention.
+// wantWholeBack demands that Sound changes nothing in a store without damage, but for some tables. It would give up
+// unfinished imports, and it always drops the cluster's retention.
 func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 	for _, c := range g.s.imports.conversations {
 		g.operated(FinishImport{Conversation: c.id, Name: "#old", Archived: true}, OK)
 	}
 	g.operated(UpdateImport{End: max(g.s.imports.update.since, 1)}, OK) // Sound ends it
-	if g.s.LastErasure() == 0 {                                         // Sound then begins a walk for imported edits, which it cannot tell from others
+	// Sound then begins a walk for imported edits, which it cannot tell from others
+	if g.s.LastErasure() == 0 {
 		but = append(but, erasureTable)
 	}
 	whole, lost := g.salvaged(g.damaged(0))
-	g.want("the losses are as expected", slices.Equal(lost, []Lost{{What: LostRetention}}[:bit(g.s.RetentionSec() != 0)]), true)
+	g.want("the losses are as expected",
+		slices.Equal(lost, []Lost{{What: LostRetention}}[:bit(g.s.RetentionSec() != 0)]), true)
 	for _, rows := range []store{g.store, whole.store} {
 		for key, r := range rows {
 			if g.outlivesSweep(r) {
@@ -51,15 +56,15 @@ func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 	return whole
 }
 
-// outlivesSweep says that a row logs an edit from below level Teams, of a message that is swept. Such an edit has no reference, so a
-// sweep finds at most a message's last one. The row has no text, and Sound drops it.
+// outlivesSweep says that a row logs an edit from below level Teams, of a message that is swept. Such an edit has no
+// reference, so a sweep finds at most a message's last one. The row has no text, and Sound drops it.
 func (g *generator) outlivesSweep(r row.Row) bool {
 	return r.Table == editLogTable && uint64(r.Values[0].Int) < g.raised &&
 		uint64(r.Values[3].Int) <= g.s.threadOf(ConversationID(r.Values[2].Int)).erasedPart().swept
 }
 
-// A whole store comes back from Sound as it was. Of a damaged one, all threads, lists, alerts and activities can be read, and agree with
-// the messages.
+// A whole store comes back from Sound as it was. Of a damaged one, all threads, lists, alerts and activities can be
+// read, and agree with the messages.
 func TestSoundConversationsStand(t *testing.T) {
 	tier.Again(t, "sweeps")
 	eachSeed(t, 4, func(t *testing.T, seed uint64) {
@@ -74,7 +79,8 @@ func TestSoundConversationsStand(t *testing.T) {
 	})
 }
 
-// The sweeps of a damaged store end, however far they were. Nothing erased comes back while the rows stand that say what is erased.
+// The sweeps of a damaged store end, however far they were. Nothing erased comes back while the rows stand that say
+// what is erased.
 func TestSoundKeepsErasures(t *testing.T) {
 	tier.Again(t, "sweeps")
 	eachSeed(t, 4, func(t *testing.T, seed uint64) {
@@ -133,7 +139,8 @@ func (g *generator) wantReadable(left []row.Row) {
 		g.want("error", err, nil)
 		for _, a := range stored {
 			got, err := RepliesOf(rows.read(ReplyRange(id, a.Seq, 1, w.To)))
-			g.want("replies", []any{got, err, a.activity.replies, a.Message}, []any{replies[a.Seq], nil, uint64(len(got)), list[a.Seq-1].Index})
+			g.want("replies", []any{got, err, a.activity.replies, a.Message},
+				[]any{replies[a.Seq], nil, uint64(len(got)), list[a.Seq-1].Index})
 			delete(replies, a.Seq)
 		}
 		g.want("threads without an activity", len(replies), 0)
@@ -141,7 +148,8 @@ func (g *generator) wantReadable(left []row.Row) {
 	for _, r := range left {
 		if was, err := activityOf(r); err == nil && messages[was.Conversation] != nil {
 			now, err := activityOf(g.store[storeKey(r)])
-			g.want(storeKey(r), []any{err, now.activity.reactions, now.activity.pinnedBy}, []any{nil, was.activity.reactions, was.activity.pinnedBy})
+			g.want(storeKey(r), []any{err, now.activity.reactions, now.activity.pinnedBy},
+				[]any{nil, was.activity.reactions, was.activity.pinnedBy})
 		}
 	}
 }

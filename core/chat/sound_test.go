@@ -13,8 +13,8 @@ import (
 	"parley/core/row"
 )
 
-// Whichever rows of a store are damaged, what is made of the others loads, points at nothing that is missing, and has every
-// row that can stand, as it was.
+// Whichever rows of a store are damaged, what is made of the others loads, points at nothing that is missing, and has
+// every row that can stand, as it was.
 func TestSoundRowsStand(t *testing.T) { rapid.Check(t, soundRowsStand(false)) }
 
 // The same holds with rooms, read marks and edits. The cases are always the same, unless -rapid.seed names others.
@@ -196,7 +196,9 @@ func mustStand(r row.Row, gone map[string]bool) bool {
 		return !gone[storeKey(r)]
 	}
 	lacks := func(table string) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Keys(gone)), func(key string) bool { return strings.HasPrefix(key, table+" ") })
+		return slices.ContainsFunc(slices.Collect(maps.Keys(gone)), func(key string) bool {
+			return strings.HasPrefix(key, table+" ")
+		})
 	}
 	switch r.Table {
 	case threadTable: // if the end is not known, the last places move into the row that is made anew
@@ -247,5 +249,6 @@ func TestSoundFindsCarriedMessageInTheLog(t *testing.T) {
 	rows, lost := Sound(Remains{Applied: w.at.Index, Said: map[uint64]Said{w.at.Index: said},
 		Rows: slices.DeleteFunc(w.store.all(), func(r row.Row) bool { return r.Table == messageTable })})
 	equal(t, "losses", len(lost), 0)
-	equal(t, "the row is as it was", slices.EqualFunc(stands(t, rows).rows(messageTable), w.store.rows(messageTable), sameRow), true)
+	equal(t, "the row is as it was",
+		slices.EqualFunc(stands(t, rows).rows(messageTable), w.store.rows(messageTable), sameRow), true)
 }

@@ -6,8 +6,8 @@ import (
 	"parley/core/row"
 )
 
-// Take sets what a stored row says of the settings. Other rows change nothing. All rows of a store make its settings out of the
-// zero value.
+// Take sets what a stored row says of the settings. Other rows change nothing. All rows of a store make its settings
+// out of the zero value.
 func (s *Settings) Take(r row.Row) {
 	if r.Table == teamSettingTable {
 		_ = s.takeForTeam(r.Values) // Load refuses a bad row

@@ -38,8 +38,8 @@ const (
 	dateJumpMs   = 30_000 // a call may wait some seconds between its date and its entry
 )
 
-// Pass is told of each entry that counts, before anybody hears of it. at.Date is 0 unless a client brought it. sum is a checksum of the
-// log up to the entry.
+// Pass is told of each entry that counts, before anybody hears of it. at.Date is 0 unless a client brought it. sum is a
+// checksum of the log up to the entry.
 func (s *State) Pass(at Stamp, term, sum uint64) {
 	if s.Level() < Teams {
 		return
@@ -65,10 +65,12 @@ func (s *State) Pass(at Stamp, term, sum uint64) {
 }
 
 func (a stretch) goesOnWith(b stretch) bool {
-	return a.term == b.term && (b.offset == 0 || (a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs))
+	return a.term == b.term &&
+		(b.offset == 0 || (a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs))
 }
 
-// StretchAt gives the last entry up to index that lies in a stretch, and the checksum of that stretch. Both are 0 if none is known.
+// StretchAt gives the last entry up to index that lies in a stretch, and the checksum of that stretch. Both are 0 if
+// none is known.
 func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 	i, found := slices.BinarySearchFunc(s.stretches, index, compareStretch)
 	if !found {
@@ -80,8 +82,8 @@ func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 	return min(index, s.stretches[i].last), s.stretches[i].sum
 }
 
-// LacksStretch reports whether it is certain that an entry does not lie in a stretch with this checksum. An entry before the
-// oldest stretch lies in none, unless the list is full: then its stretch may have been dropped.
+// LacksStretch reports whether it is certain that an entry does not lie in a stretch with this checksum. An entry
+// before the oldest stretch lies in none, unless the list is full: then its stretch may have been dropped.
 func (s *State) LacksStretch(index, sum uint64) bool {
 	entry, have := s.StretchAt(index)
 	if entry == 0 {
@@ -92,7 +94,8 @@ func (s *State) LacksStretch(index, sum uint64) bool {
 
 func compareStretch(a stretch, index uint64) int { return cmp.Compare(a.first, index) }
 
-var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true, Columns: numberColumns("first_entry", "last_entry", "term", "ahead_ms", "chain")}
+var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true,
+	Columns: numberColumns("first_entry", "last_entry", "term", "ahead_ms", "chain")}
 
 var stretchState = &table{
 	Table: stretchTable, forget: outlivesAccounts, check: checkedElsewhere, // their order, when they are loaded
@@ -109,7 +112,8 @@ var stretchState = &table{
 	},
 	loadRow: func(s *State, v []row.Value) error {
 		a := stretch{uint64(v[0].Int), uint64(v[1].Int), uint64(v[2].Int), v[3].Int, uint64(v[4].Int)}
-		if n := len(s.stretches); n == s.sizes.KeptStretches || (n > 0 && s.stretches[n-1].last >= a.first) || a.last < a.first {
+		if n := len(s.stretches); n == s.sizes.KeptStretches || (n > 0 && s.stretches[n-1].last >= a.first) ||
+			a.last < a.first {
 			return fmt.Errorf("the stretch from entry %d is out of order, or one too many", a.first)
 		}
 		s.stretches = append(s.stretches, a)

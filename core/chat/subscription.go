@@ -9,14 +9,14 @@ import (
 	"parley/core/row"
 )
 
-// Subscription is where the notifications for one device go (RFC 8030). Whoever knows it and the cluster's key can notify the device,
-// so only the device is told of it.
+// Subscription is where the notifications for one device go (RFC 8030). Whoever knows it and the cluster's key can
+// notify the device, so only the device is told of it.
 type Subscription struct {
 	ID     uint64 // the position of its Subscribe
 	Device DeviceID
 
-	// Through says that the alerts up to this position need nothing more: the push service has accepted them, or they were not to be
-	// sent. Only Notified moves it. A new leader goes on from here.
+	// Through says that the alerts up to this position need nothing more: the push service has accepted them, or they
+	// were not to be sent. Only Notified moves it. A new leader goes on from here.
 	Through uint64
 
 	Endpoint        string
@@ -39,8 +39,8 @@ const (
 	authBytes      = 16
 )
 
-// Subscribe gives the calling device a subscription, in the place of the one that it had. Any other with this endpoint ends: a browser
-// has one endpoint, whoever signs in there.
+// Subscribe gives the calling device a subscription, in the place of the one that it had. Any other with this endpoint
+// ends: a browser has one endpoint, whoever signs in there.
 type Subscribe struct {
 	Endpoint        string
 	PublicKey, Auth string // raw bytes. The shell leaves out a PublicKey that is no point of the curve
@@ -69,7 +69,8 @@ func (Subscribe) decode(r *reader) Command {
 func (c Subscribe) apply(s *State, x execution) {
 	sub := Subscription{
 		ID: x.at.Index, Device: x.id, Through: x.at.Index, Service: s.webPush.service(c.Endpoint),
-		Endpoint: strings.Clone(c.Endpoint), PublicKey: strings.Clone(c.PublicKey), Auth: strings.Clone(c.Auth), Page: strings.Clone(c.Page),
+		Endpoint: strings.Clone(c.Endpoint), PublicKey: strings.Clone(c.PublicKey), Auth: strings.Clone(c.Auth),
+		Page: strings.Clone(c.Page),
 	}
 	switch refusal := s.refuseSubscription(&sub); {
 	case s.webPush.Off:
@@ -167,7 +168,8 @@ func (s *State) unsubscribe(d *device, out *Outcome) {
 type Unsubscribe struct{}
 
 func (Unsubscribe) info() Info {
-	return Info{Kind: 57, Name: "unsubscribe", Level: Teams, From: FromAccounts, Rate: Unlimited, WhenFenced: true, WhenDiskIsShort: true}
+	return Info{Kind: 57, Name: "unsubscribe", Level: Teams, From: FromAccounts, Rate: Unlimited, WhenFenced: true,
+		WhenDiskIsShort: true}
 }
 func (Unsubscribe) appendTo(b []byte) []byte    { return b }
 func (Unsubscribe) decode(*reader) Command      { return Unsubscribe{} }
@@ -191,13 +193,16 @@ func (Notified) info() Info {
 func (c Notified) appendTo(b []byte) []byte {
 	b = appendNumber(b, uint64(len(c.Items)))
 	for _, item := range c.Items {
-		b = appendFlag(appendNumber(appendNumber(appendNumber(b, uint64(item.Account)), item.Subscription), item.Through), item.Gone)
+		b = appendFlag(appendNumber(appendNumber(appendNumber(b, uint64(item.Account)), item.Subscription),
+			item.Through), item.Gone)
 	}
 	return b
 }
 
 func (Notified) decode(r *reader) Command {
-	return Notified{readList(r, 4, func() NotifiedItem { return NotifiedItem{UID(r.number()), r.number(), r.number(), r.flag()} })}
+	return Notified{readList(r, 4, func() NotifiedItem {
+		return NotifiedItem{UID(r.number()), r.number(), r.number(), r.flag()}
+	})}
 }
 
 func (c Notified) apply(s *State, x execution) {

@@ -12,7 +12,8 @@ var testPushKey = PushKey{Private: "private", Public: "public"}
 
 func subscription(path string) Subscribe {
 	return Subscribe{
-		Endpoint: "https://web.push.apple.com/" + path, PublicKey: strings.Repeat("k", 65), Auth: strings.Repeat("a", 16),
+		Endpoint: "https://web.push.apple.com/" + path, PublicKey: strings.Repeat("k", 65),
+		Auth:      strings.Repeat("a", 16),
 		ServerKey: testPushKey.Public, Page: "https://chat.example.com",
 	}
 }
@@ -37,20 +38,28 @@ func (w *world) alerts() string {
 // Servers send only to the browsers' push services and to the operator's hosts, however an endpoint is spelt.
 func TestEndpoints(t *testing.T) {
 	w := withWebPush(t)
-	equal(t, "set", w.operate(Set{"push-hosts", "https://Push.Example.org/, *.push.test push.test:8443,http://127.0.0.1:9"}).Code, OK)
+	equal(t, "set",
+		w.operate(Set{"push-hosts", "https://Push.Example.org/, *.push.test push.test:8443,http://127.0.0.1:9"}).Code,
+		OK)
 	for code, endpoints := range map[Code][]string{
 		OK: {
-			"https://fcm.googleapis.com/fcm/send/a:b", "https://updates.push.services.mozilla.com:443/wpush/v2/a", "https://wns2-am3p.notify.windows.com/w/?token=a%2b",
+			"https://fcm.googleapis.com/fcm/send/a:b", "https://updates.push.services.mozilla.com:443/wpush/v2/a",
+			"https://wns2-am3p.notify.windows.com/w/?token=a%2b",
 			"https://push.example.org/a", "https://a.b.push.test/", "https://push.test:8443/a", "http://127.0.0.1:9/a",
 		},
 		PushHost: {
-			"https://example.org/a", "https://10.0.0.1/a", "https://127.0.0.1:9/a", "http://127.0.0.1:90/a", "https://localhost/a", "https://push.test/a",
-			"https://fcm.googleapis.com.example.org/a", "https://evilpush.apple.com/a", "https://fcm.googleapis.com:8443/a", "https://a.push.test:8443/a",
+			"https://example.org/a", "https://10.0.0.1/a", "https://127.0.0.1:9/a", "http://127.0.0.1:90/a",
+			"https://localhost/a", "https://push.test/a",
+			"https://fcm.googleapis.com.example.org/a", "https://evilpush.apple.com/a",
+			"https://fcm.googleapis.com:8443/a", "https://a.push.test:8443/a",
 		},
 		BadSubscription: {
-			"", "fcm.googleapis.com/a", "http://fcm.googleapis.com/a", "ftp://fcm.googleapis.com/a", "https://fcm.googleapis.com", "https://[::1]/a",
-			"https://fcm.googleapis.com@example.org/a", "https://example.org?.push.apple.com/a", "https://example.org#.push.apple.com/a",
-			`https://example.org\.push.apple.com/a`, "https://fcm.googleapis.com/a b", "https://fcm.googleapis.com/a\r\n", "https://.push.apple.com/a",
+			"", "fcm.googleapis.com/a", "http://fcm.googleapis.com/a", "ftp://fcm.googleapis.com/a",
+			"https://fcm.googleapis.com", "https://[::1]/a",
+			"https://fcm.googleapis.com@example.org/a", "https://example.org?.push.apple.com/a",
+			"https://example.org#.push.apple.com/a",
+			`https://example.org\.push.apple.com/a`, "https://fcm.googleapis.com/a b",
+			"https://fcm.googleapis.com/a\r\n", "https://.push.apple.com/a",
 			"http://127.0.0.1:9@example.org/a", "https://fcm.googleapis.com/" + strings.Repeat("a", maxEndpoint),
 		},
 	} {
@@ -135,7 +144,8 @@ func TestWebPushSettings(t *testing.T) {
 	equal(t, "key", w.must(dev("ada"), AskPushKey{}).Label, testPushKey.Public)
 	w.operate(SetRole{Name: "ada", Admin: true})
 	w.refused(dev("ada"), Set{"push-hosts", "10.0.0.1"}, NotAllowed)
-	for _, c := range []Set{{"push", "no"}, {"push-delay", "off"}, {"push-delay", "2h"}, {"push-hosts", "*.com"}, {"push-hosts", "http://10.0.0.1:80"}, {"push-hosts", "a.test/b"}} {
+	for _, c := range []Set{{"push", "no"}, {"push-delay", "off"}, {"push-delay", "2h"}, {"push-hosts", "*.com"},
+		{"push-hosts", "http://10.0.0.1:80"}, {"push-hosts", "a.test/b"}} {
 		equal(t, c.Value, w.operate(c).Code, BadSetting)
 		equal(t, c.Value+" is explained", c.Check() != nil, true)
 	}
@@ -215,9 +225,12 @@ func TestSilent(t *testing.T) {
 		offset   int
 		silent   bool
 	}{
-		{night, at(21, 59), 0, false}, {night, at(22, 0), 0, true}, {night, at(6, 59), 0, true}, {night, at(7, 0), 0, false},
-		{night, at(16, 30), 330, true}, {night, at(2, 0), -300, false}, {noon, at(12, 30), 0, true}, {noon, at(0, 30), 0, false},
-		{NotifySettings{}, at(0, 0), 0, false}, {NotifySettings{PausedUntil: at(9, 0)}, at(8, 59), 0, true}, {NotifySettings{PausedUntil: at(9, 0)}, at(9, 0), 0, false},
+		{night, at(21, 59), 0, false}, {night, at(22, 0), 0, true}, {night, at(6, 59), 0, true},
+		{night, at(7, 0), 0, false},
+		{night, at(16, 30), 330, true}, {night, at(2, 0), -300, false}, {noon, at(12, 30), 0, true},
+		{noon, at(0, 30), 0, false},
+		{NotifySettings{}, at(0, 0), 0, false}, {NotifySettings{PausedUntil: at(9, 0)}, at(8, 59), 0, true},
+		{NotifySettings{PausedUntil: at(9, 0)}, at(9, 0), 0, false},
 	} {
 		equal(t, fmt.Sprint("case ", i), c.settings.Silent(c.date, c.offset), c.silent)
 	}
@@ -229,7 +242,9 @@ func TestSetNotify(t *testing.T) {
 	quiet := NotifySettings{QuietFrom: 1, QuietTo: 2, Zone: "America/Port-au-Prince", OffsetMin: -300}
 	w.must(dev("bob"), SetNotify{NotifyQuiet, quiet})
 	w.must(dev("bob"), SetNotify{NotifyText, NotifySettings{PausedUntil: 5, HideText: true}})
-	for _, bad := range []NotifySettings{{PausedUntil: -1}, {QuietTo: 1440}, {QuietFrom: -1}, {Zone: "../etc"}, {OffsetMin: 2000}} {
+	for _, bad := range []NotifySettings{
+		{PausedUntil: -1}, {QuietTo: 1440}, {QuietFrom: -1}, {Zone: "../etc"}, {OffsetMin: 2000},
+	} {
 		w.refused(dev("bob"), SetNotify{NotifyPause | NotifyQuiet, bad}, BadNotifySetting)
 	}
 	quiet.HideText = true

@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// readMark says how far an account has read a conversation. The last own messages and mentions are kept on both sides of the
-// mark, because it can go back.
+// readMark says how far an account has read a conversation. The last own messages and mentions are kept on both sides
+// of the mark, because it can go back.
 type readMark struct {
 	read          uint64
 	own, mentions numberSet
@@ -19,8 +19,8 @@ type readMark struct {
 	older uint64
 }
 
-// keptMentions is how many mentions a read mark keeps from level Teams on. Up to KeptNumbers the count must be exact, also when
-// many of the newest are taken back.
+// keptMentions is how many mentions a read mark keeps from level Teams on. Up to KeptNumbers the count must be exact,
+// also when many of the newest are taken back.
 const keptMentions = 4 * KeptNumbers
 
 // unread counts the messages of others behind the mark, up to the last one.
@@ -28,8 +28,8 @@ func (m *readMark) unread(last uint64) uint64 {
 	return last - m.read - m.own.countAfter(m.read) - m.older
 }
 
-// wrote notes own messages. The mark passes those that are not kept, or they would count as unread. A mark that was put before
-// the kept ones counts them, and stays.
+// wrote notes own messages. The mark passes those that are not kept, or they would count as unread. A mark that was put
+// before the kept ones counts them, and stays.
 func (m *readMark) wrote(kept int, seqs ...uint64) {
 	list := append(m.own.list(), seqs...)
 	switch dropped := len(list) - kept; {
@@ -41,8 +41,8 @@ func (m *readMark) wrote(kept int, seqs ...uint64) {
 	m.own = setOf(list, kept)
 }
 
-// A direct message must not cost a further row. So its author is noted as one bit in the conversation's row, which is written
-// anyway, and the bits go into the read marks when there are maxAuthors of them.
+// A direct message must not cost a further row. So its author is noted as one bit in the conversation's row, which is
+// written anyway, and the bits go into the read marks when there are maxAuthors of them.
 const maxAuthors = 62
 
 // noteAuthor notes who wrote the last message of a direct conversation.
@@ -96,7 +96,8 @@ type MarkRead struct {
 }
 
 func (c MarkRead) info() Info {
-	return Info{Kind: 18, Name: "markread", Level: Rooms, From: FromAccounts, Rate: Marking, In: c.In, Quiet: true, Background: true}
+	return Info{Kind: 18, Name: "markread", Level: Rooms, From: FromAccounts, Rate: Marking, In: c.In,
+		Quiet: true, Background: true}
 }
 
 func (c MarkRead) appendTo(b []byte) []byte {
@@ -153,8 +154,8 @@ func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
 	keepRoomMentions(at, out.Message, changes, groups, out)
 }
 
-// reviseMentions counts a message whose text has changed for the members that it addresses, and for no others. earlier are the
-// user groups of the text before.
+// reviseMentions counts a message whose text has changed for the members that it addresses, and for no others. earlier
+// are the user groups of the text before.
 func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, earlier groupMentions, out *Outcome) {
 	groups := s.userGroups.mentionedIn(s, at, r.view(from), msg.Body, earlier, &out.Result)
 	named := s.addressed(at, r, from, msg.Body, groups)
@@ -163,7 +164,8 @@ func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, e
 	for _, m := range r.members {
 		switch isNamed := lookup(named, m.account.uid, compareMember) != nil; {
 		case m.mentions.has(msg.Seq):
-			changes = append(changes, mentionChange{m, isNamed || keeps, s.setMention(at, m, msg.Seq, isNamed || keeps)})
+			changes = append(changes,
+				mentionChange{m, isNamed || keeps, s.setMention(at, m, msg.Seq, isNamed || keeps)})
 		case isNamed && m.joined < msg.Seq && !m.account.blocks(from):
 			changes = append(changes, mentionChange{m, true, s.setMention(at, m, msg.Seq, true)})
 		}
@@ -175,7 +177,8 @@ func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, e
 // named gives the other members that a body mentions, by uid.
 func (s *State) named(at Stamp, r *room, from *account, body string) (list []*membership) {
 	for name := range mentioned(body, at.Level) {
-		if a := s.recipient(name); a != nil && a != from && r.member(a) != nil && lookup(list, a.uid, compareMember) == nil {
+		if a := s.recipient(name); a != nil && a != from && r.member(a) != nil &&
+			lookup(list, a.uid, compareMember) == nil {
 			list = insert(list, r.member(a), a.uid, compareMember)
 		}
 	}
@@ -202,7 +205,8 @@ func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) b
 }
 
 // readMarkTable has no row for a member whose mark is as it was at the join. A direct conversation has rows for all of
-// its members, or for none. If a mark counts older own messages, own begins with a 0, which no distance is, and their count.
+// its members, or for none. If a mark counts older own messages, own begins with a 0, which no distance
+// is, and their count.
 var readMarkTable = &row.Table{
 	Name: "read_mark", Key: 2, Hot: true, Later: true,
 	Columns: append(numberColumns("account", "conversation", "read"),
@@ -302,7 +306,8 @@ func (m *readMark) check(first, last uint64) error {
 			continue
 		}
 		list := slices.Compact(set.list())
-		if setOf(list, [...]int{KeptNumbers, keptMentions}[i]) != set || !slices.IsSorted(list) || list[0] < first || list[len(list)-1] > last {
+		if setOf(list, [...]int{KeptNumbers, keptMentions}[i]) != set || !slices.IsSorted(list) || list[0] < first ||
+			list[len(list)-1] > last {
 			return fmt.Errorf("kept numbers %x, messages %d to %d", string(set), first, last)
 		}
 	}
@@ -310,7 +315,8 @@ func (m *readMark) check(first, last uint64) error {
 		return nil
 	}
 	if kept := m.own.countAfter(0); m.own.countAfter(m.read) != kept || m.older > last-m.read-kept {
-		return fmt.Errorf("%d older own messages and %d kept ones behind read mark %d, last %d", m.older, kept, m.read, last)
+		return fmt.Errorf("%d older own messages and %d kept ones behind read mark %d, last %d",
+			m.older, kept, m.read, last)
 	}
 	return nil
 }

@@ -7,8 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// A user group is a name for several accounts, such as @oncall. It shares its name with the accounts, so a word behind an @ has one
-// meaning. user_group_mention.go says what a mention of it does, and user_group_rows.go how it is kept and read.
+// A user group is a name for several accounts, such as @oncall. It shares its name with the accounts, so a word behind
+// an @ has one meaning. user_group_mention.go says what a mention of it does, and user_group_rows.go how it is kept and
+// read.
 
 // UserGroupID is the log index of the entry that made a user group.
 type UserGroupID uint64
@@ -26,7 +27,8 @@ const (
 	// NoSuchUserGroup means that no user group has that name or ID.
 	// Rejected: check the name with `parley usergroup list`.
 	NoSuchUserGroup Code = "E_NO_SUCH_USER_GROUP"
-	// UserGroupFull means that a user group would exceed 1,000 members or 20 managers. `Result.Label` identifies the limit.
+	// UserGroupFull means that a user group would exceed 1,000 members or 20 managers. `Result.Label`
+	// identifies the limit.
 	// Rejected: remove some people first, or create a second user group.
 	UserGroupFull Code = "E_USER_GROUP_FULL"
 	// TooManyUserGroups means that the cluster already has 1,000 user groups.
@@ -34,8 +36,8 @@ const (
 	TooManyUserGroups Code = "E_TOO_MANY_USER_GROUPS"
 )
 
-// ChangeUserGroup makes, changes or deletes a user group, wholly or not at all. A change that is already in effect succeeds.
-// Result.Seq is the group's id, and Result.Label its name.
+// ChangeUserGroup makes, changes or deletes a user group, wholly or not at all. A change that is already in effect
+// succeeds. Result.Seq is the group's id, and Result.Label its name.
 type ChangeUserGroup struct {
 	Op   UserGroupOp
 	Name string
@@ -50,7 +52,8 @@ type ChangeUserGroup struct {
 // UserGroupOp says what a ChangeUserGroup does.
 type UserGroupOp uint8
 
-// The operations. Only administrators and operators may use the first five. The group's managers may change its members.
+// The operations. Only administrators and operators may use the first five. The group's managers may
+// change its members.
 const (
 	CreateUserGroup UserGroupOp = iota + 1 // People are its first members
 	RenameUserGroup
@@ -252,8 +255,8 @@ func (s *State) isTaken(name string) bool {
 
 func (ChangeUserGroup) audit(out *Outcome) string { return out.Name }
 
-// describe returns the line of the audit log for a command that has made g of old. It leaves out the description, which no erasure
-// would reach there.
+// describe returns the line of the audit log for a command that has made g of old. It leaves out the description, which
+// no erasure would reach there.
 func (c ChangeUserGroup) describe(s *State, old, g *userGroup) string {
 	switch c.Op {
 	case CreateUserGroup:

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// The name of a user group reaches those members who are in the conversation when the name is written. The message's StoredMentions
-// remember them. The leader gives that to an edit as evidence, so correcting a typo does not hand an old alarm to today's members.
+// The name of a user group reaches those members who are in the conversation when the name is written. The message's
+// StoredMentions remember them. The leader gives that to an edit as evidence, so correcting a typo does not hand an old
+// alarm to today's members.
 
 const (
 	// maxMentionedUserGroups is how many different user groups of one text count. It bounds the row of StoredMentions.
@@ -36,9 +37,11 @@ func (l groupMentions) reached() (uids []uint64) {
 	return sortedSet(uids)
 }
 
-// mentionedIn finds the user groups in a text that the viewer writes, and tells the result who is not reached. earlier are those of
-// the text that it replaces.
-func (u userGroups) mentionedIn(s *State, at Stamp, v view, body string, earlier groupMentions, result *Result) (list groupMentions) {
+// mentionedIn finds the user groups in a text that the viewer writes, and tells the result who is not reached. earlier
+// are those of the text that it replaces.
+func (u userGroups) mentionedIn(
+	s *State, at Stamp, v view, body string, earlier groupMentions, result *Result,
+) (list groupMentions) {
 	if at.Level < Everyday || len(u)+len(earlier) == 0 {
 		return nil
 	}
@@ -59,8 +62,8 @@ func (u userGroups) mentionedIn(s *State, at Stamp, v view, body string, earlier
 	return list
 }
 
-// reach sorts the members, without the viewer, by whether a message in a conversation gets to them. A suspended member of the
-// conversation is in both lists: the mention waits, as one by name does.
+// reach sorts the members, without the viewer, by whether a message in a conversation gets to them. A suspended member
+// of the conversation is in both lists: the mention waits, as one by name does.
 func (g *userGroup) reach(s *State, v view) (reached, missed []uint64) {
 	for _, uid := range g.members.list() {
 		a := s.byUID(UID(uid))

@@ -86,7 +86,8 @@ type UserGroup struct {
 	MembersManage bool              // and so may the members, except guests
 	MayChange     bool              // the viewer may change the members
 
-	// Changed is the position of the last change, and Updated its date. Both are 0 for a guest: they would tell of hidden members.
+	// Changed is the position of the last change, and Updated its date. Both are 0 for a guest: they would tell of
+	// hidden members.
 	Changed          uint64
 	Created, Updated int64
 }
@@ -98,8 +99,8 @@ type UserGroupMember struct {
 	Suspended bool
 }
 
-// UserGroupsAfter yields the user groups that an account sees and whose names come after a name, in order. A guest sees those in
-// which she sees a member. The viewer 0 is an operator, and sees all. The state must not change meanwhile.
+// UserGroupsAfter yields the user groups that an account sees and whose names come after a name, in order. A guest sees
+// those in which she sees a member. The viewer 0 is an operator, and sees all. The state must not change meanwhile.
 func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGroup) bool) {
 	return func(yield func(UserGroup) bool) {
 		v := newUserGroupViewer(s, viewer)
@@ -120,8 +121,8 @@ func (s *State) FindUserGroup(viewer UID, id UserGroupID, name string) (UserGrou
 	return UserGroup{}, false
 }
 
-// IdentifyUserGroup returns only the id and the name of what FindUserGroup finds, or zeros. It does not list and sort the people,
-// so a server can afford it for every mention in a page of messages.
+// IdentifyUserGroup returns only the id and the name of what FindUserGroup finds, or zeros. It does not list and sort
+// the people, so a server can afford it for every mention in a page of messages.
 func (s *State) IdentifyUserGroup(viewer UID, id UserGroupID, name string) (UserGroupID, string) {
 	if g := s.userGroups.find(id, name); g != nil && newUserGroupViewer(s, viewer).seesGroup(g) {
 		return g.id, g.name
@@ -164,7 +165,8 @@ func (v userGroupViewer) seesGroup(g *userGroup) bool {
 
 func (v userGroupViewer) show(g *userGroup) UserGroup {
 	shown := UserGroup{
-		ID: g.id, Name: g.name, Description: g.description, Members: v.people(g.members.list()), Managers: v.people(g.managers.list()),
+		ID: g.id, Name: g.name, Description: g.description, Members: v.people(g.members.list()),
+		Managers:      v.people(g.managers.list()),
 		MembersManage: g.membersManage, MayChange: g.mayBeChangedBy(v.account), Created: g.created,
 	}
 	if !v.isGuest() {
@@ -219,8 +221,8 @@ var userGroupState = &table{
 	},
 }
 
-// loadUserGroup leaves out the people who have no living account, so a salvaged group keeps the others. Load notices that, because
-// the row then differs.
+// loadUserGroup leaves out the people who have no living account, so a salvaged group keeps the others. Load notices
+// that, because the row then differs.
 func loadUserGroup(s *State, values []row.Value) error {
 	var g userGroup
 	readRow(values, &g)

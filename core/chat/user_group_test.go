@@ -9,7 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// withOncall has the administrator root, and ada, bob and cy. bob and cy are the user group oncall. ada and bob are in #ops.
+// withOncall has the administrator root, and ada, bob and cy. bob and cy are the user group oncall. ada
+// and bob are in #ops.
 func withOncall(t *testing.T) *world {
 	w := withProvider(t)
 	w.signup("ada", "bob", "cy")
@@ -57,14 +58,17 @@ func TestUserGroupChanges(t *testing.T) {
 		cmd          ChangeUserGroup
 		want, action string
 	}{
-		{oncall(AddToUserGroup, "ADA,ada,bob"), "OnCall: ada bob cy", "changed the user group OnCall: added ada; removed nobody"},
+		{oncall(AddToUserGroup, "ADA,ada,bob"), "OnCall: ada bob cy",
+			"changed the user group OnCall: added ada; removed nobody"},
 		{oncall(AddToUserGroup, "ada"), "OnCall: ada bob cy", ""},
-		{oncall(RemoveFromUserGroup, "cy,root"), "OnCall: ada bob", "changed the user group OnCall: added nobody; removed cy"},
+		{oncall(RemoveFromUserGroup, "cy,root"), "OnCall: ada bob",
+			"changed the user group OnCall: added nobody; removed cy"},
 		{oncall(SetUserGroupMembers, "cy"), "OnCall: cy", "changed the user group OnCall: added cy; removed ada, bob"},
 		{oncall(SetUserGroupManagers, "ada"), "OnCall: cy (ada)", "set the managers of the user group OnCall to ada"},
 		{ChangeUserGroup{Op: DescribeUserGroup, ID: id, Description: "x"}, "OnCall: cy (ada)",
 			"changed the description of the user group OnCall"},
-		{ChangeUserGroup{Op: RenameUserGroup, ID: id, NewName: "oncall"}, "oncall: cy (ada)", "renamed the user group OnCall to oncall"},
+		{ChangeUserGroup{Op: RenameUserGroup, ID: id, NewName: "oncall"}, "oncall: cy (ada)",
+			"renamed the user group OnCall to oncall"},
 		{oncall(SetUserGroupMembers, ""), "oncall: (ada)", "changed the user group oncall: added nobody; removed cy"},
 		{oncall(DeleteUserGroup, ""), "", "deleted the user group oncall"},
 	} {
@@ -148,7 +152,9 @@ func TestNameOfUserGroupIsTaken(t *testing.T) {
 	w.refused(dev("new"), Signup{Name: "oncall"}, NameTaken)
 	w.shows("new", Signup{Name: "ONCALL"}, Evidence{Hash: "hash", Invite: invite}, NameTaken)
 	w.operated(CreateBot{"oncall", botHash}, NameTaken)
-	for role, want := range map[ImportRole]Code{AsMember: NameTaken, AsGuest: NameTaken, AsBot: NameTaken, AsDeleted: OK, AsLabel: OK} {
+	for role, want := range map[ImportRole]Code{
+		AsMember: NameTaken, AsGuest: NameTaken, AsBot: NameTaken, AsDeleted: OK, AsLabel: OK,
+	} {
 		w.operated(ImportAccount{Source: fmt.Sprint(role), Name: "oncall", Role: role}, want)
 	}
 	w.must(dev("ada"), CreateHook{Where{Name: "#ops"}, "oncall", hookHash})
@@ -187,7 +193,8 @@ func TestUserGroupWithALostAccount(t *testing.T) {
 	others := slices.DeleteFunc(w.store.all(), func(r row.Row) bool { return r.Table == userGroupTable })
 	g := *w.s.userGroups[0]
 	g.members = setOf([]uint64{cy, cy + 1000}, 2)
-	rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index, Rows: append(others, rowOf(userGroupTable, &g))})
+	rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index,
+		Rows: append(others, rowOf(userGroupTable, &g))})
 	s := New(Settings{})
 	if err := s.Load(stands(t, rows).hot()); err != nil {
 		t.Fatal(err)

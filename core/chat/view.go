@@ -83,7 +83,8 @@ func (s *State) mark(v view) readMark {
 
 func (s *State) summary(v view) Summary {
 	t := v.thread
-	sum := Summary{ID: t.id, First: v.first(), Last: t.last, Erased: t.erasedPart().through, RetentionSec: s.retentionIn(v.room)}
+	sum := Summary{ID: t.id, First: v.first(), Last: t.last, Erased: t.erasedPart().through,
+		RetentionSec: s.retentionIn(v.room)}
 	if sum.First <= t.last {
 		sum.LastIndex = t.lastIndex()
 	}
@@ -102,7 +103,8 @@ func (s *State) summary(v view) Summary {
 		if v.member != nil {
 			sum.Owner = v.member.owner
 			sum.count(t, s.mark(v))
-			sum.Added = !sum.Group && v.member.inviter() != 0 && sum.Read <= v.member.joined+bit(r.private) // see announce
+			// see announce
+			sum.Added = !sum.Group && v.member.inviter() != 0 && sum.Read <= v.member.joined+bit(r.private)
 		}
 		return sum
 	}
@@ -131,7 +133,8 @@ func (a *account) shownName() string {
 	return a.name
 }
 
-// ShownName is an author's name as people see it: "alice", "alice (deleted)", "alerts (bot)" for a label, or "system" if there never was such an account.
+// ShownName is an author's name as people see it: "alice", "alice (deleted)", "alerts (bot)" for a label, or "system"
+// if there never was such an account.
 func (s *State) ShownName(uid UID) string {
 	if a := s.byUID(uid); a != nil {
 		return a.shownName()
@@ -171,8 +174,8 @@ func (s *State) Find(uid UID, w Where) (Summary, Code) {
 	return s.summary(v), OK
 }
 
-// Conversations gives a page of an account's rooms and direct conversations, by id. Those with accounts that it blocks are left out,
-// and so are groups. Here and below, the account must exist.
+// Conversations gives a page of an account's rooms and direct conversations, by id. Those with accounts that it blocks
+// are left out, and so are groups. Here and below, the account must exist.
 func (s *State) Conversations(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
 	return s.ListConversations(uid, after, limit, false)
 }
@@ -213,7 +216,9 @@ func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, mor
 // ListArchivedRooms is ListRooms for the archived ones, by id.
 func (s *State) ListArchivedRooms(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
 	rooms := slices.Clone(following(s.rooms.all, after, compareRoomID))
-	return s.listRooms(s.byUID(uid), slices.DeleteFunc(rooms, func(r *room) bool { return !r.archived || r.isDeleted() }), limit)
+	return s.listRooms(s.byUID(uid), slices.DeleteFunc(rooms, func(r *room) bool {
+		return !r.archived || r.isDeleted()
+	}), limit)
 }
 
 func (s *State) listRooms(a *account, rooms []*room, limit int) (list []Summary, more bool) {
@@ -251,7 +256,8 @@ func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	var list []RoomMember
 	byName := func(a, b *membership) int { return strings.Compare(a.account.key, b.account.key) }
 	for _, m := range slices.SortedFunc(slices.Values(r.members), byName) {
-		list = append(list, RoomMember{m.account.uid, m.account.name, m.owner, m.account.suspended, m.account.isGuest(), !r.isGroup() && m.isGuestOf(a, s.level)})
+		list = append(list, RoomMember{m.account.uid, m.account.name, m.owner, m.account.suspended, m.account.isGuest(),
+			!r.isGroup() && m.isGuestOf(a, s.level)})
 	}
 	return s.summary(r.view(a)), list, OK
 }

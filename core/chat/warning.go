@@ -34,8 +34,8 @@ type warning struct {
 	topic, text string
 }
 
-// Warn tells administrators of a warning, unless they know of one with that topic. Without a Text it tells them that the warning
-// has ended, if they know of it. With no administrator to tell, it is refused with E_NO_SUCH_USER.
+// Warn tells administrators of a warning, unless they know of one with that topic. Without a Text it tells them that
+// the warning has ended, if they know of it. With no administrator to tell, it is refused with E_NO_SUCH_USER.
 type Warn struct {
 	Topic string // what the warning is about. It stays the same while numbers in the text change
 	Text  string
@@ -43,7 +43,8 @@ type Warn struct {
 }
 
 func (Warn) info() Info {
-	return Info{Kind: 50, Name: "warn", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true, Background: true}
+	return Info{Kind: 50, Name: "warn", Level: Teams, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true, Background: true}
 }
 
 func (c Warn) appendTo(b []byte) []byte {
@@ -115,8 +116,9 @@ func (s *State) endWarning(at Stamp, i int, out *Outcome) {
 	s.tellAdministrators(at, "Resolved: "+w.text, out)
 }
 
-// repeatWarnings is for an account that got no warnings before this command. If it does now, the open ones are told again, because
-// the room hides its past from a new member. An entry writes at most one message, so those that do not fit are only counted.
+// repeatWarnings is for an account that got no warnings before this command. If it does now, the open ones are told
+// again, because the room hides its past from a new member. An entry writes at most one message, so those that do not
+// fit are only counted.
 func (s *State) repeatWarnings(x execution, a *account) {
 	if x.at.Level < Upkeep || !a.isWarned() || len(s.warnings) == 0 {
 		return
@@ -138,8 +140,9 @@ func (s *State) repeatWarnings(x execution, a *account) {
 
 func (a *account) isWarned() bool { return a.admin && !a.suspended }
 
-// tellAdministrators writes into the WarningRoom, and reports whether anybody is there to read it. It first makes the administrators
-// its only members: whoever was invited meanwhile, or demoted below level Continuity, is out before the text comes.
+// tellAdministrators writes into the WarningRoom, and reports whether anybody is there to read it. It first makes the
+// administrators its only members: whoever was invited meanwhile, or demoted below level Continuity, is out before the
+// text comes.
 func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
 	if !slices.ContainsFunc(s.byKey, (*account).isWarned) {
 		return false
@@ -189,7 +192,8 @@ func (s *State) dismissFromWarningRooms(x execution) {
 
 var warningTable = &row.Table{
 	Name: "warning", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("told"), row.Column{Name: "topic", Kind: row.Text}, row.Column{Name: "text", Kind: row.Text}),
+	Columns: append(numberColumns("told"), row.Column{Name: "topic", Kind: row.Text},
+		row.Column{Name: "text", Kind: row.Text}),
 }
 
 var warningState = &table{
@@ -202,7 +206,9 @@ var warningState = &table{
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		i, found := slices.BinarySearchFunc(s.warnings, key[0], func(w warning, index uint64) int { return cmp.Compare(w.index, index) })
+		i, found := slices.BinarySearchFunc(s.warnings, key[0], func(w warning, index uint64) int {
+			return cmp.Compare(w.index, index)
+		})
 		if !found {
 			return row.Row{}, false
 		}

@@ -91,11 +91,13 @@ func TestNewAdministratorHearsOfOpenWarnings(t *testing.T) {
 	w.operated(Set{Name: "max-body", Value: "80"}, OK)
 	w.operated(CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: dayNs, Admin: true}, OK)
 	w.shows("cy", SignIn{}, w.vouched(employee("cy"), InviteHash{2}), OK)
-	equal(t, "by the provider, and too long", w.lastTold(), "system to root ada bob cy"+first+"`parleyd status` shows 1 more.")
+	equal(t, "by the provider, and too long",
+		w.lastTold(), "system to root ada bob cy"+first+"`parleyd status` shows 1 more.")
 }
 
-// A warning is told when it has lasted ten minutes, and its end after one. Each letter of a script is a minute of looks: w has the
-// warning, a dot does not, s is its server's silence, capitals are seen by a follower, - has no looks, and r restarts the watch.
+// A warning is told when it has lasted ten minutes, and its end after one. Each letter of a script is a minute of
+// looks: w has the warning, a dot does not, s is its server's silence, capitals are seen by a follower, - has no looks,
+// and r restarts the watch.
 func TestWarningWatch(t *testing.T) {
 	for script, want := range map[string]string{
 		"wwwwwwwww..wwwwwwwww":     "",
@@ -142,7 +144,8 @@ func TestWarningWatch(t *testing.T) {
 	}
 }
 
-// A long time without a majority is told once when it is over, also by a follower. A server that was only cut off tells nothing.
+// A long time without a majority is told once when it is over, also by a follower. A server that was only
+// cut off tells nothing.
 func TestOutageIsToldAfterwards(t *testing.T) {
 	for _, c := range []struct {
 		outage, leaderFor time.Duration

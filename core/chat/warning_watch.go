@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// WarningWatch decides when administrators hear of a warning, and of its end. Every server has one, and shows it the cluster's status
-// once per Interval. So a new leader knows how long a warning has lasted. Only the leader gives the commands that result, except
-// after an outage.
+// WarningWatch decides when administrators hear of a warning, and of its end. Every server has one, and shows it the
+// cluster's status once per Interval. So a new leader knows how long a warning has lasted. Only the leader gives the
+// commands that result, except after an outage.
 //
-// A warning is told once it has lasted for After. It has ended once it was absent for a tenth of that. Shorter gaps do not count, so
-// a server that fails again and again is one warning.
+// A warning is told once it has lasted for After. It has ended once it was absent for a tenth of that. Shorter gaps do
+// not count, so a server that fails again and again is one warning.
 type WarningWatch struct {
 	After time.Duration
 
@@ -34,7 +34,8 @@ type sighting struct {
 type WarningLook struct {
 	Now  time.Duration // by this server's monotonic clock
 	Seen []Warn        // a topic begins with the name of its server and a space, if it has one
-	// Silent names the servers that did not answer. A full disk has not ended because its server has died, so their warnings stay.
+	// Silent names the servers that did not answer. A full disk has not ended because its server has died, so their
+	// warnings stay.
 	Silent []string
 	Told   []string // State.Warnings
 	Leads  bool     // this server leads, and a majority follows it
@@ -46,7 +47,8 @@ type WarningLook struct {
 // Interval is how often to call Look.
 func (w *WarningWatch) Interval() time.Duration { return min(w.After/40, longestBlindness/4) }
 
-// Look returns the commands that are due. One that has no effect comes again: a warning after another After, an end at the next look.
+// Look returns the commands that are due. One that has no effect comes again: a warning after another After, an end at
+// the next look.
 func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 	if !w.watching || l.Now-w.looked > longestBlindness { // nothing is known of the time before
 		w.sightings = nil
@@ -64,7 +66,8 @@ func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 		}
 	}
 	for _, seen := range l.Seen {
-		if s := w.sight(seen.Topic, l.Now); l.Leads && l.Now-s.since >= w.After && !slices.Contains(l.Told, seen.Topic) {
+		if s := w.sight(seen.Topic, l.Now); l.Leads && l.Now-s.since >= w.After &&
+			!slices.Contains(l.Told, seen.Topic) {
 			due = append(due, seen)
 			s.since = l.Now
 		}
@@ -81,8 +84,9 @@ func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 // shortestOutage is more than an election takes.
 const shortestOutage = 10 * time.Second
 
-// followOutage tells of a time without a majority when it is over, because no warning could be stored meanwhile. Any server does that:
-// the new leader may have been down. If the leader has led for much of that time, only this server was cut off.
+// followOutage tells of a time without a majority when it is over, because no warning could be stored meanwhile. Any
+// server does that: the new leader may have been down. If the leader has led for much of that time, only this server
+// was cut off.
 func (w *WarningWatch) followOutage(l WarningLook) []Warn {
 	lasted := w.outage
 	if l.NoMajority {
@@ -93,8 +97,9 @@ func (w *WarningWatch) followOutage(l WarningLook) []Warn {
 	if lasted < max(w.After, shortestOutage) || l.LeaderFor > lasted/2 {
 		return nil
 	}
-	return []Warn{{Topic: "cluster outage", Text: "the cluster had no majority for " + lasted.Round(time.Second).String() +
-		", so nobody could send, and the posts of webhooks were refused. The logs of the servers say why"}}
+	return []Warn{{Topic: "cluster outage",
+		Text: "the cluster had no majority for " + lasted.Round(time.Second).String() +
+			", so nobody could send, and the posts of webhooks were refused. The logs of the servers say why"}}
 }
 
 func (w *WarningWatch) find(topic string) *sighting {

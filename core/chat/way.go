@@ -1,6 +1,7 @@
 package chat
 
-// Every command that opens a device asks refuseWay whether its way in is strong enough for the account. TestNoWayInIsWeaker tries them all.
+// Every command that opens a device asks refuseWay whether its way in is strong enough for the account.
+// TestNoWayInIsWeaker tries them all.
 
 // Way is how a caller shows who it is.
 type Way uint8
@@ -16,7 +17,9 @@ const (
 	ByRescue                    // see CreateRescue
 	ByFreshProof                // see Prove
 	BySinglePassword            // see CreateSinglePassword. Clients never name it: they send an ordinary Login
-	ByNewFactor                 // the first code of a new app, or a new passkey: see AddFactor. An account without factors can sign in with it and its password
+	// the first code of a new app, or a new passkey: see AddFactor. An account without factors can sign
+	// in with it and its password
+	ByNewFactor
 )
 
 // Ways is a set of ways.
@@ -44,7 +47,8 @@ const (
 	LinkNeeded Code = "E_LINK_NEEDED"
 )
 
-// refuseWay decides whether a way in is strong enough for an account. For a signup, the account is blank except for its role.
+// refuseWay decides whether a way in is strong enough for an account. For a signup, the account is blank
+// except for its role.
 func (s *State) refuseWay(a *account, way Way) Code {
 	switch {
 	case a.program, way == ByRescue:
@@ -65,7 +69,8 @@ func (s *State) refuseWay(a *account, way Way) Code {
 	return OK
 }
 
-// refuseLinking is refuseWay for the last proof before an account is linked, or gets its first factor. It does not ask for what that will bring.
+// refuseLinking is refuseWay for the last proof before an account is linked, or gets its first factor. It does not ask
+// for what that will bring.
 func (s *State) refuseLinking(a *account, way Way) Code {
 	if code := s.refuseWay(a, way); code != LinkNeeded && code != FactorNeeded {
 		return code
@@ -98,8 +103,8 @@ func (s *State) mustLink(a *account) bool {
 	return isRequired && !a.program && !a.isGuest() && !s.isLinked(a)
 }
 
-// noPassword stands in place of the hash of an account that somebody holds without a password. No password fits it, and the account
-// does not count as unclaimed.
+// noPassword stands in place of the hash of an account that somebody holds without a password. No password fits it, and
+// the account does not count as unclaimed.
 const noPassword = "$none$"
 
 // removeCredentials takes from an account whatever would outlast its holder's employment.
@@ -112,7 +117,8 @@ func (s *State) removeCredentials(at Stamp, a *account) {
 	}
 }
 
-// setCredential also ends what stood in for the old one: grants, an address to claim the account by, and a link to a former provider.
+// setCredential also ends what stood in for the old one: grants, an address to claim the account by, and a link to a
+// former provider.
 func (s *State) setCredential(at Stamp, a *account, hash string) {
 	a.hash = hash
 	a.version = at.Index
@@ -128,8 +134,8 @@ func (s *State) hasLocalWay(a *account) bool {
 	return a.hash != noPassword || len(a.factors().passkeys) > 0
 }
 
-// LockedOut lists, by name, the people who have no way in without the provider. It leaves out those who are suspended, or whose sign-in
-// the provider has ended: they should not be offered one.
+// LockedOut lists, by name, the people who have no way in without the provider. It leaves out those who are suspended,
+// or whose sign-in the provider has ended: they should not be offered one.
 func (s *State) LockedOut() (names []string) {
 	for _, a := range s.byKey {
 		if l, _ := s.links.find(rowKey{uint64(a.uid)}); !s.hasLocalWay(a) && !a.suspended && !l.removed {

@@ -18,7 +18,8 @@ var (
 	guestCode  = InviteHash{4}
 )
 
-// demands are the columns of waysIn. Each begins with a member ada who has only a password, and who has got every link and grant with it.
+// demands are the columns of waysIn. Each begins with a member ada who has only a password, and who has got every link
+// and grant with it.
 var demands = []struct {
 	name   string
 	impose func(*world)
@@ -37,7 +38,9 @@ var demands = []struct {
 	}},
 	{"a required link that she lacks", func(w *world) { w.operated(Set{requireProviderName, "required"}, OK) }},
 	{"the same, with factors", func(w *world) { w.enrolAda(); w.operated(Set{requireProviderName, "required"}, OK) }},
-	{"the same, as a guest", func(w *world) { w.operateAll(Set{requireProviderName, "required"}, SetRole{Name: "ada", Guest: true}) }},
+	{"the same, as a guest", func(w *world) {
+		w.operateAll(Set{requireProviderName, "required"}, SetRole{Name: "ada", Guest: true})
+	}},
 	{"a suspension", func(w *world) { w.enrolAda(); w.operated(Suspend{"ada"}, OK) }},
 }
 
@@ -98,7 +101,8 @@ func underDemand(t *testing.T, impose func(*world)) *world {
 	w.must(dev("ada"), ApproveDevice{Approval{1}})
 	w.must(dev("ada"), CreateSinglePassword{InviteHash{5}})
 	w.operateAll(CreateBot{"bot", InviteHash{6}}, CreateReset{"ada", linkCode, dayNs},
-		CreateInvite{Hash: inviteCode, Uses: 9, LifeNs: dayNs, Admin: true}, CreateInvite{Hash: guestCode, Uses: 9, LifeNs: dayNs, Guest: true})
+		CreateInvite{Hash: inviteCode, Uses: 9, LifeNs: dayNs, Admin: true},
+		CreateInvite{Hash: guestCode, Uses: 9, LifeNs: dayNs, Guest: true})
 	impose(w)
 	w.operate(CreateRescue{"ada", rescueCode, dayNs})
 	return w
@@ -131,7 +135,8 @@ func (w *world) bestEvidence(cmd Command, way Way, code InviteHash) Evidence {
 	return ev
 }
 
-// No way in is weaker than the account demands, and what is meant for one use works once, also at a server that has restarted (G22).
+// No way in is weaker than the account demands, and what is meant for one use works once, also at a server that has
+// restarted (G22).
 func TestNoWayInIsWeaker(t *testing.T) {
 	for column, demand := range demands {
 		base := underDemand(t, demand.impose)
@@ -148,7 +153,8 @@ func TestNoWayInIsWeaker(t *testing.T) {
 				}
 			}
 			if got, want := "-1+"[opened], strings.ReplaceAll(in.opens, " ", "")[column]; got != want {
-				t.Errorf("%s: %T by way %d with code %d: %c (%q), want %c", demand.name, in.cmd, in.way, in.code[0], got, w.out.Result.Code, want)
+				t.Errorf("%s: %T by way %d with code %d: %c (%q), want %c",
+					demand.name, in.cmd, in.way, in.code[0], got, w.out.Result.Code, want)
 			}
 		}
 	}
@@ -174,7 +180,9 @@ func TestEveryWayInIsListed(t *testing.T) {
 	}
 	files, _ := filepath.Glob("*.go")
 	var callers []string
-	for _, name := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+	for _, name := range slices.DeleteFunc(files, func(name string) bool {
+		return strings.HasSuffix(name, "_test.go")
+	}) {
 		source, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
@@ -183,10 +191,12 @@ func TestEveryWayInIsListed(t *testing.T) {
 			callers = append(callers, name)
 		}
 	}
-	equal(t, "the places that open a device", strings.Join(callers, " "), "account.go login.go login.go reset.go sign_in.go")
+	equal(t, "the places that open a device",
+		strings.Join(callers, " "), "account.go login.go login.go reset.go sign_in.go")
 }
 
-// An approval, a single-use password and a rescue link end with their time, and with whatever is meant to shut a thief out.
+// An approval, a single-use password and a rescue link end with their time, and with whatever is meant to
+// shut a thief out.
 func TestGrantsEnd(t *testing.T) {
 	for name, c := range map[string]struct {
 		end  func(*world)
@@ -205,7 +215,8 @@ func TestGrantsEnd(t *testing.T) {
 		c.end(w)
 		opened += int(bit(w.try(dev("old"), Login{Name: "ada"}, single).Code == OK))
 		for _, way := range []Way{ByApproval, ByRescue} {
-			opened += int(bit(w.try(dev(fmt.Sprint(way)), SignIn{Token: Token{1}}, w.bestEvidence(SignIn{}, way, rescueCode)).Code == OK))
+			opened += int(bit(w.try(dev(fmt.Sprint(way)), SignIn{Token: Token{1}},
+				w.bestEvidence(SignIn{}, way, rescueCode)).Code == OK))
 		}
 		equal(t, "grants that outlast "+name, opened, c.left)
 		equal(t, "the rescue is recorded after "+name, Audit(SignIn{}, &w.out) != "", c.left > 0)

@@ -54,8 +54,8 @@ func (s *State) putWebPush(w WebPush) {
 	}
 }
 
-// AskPushKey gives the public key that a browser needs to subscribe, as Result.Label. If the cluster has none, the leader puts a
-// SetPushKey before it.
+// AskPushKey gives the public key that a browser needs to subscribe, as Result.Label. If the cluster has none, the
+// leader puts a SetPushKey before it.
 type AskPushKey struct{}
 
 func (AskPushKey) info() Info {
@@ -153,7 +153,8 @@ func (w WebPush) service(endpoint string) PushService {
 	return PushService{}
 }
 
-// pushHostOf gives the host of an endpoint, as push-hosts would name it. It takes only URLs that all parsers read alike.
+// pushHostOf gives the host of an endpoint, as push-hosts would name it. It takes only URLs that all
+// parsers read alike.
 func pushHostOf(endpoint string) (host string, ok bool) {
 	scheme, rest, _ := strings.Cut(endpoint, "://")
 	host, _, hasPath := strings.Cut(rest, "/")
@@ -175,7 +176,8 @@ func validPushHost(host string) bool {
 	name, port, hasPort := strings.Cut(host, ":")
 	n, err := strconv.ParseUint(port, 10, 16)
 	validPort := err == nil && n != 0 && n != 443 && port[0] != '0'
-	return len(name) <= maxDomainName && !slices.ContainsFunc(strings.Split(name, "."), badLabel) && (!hasPort || validPort)
+	return len(name) <= maxDomainName && !slices.ContainsFunc(strings.Split(name, "."), badLabel) &&
+		(!hasPort || validPort)
 }
 
 // The names of the settings.
@@ -195,9 +197,12 @@ func (w WebPush) describe() []Setting {
 		state = "off"
 	}
 	return []Setting{
-		{pushName, state, "on or off", "whether servers send notifications to devices whose page is closed; only operators set it"},
-		{pushDelayName, formatPeriod(w.DelayNs() / second), "1s to " + formatPeriod(maxPushDelaySec), "time that a message must stay unread before servers send a notification"},
-		{pushHostsName, cmp.Or(w.hosts, "none"), fmt.Sprintf("none, or up to %d hosts with commas", maxPushHosts), "push services that servers may use besides those of the browsers; only operators set it"},
+		{pushName, state, "on or off",
+			"whether servers send notifications to devices whose page is closed; only operators set it"},
+		{pushDelayName, formatPeriod(w.DelayNs() / second), "1s to " + formatPeriod(maxPushDelaySec),
+			"time that a message must stay unread before servers send a notification"},
+		{pushHostsName, cmp.Or(w.hosts, "none"), fmt.Sprintf("none, or up to %d hosts with commas", maxPushHosts),
+			"push services that servers may use besides those of the browsers; only operators set it"},
 	}
 }
 
@@ -222,19 +227,22 @@ func (w WebPush) with(name, value string) (WebPush, error) {
 func parsePushHosts(value string) (string, error) {
 	hosts := strings.FieldsFunc(fold(value), func(r rune) bool { return r == ',' || r == ' ' })
 	if len(hosts) > maxPushHosts || len(value) > maxPushHostsBytes {
-		return "", fmt.Errorf("%s is too long, want at most %d hosts in %d bytes", pushHostsName, maxPushHosts, maxPushHostsBytes)
+		return "", fmt.Errorf("%s is too long, want at most %d hosts in %d bytes",
+			pushHostsName, maxPushHosts, maxPushHostsBytes)
 	}
 	for i := range hosts {
 		hosts[i] = strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(hosts[i], "https://"), "/"), ":443")
 		if name, wild := strings.CutPrefix(hosts[i], "*."); !validPushHost(name) ||
 			(wild && (!strings.Contains(name, ".") || strings.Contains(name, "/"))) {
-			return "", fmt.Errorf("%s cannot have %.60q, want HOST, HOST:PORT, *.DOMAIN or %sPORT", pushHostsName, hosts[i], loopbackPush)
+			return "", fmt.Errorf("%s cannot have %.60q, want HOST, HOST:PORT, *.DOMAIN or %sPORT",
+				pushHostsName, hosts[i], loopbackPush)
 		}
 	}
 	return strings.Clone(strings.Join(slices.DeleteFunc(hosts, func(h string) bool { return h == "none" }), ",")), nil
 }
 
-// setWebPush is a Set of one of these settings. An administrator must not choose whom servers contact: that is the operator's network.
+// setWebPush is a Set of one of these settings. An administrator must not choose whom servers contact: that is the
+// operator's network.
 func (s *State) setWebPush(x execution, c Set) Code {
 	next, err := s.webPush.with(c.Name, c.Value)
 	switch {

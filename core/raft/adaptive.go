@@ -122,8 +122,9 @@ func (m *Machine) isVoting() bool {
 	return m.awaitsWinner() && (!m.voteSaved() || m.now < m.delays.roundEnd)
 }
 
-// withholdsPreVote reports whether a server that asks for a pre-vote must ask again later. When elections keep failing, the last
-// candidate waits until its voters have had their turn: without Config.Adaptive it may always time out before their votes arrive.
+// withholdsPreVote reports whether a server that asks for a pre-vote must ask again later. When elections keep failing,
+// the last candidate waits until its voters have had their turn: without Config.Adaptive it may always time out before
+// their votes arrive.
 func (m *Machine) withholdsPreVote(from ID) bool {
 	keepsFailing := m.awaitsWinner() && from == m.hard.Vote && m.lately(&m.delays.rounds) >= m.cfg.Base
 	return m.isVoting() || (keepsFailing && m.now < m.delays.roundEnd+2*m.shortestRound())
@@ -167,7 +168,8 @@ func (m *Machine) timeAppend(p *peer, entries []Entry) {
 	}
 }
 
-// timeAck ends that measurement. A slow peer still responds to heartbeats, so a long silence means that it was unreachable.
+// timeAck ends that measurement. A slow peer still responds to heartbeats, so a long silence means that
+// it was unreachable.
 func (m *Machine) timeAck(p *peer, msg *Message) {
 	silence := m.now - p.heard
 	if p.match == 0 && silence < longestQuorumWait*m.cfg.Base { // a peer cannot respond until it has saved the new term
@@ -190,7 +192,8 @@ func (m *Machine) transferWait(to ID) time.Duration {
 	return min(max(m.cfg.Base, 2*m.peer(to).latency.estimate(m.now)), longestSaveWait*m.cfg.Base)
 }
 
-// watchCampaign follows a TimeoutNow to a slow successor with a read round. Only a successor that declines echoes the round.
+// watchCampaign follows a TimeoutNow to a slow successor with a read round. Only a successor that
+// declines echoes the round.
 func (m *Machine) watchCampaign() {
 	l := &m.leading
 	l.transfer.since = m.now
@@ -212,8 +215,8 @@ func (m *Machine) transferHasFailed() bool {
 	return m.cfg.Adaptive && m.now >= t.since+m.cfg.Base && (t.declined || !m.alive(m.peer(t.to)))
 }
 
-// reportCampaign responds to the old leader while its successor saves the vote for itself. The response is in the old term,
-// which is still the durable one, and acknowledges neither entries nor reads.
+// reportCampaign responds to the old leader while its successor saves the vote for itself. The response is in the old
+// term, which is still the durable one, and acknowledges neither entries nor reads.
 func (m *Machine) reportCampaign(heartbeat *Message, out *Output) {
 	if m.cfg.Adaptive && m.role == Candidate && m.election.transfer && heartbeat.Term == m.disk.hard.Term {
 		m.send(out, Message{Kind: AppendReply, To: heartbeat.From, Term: heartbeat.Term, Full: m.full})
@@ -283,7 +286,8 @@ func (m *Machine) timeReads(grants []Grant) {
 	}
 }
 
-// ignoreOutage discards the measurement of a read if the silence that has just ended was a partition rather than latency.
+// ignoreOutage discards the measurement of a read if the silence that has just ended was a partition
+// rather than latency.
 func (m *Machine) ignoreOutage(silence time.Duration) {
 	if silence >= mostPatience*m.cfg.Base && silence >= m.ReadWait() {
 		m.delays.reads.cancel()

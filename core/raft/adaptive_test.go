@@ -57,10 +57,13 @@ func TestSlowMajorityKeepsCommitting(t *testing.T) {
 		{name: "slow leader", syncs: [3]time.Duration{0: 5000 * ms}, terms: 1},
 		{name: "shared storage", syncs: [3]time.Duration{5000 * ms, 5000 * ms, 5000 * ms}},
 		{name: "distant", roundTrip: 1000 * ms, leaderDies: true, terms: 4},
-		{name: "slow and distant", syncs: [3]time.Duration{0, 2000 * ms, 3000 * ms}, roundTrip: 700 * ms, leaderDies: true, terms: 4},
-		{name: "older candidate, slow voter", syncs: [3]time.Duration{2: 500 * ms}, leaderDies: true, older: 2, terms: 8},
+		{name: "slow and distant", syncs: [3]time.Duration{0, 2000 * ms, 3000 * ms}, roundTrip: 700 * ms,
+			leaderDies: true, terms: 4},
+		{name: "older candidate, slow voter", syncs: [3]time.Duration{2: 500 * ms}, leaderDies: true,
+			older: 2, terms: 8},
 		{name: "older slow voter", syncs: [3]time.Duration{2: 500 * ms}, leaderDies: true, older: 3, terms: 8},
-		{name: "older leader, shared storage", syncs: [3]time.Duration{2000 * ms, 2000 * ms, 2000 * ms}, older: 1, terms: 8},
+		{name: "older leader, shared storage", syncs: [3]time.Duration{2000 * ms, 2000 * ms, 2000 * ms},
+			older: 1, terms: 8},
 		{name: "older leader, distant", roundTrip: 700 * ms, older: 1, terms: 8},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -77,7 +80,8 @@ func TestSlowMajorityKeepsCommitting(t *testing.T) {
 					t.Errorf("seed %d: %d elections to adapt, want at most %d", seed, terms, c.terms)
 				}
 				if entries, terms := w.work(time.Minute); entries < 50 || terms > 0 {
-					t.Fatalf("seed %d: %d of 60 entries are committed, with %d elections; %v", seed, entries, terms, w.fail)
+					t.Fatalf("seed %d: %d of 60 entries are committed, with %d elections; %v",
+						seed, entries, terms, w.fail)
 				}
 				w.distance = 0
 				for _, n := range w.nodes {
@@ -178,7 +182,8 @@ func TestFailedHandoverEndsQuickly(t *testing.T) {
 	}
 }
 
-// A leader chooses a fast successor. A slow successor that is requested by name still wins, although writes keep coming.
+// A leader chooses a fast successor. A slow successor that is requested by name still wins, although
+// writes keep coming.
 func TestHandoverWithSlowFollower(t *testing.T) {
 	for to, want := range map[ID]ID{0: 3, 2: 2} {
 		w := withSlowFollower()

@@ -30,7 +30,8 @@ import "slices"
 // Members is the configuration in force: the last one in the log.
 func (m *Machine) Members() *Members { return m.configs[len(m.configs)-1] }
 
-// MembersAt is the configuration as of an entry. It is exact for all that this Machine has handed out, installed or begun with.
+// MembersAt is the configuration as of an entry. It is exact for all that this Machine has handed out,
+// installed or begun with.
 func (m *Machine) MembersAt(index Index) *Members {
 	i := len(m.configs) - 1
 	for i > 0 && m.configs[i].Index > index {
@@ -116,8 +117,8 @@ func (m *Machine) change(to *Members) Placed {
 	return Placed{First: m.log.last.Index, Term: m.hard.Term}
 }
 
-// mayChange says that no other configuration can come into force behind this leader's back: its own is committed, and so is an
-// entry of its term (https://groups.google.com/g/raft-dev/c/t4xj6dJTP6E).
+// mayChange says that no other configuration can come into force behind this leader's back: its own is committed, and
+// so is an entry of its term (https://groups.google.com/g/raft-dev/c/t4xj6dJTP6E).
 func (m *Machine) mayChange() bool {
 	return m.hard.Commit >= m.leading.first && m.hard.Commit >= m.Members().Index
 }

@@ -63,8 +63,8 @@ func (f *flow) expireRate(now time.Duration) {
 	}
 }
 
-// receiptThreshold is how much data in transit needs a receipt. It drops before the rate expires, so that steady traffic
-// keeps the rate measured.
+// receiptThreshold is how much data in transit needs a receipt. It drops before the rate expires, so that steady
+// traffic keeps the rate measured.
 func (f *flow) receiptThreshold(now time.Duration) uint64 {
 	if now-f.ratedAt > rateLifetime/2 {
 		return uint64(lowestRate * messageTime / time.Second)
@@ -106,8 +106,8 @@ func (m *Machine) requestReceipt(p *peer, last Index) {
 	}
 }
 
-// noteEcho takes the receipts up to a round. The rate at most doubles per round trip, because traffic shapers let a short
-// burst pass at full speed.
+// noteEcho takes the receipts up to a round. The rate at most doubles per round trip, because traffic shapers let a
+// short burst pass at full speed.
 func (f *flow) noteEcho(now time.Duration, round uint64) {
 	for f.awaited > 0 && f.receipts[0].round <= round {
 		r := f.receipts[0]

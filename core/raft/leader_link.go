@@ -17,8 +17,9 @@ import "time"
 //
 // Both mechanisms affect only liveness. The cost of a wrong guess is a slower failover or an unnecessary reconnection.
 
-// stalls are gaps in a leader's heartbeats that exceed the longest patience. One gap is an outage. Repeated gaps on a link that
-// is never steady are TCP retransmissions, and suspecting the leader each time would disconnect this follower's clients.
+// stalls are gaps in a leader's heartbeats that exceed the longest patience. One gap is an outage. Repeated gaps on a
+// link that is never steady are TCP retransmissions, and suspecting the leader each time would disconnect this
+// follower's clients.
 type stalls struct {
 	peak
 	count    int

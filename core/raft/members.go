@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Members is a configuration of the cluster (Raft dissertation §4). Once it is given to a Machine, or given out by one, nobody
-// changes it. Consensus looks at the ids only; the rest is agreed on along with them.
+// Members is a configuration of the cluster (Raft dissertation §4). Once it is given to a Machine, or given out by one,
+// nobody changes it. Consensus looks at the ids only; the rest is agreed on along with them.
 type Members struct {
 	Index   Index    // of the entry that holds it; 0: the cluster began with it
 	Level   uint8    // the feature level that it puts in force; 0: these are the founders
@@ -134,7 +134,8 @@ func (c *Members) Check() error {
 	case len(c.Voters) < 1 || max(len(c.Voters), len(c.Old)) > MaxVoters:
 		return fmt.Errorf("%d and %d voters, want 1 to %d", len(c.Voters), len(c.Old), MaxVoters)
 	case len(c.Servers) > MaxServers || len(c.Tickets) > MaxTickets:
-		return fmt.Errorf("%d servers and %d tickets, want at most %d and %d", len(c.Servers), len(c.Tickets), MaxServers, MaxTickets)
+		return fmt.Errorf("%d servers and %d tickets, want at most %d and %d",
+			len(c.Servers), len(c.Tickets), MaxServers, MaxTickets)
 	case slices.ContainsFunc(c.Servers, func(s Server) bool { return len(s.Address) > MaxAddress }):
 		return errors.New("an address is too long")
 	case slices.ContainsFunc(c.Tickets, func(t Ticket) bool { return len(t.UsedBy) > int(t.Uses) }):

@@ -7,8 +7,9 @@ import (
 	"fmt"
 )
 
-// Encode gives the bytes that log, store and wire have of a configuration; of nil there are none. The first is the level, as in
-// a command. The other fields follow in their order: numbers are uvarints, lists and texts stand behind their length.
+// Encode gives the bytes that log, store and wire have of a configuration; of nil there are none. The first is the
+// level, as in a command. The other fields follow in their order: numbers are uvarints, lists and texts stand behind
+// their length.
 func (c *Members) Encode() []byte {
 	if c == nil {
 		return nil
@@ -24,7 +25,8 @@ func (c *Members) Encode() []byte {
 	}
 	b = appendNumbers(b, len(c.Tickets))
 	for _, t := range c.Tickets {
-		b = appendNumbers(append(b, t.Hash[:]...), uint64(t.UntilMs), uint64(t.InsteadOf), uint64(t.Uses), uint64(len(t.UsedBy)))
+		b = appendNumbers(append(b, t.Hash[:]...), uint64(t.UntilMs), uint64(t.InsteadOf), uint64(t.Uses),
+			uint64(len(t.UsedBy)))
 		for _, key := range t.UsedBy {
 			b = append(b, key[:]...)
 		}
@@ -47,10 +49,12 @@ func DecodeMembers(b []byte) (*Members, error) {
 	r := fields(b[1:])
 	c := &Members{Level: b[0], Index: Index(r.number()), Next: ID(r.number()), Voters: r.ids(), Old: r.ids()}
 	for range r.length(MaxServers) {
-		c.Servers = append(c.Servers, Server{ID(r.number()), string(r.take(r.length(MaxAddress))), r.key(), ID(r.number())})
+		c.Servers = append(c.Servers,
+			Server{ID(r.number()), string(r.take(r.length(MaxAddress))), r.key(), ID(r.number())})
 	}
 	for range r.length(MaxTickets) {
-		t := Ticket{Hash: [32]byte(r.take(32)), UntilMs: int64(r.number()), InsteadOf: ID(r.number()), Uses: uint8(r.number())}
+		t := Ticket{Hash: [32]byte(r.take(32)), UntilMs: int64(r.number()), InsteadOf: ID(r.number()),
+			Uses: uint8(r.number())}
 		for range r.length(255) {
 			t.UsedBy = append(t.UsedBy, r.key())
 		}

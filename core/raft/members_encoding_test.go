@@ -11,7 +11,9 @@ import (
 func sampleMembers() *Members {
 	return &Members{Index: 300, Level: 5, Next: 6, Voters: []ID{2, 4}, Old: []ID{2},
 		Servers: []Server{{ID: 2}, {ID: 4, Address: "a:1", Key: Key{0: 0xaa, 17: 0xbb}}, {ID: 5, InsteadOf: 2}},
-		Tickets: []Ticket{{Hash: [32]byte{0: 0xcc, 31: 0xdd}, UntilMs: 1000, InsteadOf: 2, Uses: 3, UsedBy: []Key{{0xee}}}}}
+		Tickets: []Ticket{
+			{Hash: [32]byte{0: 0xcc, 31: 0xdd}, UntilMs: 1000, InsteadOf: 2, Uses: 3, UsedBy: []Key{{0xee}}},
+		}}
 }
 
 // These bytes stand in logs and stores for ever.

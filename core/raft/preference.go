@@ -52,7 +52,8 @@ func (m *Machine) beginPreference() {
 	}
 }
 
-// prefer hands over to the lowest voter, but not back to the leader that has just failed. At first it waits for the very lowest.
+// prefer hands over to the lowest voter, but not back to the leader that has just failed. At first it
+// waits for the very lowest.
 func (m *Machine) prefer(out *Output) {
 	p := &m.preference
 	if m.now >= p.until || m.leading.transfer.to != 0 {

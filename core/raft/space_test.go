@@ -19,8 +19,8 @@ func withBacklog(t *testing.T, kib int) *world {
 	return w
 }
 
-// Disks fill up one after another, and the leader dies. Its successor commits a no-op, which reads require, without pausing
-// between the appends of the backlog.
+// Disks fill up one after another, and the leader dies. Its successor commits a no-op, which reads require, without
+// pausing between the appends of the backlog.
 func TestFullFollowerTakesABacklog(t *testing.T) {
 	for _, successorIsFull := range []bool{false, true} {
 		w := withBacklog(t, 200)

@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// ActivityChange is the present activity of a message. It goes to the members who are attached with Attach.Live at that moment. It is
-// no event: it fills no queue, and a client that was away reads it with the history.
+// ActivityChange is the present activity of a message. It goes to the members who are attached with Attach.Live at that
+// moment. It is no event: it fills no queue, and a client that was away reads it with the history.
 type ActivityChange struct {
 	Conversation chat.ConversationID
 	Seq          uint64
@@ -28,7 +28,8 @@ func (m *Machine) pushActivity(out *Output) {
 	}
 	for _, uid := range readers {
 		if m.feeds.hub.Readers(uint64(uid)) > 0 {
-			m.pushLive(uid, Push{Activity: &ActivityChange{changed.Conversation, changed.Seq, *m.chat.Activity(uid, changed)}}, out)
+			m.pushLive(uid,
+				Push{Activity: &ActivityChange{changed.Conversation, changed.Seq, *m.chat.Activity(uid, changed)}}, out)
 		}
 	}
 }
@@ -45,7 +46,8 @@ func (m *Machine) pushLive(uid chat.UID, p Push, out *Output) {
 	}
 }
 
-// activityRanges asks for the activities of the messages in these rows. One range covers neighbours, as each costs the store a statement.
+// activityRanges asks for the activities of the messages in these rows. One range covers neighbours, as each costs the
+// store a statement.
 func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 	const nearby = 16
 	type span struct {
@@ -73,7 +75,9 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 // present gives a fetched message as an account sees it now. One without a text keeps only its thread.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
 	msg = f.mentions.told(uid, m.chat.Revised(msg, f.edits))
-	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int { return cmp.Compare(a.Message, index) }); found {
+	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int {
+		return cmp.Compare(a.Message, index)
+	}); found {
 		msg.Activity = m.chat.Activity(uid, &f.activities[i])
 		if msg.Unsent() {
 			msg.Activity.Reactions = nil

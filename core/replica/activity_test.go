@@ -43,13 +43,15 @@ func (a *alone) settle() {
 func (a *alone) watch(conn replica.Conn, p *person) { a.step(p.watching(conn)) }
 
 func (p *person) watching(conn replica.Conn) replica.Attach {
-	return replica.Attach{Conn: conn, Sub: 1, Device: p.dev, Token: p.tok, Level: chat.NewestLevel, Reads: true, Live: true}
+	return replica.Attach{Conn: conn, Sub: 1, Device: p.dev, Token: p.tok, Level: chat.NewestLevel,
+		Reads: true, Live: true}
 }
 
 // command makes a call with the device's next number.
 func (p *person) command(cmd chat.Command) replica.Call {
 	p.next++
-	return replica.Call{Conn: replica.Conn(100 + p.dev[0]), ID: p.next, Device: p.dev, Token: p.tok, DSeq: p.next - 1, Command: cmd}
+	return replica.Call{Conn: replica.Conn(100 + p.dev[0]), ID: p.next, Device: p.dev, Token: p.tok,
+		DSeq: p.next - 1, Command: cmd}
 }
 
 func (p *person) query(q replica.Query) replica.Call {
@@ -125,14 +127,15 @@ func (c *team) call(at int, calls ...replica.Call) []replica.Reply {
 	return slices.Clone(c.replies)
 }
 
-// Many people react to one message at once, each twice, and some pin it or reply to it. Each reaction counts once, and no change
-// undoes another.
+// Many people react to one message at once, each twice, and some pin it or reply to it. Each reaction counts once, and
+// no change undoes another.
 func TestReactionCountsOnce(t *testing.T) {
 	names := strings.Fields("a b c d e f g h i j k l m n o p q r s t u v w x") // more than the leader looks up at once
 	burst := func(people []*person) (calls []replica.Call) {
 		react := chat.React{In: general, Seq: 1, Emoji: "👍"}
 		for i, p := range people {
-			other := []chat.Command{chat.Pin{In: general, Seq: 1}, replyTo(chat.General, 1, "yes"), chat.Follow{In: general, Seq: 1}}[i%3]
+			other := []chat.Command{chat.Pin{In: general, Seq: 1}, replyTo(chat.General, 1, "yes"),
+				chat.Follow{In: general, Seq: 1}}[i%3]
 			calls = append(calls, p.command(react), p.command(other), p.command(react))
 		}
 		return calls
@@ -147,7 +150,8 @@ func TestReactionCountsOnce(t *testing.T) {
 			}
 		}
 		a := page.Messages[0].Activity
-		want(t, "applied, reactions, replies, pinned", fmt.Sprint(applied, len(a.Reactions), a.Reactions[0].Count, a.Replies, a.PinnedBy != ""), "72 1 24 8 true")
+		want(t, "applied, reactions, replies, pinned",
+			fmt.Sprint(applied, len(a.Reactions), a.Reactions[0].Count, a.Replies, a.PinnedBy != ""), "72 1 24 8 true")
 	}
 
 	t.Run("in one batch", func(t *testing.T) {
@@ -221,8 +225,8 @@ func TestReactionCountsOnce(t *testing.T) {
 	})
 }
 
-// The root's author, those who are named and those who reply follow a thread. They hear of each reply at once, and find it in their
-// lists later. Other members see the thread grow, and have nothing unread in it.
+// The root's author, those who are named and those who reply follow a thread. They hear of each reply at once, and find
+// it in their lists later. Other members see the thread grow, and have nothing unread in it.
 func TestFollowersHearOfEveryReply(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob", "cy", "dee", "eve")
 	ada := people[0]
@@ -261,7 +265,8 @@ func TestFollowersHearOfEveryReply(t *testing.T) {
 	a.wantBodies(a.list(dee, followed), "")
 }
 
-// A newcomer to a private room finds nothing from before the join in a thread, a list or a push, unless the history is shared.
+// A newcomer to a private room finds nothing from before the join in a thread, a list or a push, unless
+// the history is shared.
 func TestNewcomerReadsNoPastThroughThreadsOrPins(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob")
 	ada := people[0]
@@ -275,7 +280,8 @@ func TestNewcomerReadsNoPastThroughThreadsOrPins(t *testing.T) {
 		t.Helper()
 		a.wantBodies(a.ask(bob, replica.History{With: "#ops", Root: 2}).Thread.Messages, thread)
 		a.wantBodies(a.ask(bob, replica.History{With: "#ops", Root: 2, Latest: true}).Thread.Messages, thread)
-		a.wantBodies(slices.DeleteFunc(a.ask(bob, replica.History{With: "#ops", WithoutReplies: true, Latest: true}).Thread.Messages,
+		a.wantBodies(slices.DeleteFunc(a.ask(bob,
+			replica.History{With: "#ops", WithoutReplies: true, Latest: true}).Thread.Messages,
 			func(m chat.Message) bool { return m.Notice }), shown)
 		a.wantBodies(a.list(bob, replica.ListMessages{Kind: replica.Pins, In: ops}), pins)
 		a.wantBodies(a.list(bob, replica.ListMessages{Kind: replica.Mentions}), mentions)
@@ -285,7 +291,8 @@ func TestNewcomerReadsNoPastThroughThreadsOrPins(t *testing.T) {
 	a.apply(ada, replyTo("#ops", 2, "late @bob"), chat.React{In: ops, Seq: 2, Emoji: "👍"})
 	reads("late @bob", "", "", "late @bob", "")
 	want(t, "pushed activities", len(changes(a.pushes, 9)), 0)
-	for _, cmd := range []chat.Command{replyTo("#ops", 2, "me"), chat.Follow{In: ops, Seq: 2}, chat.MarkThread{In: ops, Root: 2},
+	for _, cmd := range []chat.Command{replyTo("#ops", 2, "me"), chat.Follow{In: ops, Seq: 2},
+		chat.MarkThread{In: ops, Root: 2},
 		chat.Pin{In: ops, Seq: 2, Remove: true}, chat.React{In: ops, Seq: 3, Emoji: "👍"}} {
 		a.want(a.do(bob, cmd), session.Rejected, string(chat.NoSuchMessage))
 	}
@@ -299,15 +306,18 @@ func TestNewcomerReadsNoPastThroughThreadsOrPins(t *testing.T) {
 
 // Who is removed while a page or a list is read gets no reaction from after that.
 func TestNoActivityFromAfterRemoval(t *testing.T) {
-	for _, q := range []replica.Query{replica.History{With: "#ops"}, replica.History{With: "#ops", Root: 2}, replica.ListMessages{Kind: replica.Mentions}} {
+	for _, q := range []replica.Query{replica.History{With: "#ops"}, replica.History{With: "#ops", Root: 2},
+		replica.ListMessages{Kind: replica.Mentions}} {
 		a, people := inTeam(t, "ada", "bob")
-		a.apply(people[0], chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true}, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}, toOps("@bob"))
+		a.apply(people[0], chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true},
+			chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}, toOps("@bob"))
 		a.settle()
 		held := new([]replica.Fetch)
 		a.held = held
 		a.step(replica.Calls{List: []replica.Call{people[1].query(q)}})
 		a.held = nil
-		a.apply(people[0], chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, chat.React{In: ops, Seq: 2, Emoji: "👍"})
+		a.apply(people[0], chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"},
+			chat.React{In: ops, Seq: 2, Emoji: "👍"})
 		a.held = held
 		a.replies = nil
 		a.answerHeld()
@@ -322,18 +332,23 @@ func TestUnsentMessageKeepsOnlyItsThread(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob")
 	ada := people[0]
 	bob := people[1]
-	a.apply(ada, chat.Send{To: chat.General, Body: "@bob"}, chat.React{In: general, Seq: 1, Emoji: "👍"}, chat.Pin{In: general, Seq: 1},
-		replyTo(chat.General, 1, "one"), replyTo(chat.General, 1, "two"), chat.Unsend{In: general, Seq: 1}, chat.Unsend{In: general, Seq: 2})
+	a.apply(ada, chat.Send{To: chat.General, Body: "@bob"}, chat.React{In: general, Seq: 1, Emoji: "👍"},
+		chat.Pin{In: general, Seq: 1},
+		replyTo(chat.General, 1, "one"), replyTo(chat.General, 1, "two"), chat.Unsend{In: general, Seq: 1},
+		chat.Unsend{In: general, Seq: 2})
 	a.settle()
 	thread := a.ask(bob, replica.History{With: chat.General, Root: 1}).Thread.Messages
 	a.wantBodies(thread, "||two")
-	want(t, "reactions, pin, replies", fmt.Sprintf("%v %q %d", thread[0].Activity.Reactions, thread[0].Activity.PinnedBy, thread[0].Activity.Replies), `[] "" 2`)
+	want(t, "reactions, pin, replies",
+		fmt.Sprintf("%v %q %d", thread[0].Activity.Reactions, thread[0].Activity.PinnedBy, thread[0].Activity.Replies),
+		`[] "" 2`)
 	want(t, "placement of a reply that was taken back", thread[1].Placement, chat.InThread)
 	want(t, "pins", len(a.list(bob, replica.ListMessages{Kind: replica.Pins, In: general})), 0)
 	want(t, "mentions", len(a.list(bob, replica.ListMessages{Kind: replica.Mentions})), 0)
 }
 
-// The pages of a list have each message once and in order, also while the store still has rows that were deleted or moved.
+// The pages of a list have each message once and in order, also while the store still has rows that were
+// deleted or moved.
 func TestListsArePagedPastDeletedRows(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob")
 	ada := people[0]
@@ -350,7 +365,9 @@ func TestListsArePagedPastDeletedRows(t *testing.T) {
 	a.apply(ada, replyTo(chat.General, 2, "10 @bob"), chat.Pin{In: general, Seq: 10})
 	for _, stored := range []bool{false, true} {
 		want(t, "all is stored", a.m.Status().Durable == a.m.Status().Applied, stored)
-		for kind, numbers := range map[replica.ListKind]string{replica.Pins: "[10 6 5 3 2 1]", replica.Mentions: "[10 6 5 3 2 1]", replica.FollowedThreads: "[2 6 5 3 1]"} {
+		for kind, numbers := range map[replica.ListKind]string{
+			replica.Pins: "[10 6 5 3 2 1]", replica.Mentions: "[10 6 5 3 2 1]", replica.FollowedThreads: "[2 6 5 3 1]",
+		} {
 			for limit := 1; limit <= 10; limit++ {
 				got := seqs(a.list(bob, replica.ListMessages{Kind: kind, In: general, Limit: limit}))
 				want(t, fmt.Sprintf("list %d in pages of %d", kind, limit), fmt.Sprint(got), numbers)
@@ -360,7 +377,8 @@ func TestListsArePagedPastDeletedRows(t *testing.T) {
 	}
 }
 
-// callWithLostRow makes a call while the store leaves a row of a table out of its answers. It gives what the last answer leads to.
+// callWithLostRow makes a call while the store leaves a row of a table out of its answers. It gives what the last
+// answer leads to.
 func (a *alone) callWithLostRow(table string, call replica.Call) replica.Output {
 	a.held = new([]replica.Fetch)
 	a.step(replica.Calls{List: []replica.Call{call}})
@@ -380,7 +398,9 @@ func (a *alone) callWithLostRow(table string, call replica.Call) replica.Output 
 
 // A server whose store has lost an activity, a reply or a run of replies stops. It does not answer without them.
 func TestLostActivityIsNoticed(t *testing.T) {
-	for table, q := range map[string]replica.History{"activity": {}, "reply": {Root: 1}, "reply_run": {WithoutReplies: true}} {
+	for table, q := range map[string]replica.History{
+		"activity": {}, "reply": {Root: 1}, "reply_run": {WithoutReplies: true},
+	} {
 		a, people := inTeam(t, "ada")
 		reply := replyTo(chat.General, 1, "reply")
 		a.apply(people[0], chat.Send{To: chat.General, Body: "root"}, reply, reply, reply)
@@ -393,7 +413,8 @@ func TestLostActivityIsNoticed(t *testing.T) {
 	}
 }
 
-// A client of an older level gets no push that it has not asked for, replies as messages, and groups only as texts that say to upgrade.
+// A client of an older level gets no push that it has not asked for, replies as messages, and groups only as texts that
+// say to upgrade.
 func TestOlderClientsAndNewFeatures(t *testing.T) {
 	for level, bodies := range map[uint8]string{
 		chat.FirstLevel: "root|reply|ada: all three [upgrade parley to see this]",
@@ -406,7 +427,8 @@ func TestOlderClientsAndNewFeatures(t *testing.T) {
 		in := chat.Where{Name: "bob"}
 		a.watch(8, ada)
 		a.step(replica.Attach{Conn: 9, Sub: 1, Device: bob.dev, Token: bob.tok, Level: level, Reads: true})
-		a.apply(ada, chat.Send{To: "bob", Body: "root"}, replyTo("bob", 1, "reply"), chat.React{In: in, Seq: 1, Emoji: "👍"}, chat.Pin{In: in, Seq: 1},
+		a.apply(ada, chat.Send{To: "bob", Body: "root"}, replyTo("bob", 1, "reply"),
+			chat.React{In: in, Seq: 1, Emoji: "👍"}, chat.Pin{In: in, Seq: 1},
 			chat.Send{To: "bob,cy", Body: "all three"})
 		a.apply(bob, chat.MarkRead{In: chat.Where{Name: "ada,cy"}, Seq: 1})
 		a.ask(ada, replica.Typing{In: in})
@@ -421,8 +443,10 @@ func TestOlderClientsAndNewFeatures(t *testing.T) {
 			}
 		}
 		want(t, "queued events", a.ask(bob, replica.Whoami{}).Identity.Queued, 3)
-		want(t, "conversations without and with groups", fmt.Sprint(len(a.ask(bob, replica.ListConversations{}).Listing.Conversations),
-			len(a.ask(bob, replica.ListConversations{Groups: true}).Listing.Conversations), len(a.ask(bob, replica.ListRooms{}).Listing.Conversations)), "2 3 1")
+		want(t, "conversations without and with groups",
+			fmt.Sprint(len(a.ask(bob, replica.ListConversations{}).Listing.Conversations),
+				len(a.ask(bob, replica.ListConversations{Groups: true}).Listing.Conversations),
+				len(a.ask(bob, replica.ListRooms{}).Listing.Conversations)), "2 3 1")
 	}
 }
 
@@ -434,7 +458,8 @@ func TestOlderClientHearsOfARename(t *testing.T) {
 		room := chat.Where{Name: "#old"}
 		a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: room})
 		a.step(replica.Attach{Conn: 9, Sub: 1, Device: ada.dev, Token: ada.tok, Level: level, After: 1})
-		a.apply(ada, chat.ConfigureRoom{Op: chat.RenameRoom, Room: room, Name: "#new"}, chat.Send{To: "#old", Body: "renamed the room from #a to #b"})
+		a.apply(ada, chat.ConfigureRoom{Op: chat.RenameRoom, Room: room, Name: "#new"},
+			chat.Send{To: "#old", Body: "renamed the room from #a to #b"})
 		var got []string
 		for _, p := range a.pushes {
 			got = append(got, p.Room)

@@ -80,8 +80,11 @@ func (q ListAllRooms) answer(m *Machine, a asking) {
 func (ListSettings) answer(m *Machine, a asking) {
 	if m.admitsAdmin(a) {
 		list := m.chat.DescribeSettings()
-		if known := m.levels.of(m.cfg.Raft.ID); known != 0 && known < m.knows() { // this is the input log of an older program
-			list = slices.DeleteFunc(list, func(s chat.Setting) bool { return chat.LevelOf(chat.Set{Name: s.Name}) > known })
+		// this is the input log of an older program
+		if known := m.levels.of(m.cfg.Raft.ID); known != 0 && known < m.knows() {
+			list = slices.DeleteFunc(list, func(s chat.Setting) bool {
+				return chat.LevelOf(chat.Set{Name: s.Name}) > known
+			})
 		}
 		m.answerList(a, Reply{Settings: &SettingList{list}})
 	}

@@ -55,7 +55,8 @@ func TestSnapshotOfAnotherHistoryIsNotStaged(t *testing.T) {
 		}
 		_, response := deliver(sender, request)
 		out, _ = deliver(holder, response)
-		if stopped := strings.Contains(out.Fatal, "missing from the snapshot"); stopped != conflicts || stopped == (len(out.Stages) > 0) {
+		if stopped := strings.Contains(out.Fatal, "missing from the snapshot"); stopped != conflicts ||
+			stopped == (len(out.Stages) > 0) {
 			t.Errorf("conflict: %t; stopped with %q, staged %d chunks", conflicts, out.Fatal, len(out.Stages))
 		}
 	}

@@ -9,8 +9,9 @@ import (
 	"parley/core/row"
 )
 
-// What was set aside before a repair goes when a majority has told that it holds the same rows, at an index behind all of
-// it: not when the repair is done, nor when one other agrees whose rows came from the same place, nor for an older index.
+// What was set aside before a repair goes when a majority has told that it holds the same rows, at an index behind all
+// of it: not when the repair is done, nor when one other agrees whose rows came from the same place, nor for an older
+// index.
 func TestACopyIsReleasedWhenAMajorityHoldsAll(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		a := start(t, nil, 1, 2, 3)
@@ -26,7 +27,8 @@ func TestACopyIsReleasedWhenAMajorityHoldsAll(t *testing.T) {
 		}
 		noop := raft.Entry{Index: 10, Term: 90, Time: 1}
 		noop.Chain = raft.ChainNext(snap.Of.Mark.Chain, &noop)
-		a.peer(raft.Message{Kind: raft.Append, From: 2, Term: 90, Index: 9, LogTerm: 1, Chain: snap.Of.Mark.Chain, Entries: []raft.Entry{noop}, Commit: 10})
+		a.peer(raft.Message{Kind: raft.Append, From: 2, Term: 90, Index: 9, LogTerm: 1, Chain: snap.Of.Mark.Chain,
+			Entries: []raft.Entry{noop}, Commit: 10})
 		a.wait(time.Second)
 		st := a.m.Status()
 		if st.Durable != 10 {
@@ -37,7 +39,8 @@ func TestACopyIsReleasedWhenAMajorityHoldsAll(t *testing.T) {
 			a.step(replica.Peer{Message: &replica.PeerMessage{From: from, To: 1,
 				Digests: &replica.Digests{Index: at, Of: []replica.VoterDigest{{Voter: from, Digest: digest}}}}})
 			if (a.let == 1) != is {
-				t.Errorf("restarted: %t; after n%d told of entry %d the copy was released %d times", restart, from, at, a.let)
+				t.Errorf("restarted: %t; after n%d told of entry %d the copy was released %d times",
+					restart, from, at, a.let)
 			}
 		}
 		tell(2, 8, st.Digest, false)

@@ -6,7 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// ListBelongings asks what an account would leave behind: see chat.State.Belongings. It changes nothing, so it is answered at every level.
+// ListBelongings asks what an account would leave behind: see chat.State.Belongings. It changes nothing, so it is
+// answered at every level.
 type ListBelongings struct {
 	Name string
 	To   string // who is to take over: see chat.State.CheckHandover. It may be empty
@@ -16,7 +17,8 @@ func (ListBelongings) level() uint8                         { return chat.FirstL
 func (ListBelongings) price(*Machine) (messages, bytes int) { return 0, 2 * maxListing * perLine }
 
 func (q ListBelongings) answer(m *Machine, a asking) {
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.Len())*costOfName) // all accounts are looked at
+	// all accounts are looked at
+	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.Len())*costOfName)
 	b, code := m.chat.Belongings(a.uid, q.Name, m.clusterNow(m.now))
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)

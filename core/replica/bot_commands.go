@@ -7,13 +7,15 @@ import (
 	"parley/core/session"
 )
 
-// A post that carries a bot's command is relayed like any other. The leader then puts it in line with the commands of devices. So it
-// gets its evidence as they do.
+// A post that carries a bot's command is relayed like any other. The leader then puts it in line with the commands of
+// devices. So it gets its evidence as they do.
 //
-// Only the replica that takes a call refuses it for its rate, because only there is it certain that no copy is under way. Every replica
-// counts the bot's commands in the log for that. Several may let a burst pass at the same moment, and the bot then waits so much longer.
+// Only the replica that takes a call refuses it for its rate, because only there is it certain that no copy is under
+// way. Every replica counts the bot's commands in the log for that. Several may let a burst pass at the same moment,
+// and the bot then waits so much longer.
 
-// needsNoRead says that the post's own entry will decide it. That entry checks the token and the key again, however old this state is.
+// needsNoRead says that the post's own entry will decide it. That entry checks the token and the key again, however old
+// this state is.
 func (q Post) needsNoRead(m *Machine) bool {
 	if q.Command == nil || q.CheckOnly || m.chat.Level() < chat.Upkeep {
 		return false
@@ -24,13 +26,15 @@ func (q Post) needsNoRead(m *Machine) bool {
 
 // addCommand relays the command of a post.
 func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
-	post := &chat.Post{Hash: q.Hash, Key: q.Key, Date: a.call.Date, Since: uint64(m.applied), Command: string(chat.EncodeCommand(q.Command))}
+	post := &chat.Post{Hash: q.Hash, Key: q.Key, Date: a.call.Date, Since: uint64(m.applied),
+		Command: string(chat.EncodeCommand(q.Command))}
 	post.AttachmentsLine = q.attachmentsLine(m)
 	caller := &m.turns.people[m.turns.tickets[key{a.call.Conn, a.call.ID}].place]
 	switch {
 	case m.chat.Level() < chat.Upkeep:
 		m.refuseBelow(chat.Upkeep, a.call, a.out)
-	case chat.LevelOf(q.Command) >= chat.Everyday && m.chat.Level() < chat.LevelOf(q.Command): // the log refuses older ones
+	case chat.LevelOf(q.Command) >= chat.Everyday && m.chat.Level() < chat.LevelOf(q.Command):
+		// the log refuses older ones
 		m.refuseBelow(chat.LevelOf(q.Command), a.call, a.out)
 	case len(post.Command) > maxCarried:
 		m.refuse(a.call, string(chat.TooLarge), a.out)
@@ -67,8 +71,8 @@ func (rs *relays) rateCommand(m *Machine, bot chat.UID, hash chat.InviteHash) ti
 	return ratePost(m, bot)
 }
 
-// overdraw counts a command that some server has admitted against send-rate, even if the burst is used up. The debt is limited to one
-// burst for each server of a large cluster.
+// overdraw counts a command that some server has admitted against send-rate, even if the burst is used up. The debt is
+// limited to one burst for each server of a large cluster.
 func overdraw(m *Machine, now time.Duration, u usage) {
 	const servers = 9
 	if set := m.chat.Settings(); set.SendPerSec != 0 {
@@ -82,7 +86,8 @@ const maxCarried = chat.MaxCommand / 4
 // admitCommand is the leader's part. What it cannot take now is sent again.
 func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	w := waiting{post: post, finger: chat.Fingerprint(post.Hash[:]),
-		call: Call{Device: session.DeviceID(post.Key), Token: session.Token(post.Hash), Bot: true, Command: post.Carried()}}
+		call: Call{Device: session.DeviceID(post.Key), Token: session.Token(post.Hash), Bot: true,
+			Command: post.Carried()}}
 	known, stored := m.chat.Posted(post.Hash, post.Key)
 	_, underWay := m.door.waiting[w.ask()]
 	if underWay || stored != 0 || m.chat.Level() < chat.LevelOf(*post) || m.applied > m.store.durable+maxBehind {

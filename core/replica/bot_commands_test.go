@@ -11,13 +11,15 @@ import (
 // A bot's commands at all servers count against one rate, and each server refuses what is above it.
 func TestBotHasOneRateAtAllServers(t *testing.T) {
 	c, leader := relaying(t)
-	for _, cmd := range []chat.Command{chat.CreateBot{Name: "ci", Hash: hookHash}, chat.Set{Name: "send-burst", Value: "1"}, chat.Set{Name: "send-rate", Value: "1"}} {
+	for _, cmd := range []chat.Command{chat.CreateBot{Name: "ci", Hash: hookHash},
+		chat.Set{Name: "send-burst", Value: "1"}, chat.Set{Name: "send-rate", Value: "1"}} {
 		if r := c.shellAsks(leader, replica.Operate{Command: cmd}); r.Code != "" {
 			t.Fatalf("%+v: %s", cmd, r.Code)
 		}
 	}
 	send := func(at int, key byte) replica.Reply {
-		return c.shellAsks(at%3, replica.Post{Hash: hookHash, Key: chat.PostKey{key}, Command: chat.Send{To: "u0", Body: "hi"}})
+		return c.shellAsks(at%3,
+			replica.Post{Hash: hookHash, Key: chat.PostKey{key}, Command: chat.Send{To: "u0", Body: "hi"}})
 	}
 	for i := range 3 {
 		c.wait(1100 * time.Millisecond)
@@ -43,7 +45,8 @@ func TestRefusedPostMakesWayForAnotherWithItsKey(t *testing.T) {
 	c.wait(time.Second)
 	var calls []replica.Call
 	for i, to := range []string{"nobody", "nobody-else", "u0"} {
-		calls = append(calls, replica.Call{Conn: 9, ID: uint64(i + 1), Query: replica.Post{Hash: hookHash, Key: chat.PostKey{1}, Command: chat.Send{To: to, Body: "hi"}}})
+		calls = append(calls, replica.Call{Conn: 9, ID: uint64(i + 1),
+			Query: replica.Post{Hash: hookHash, Key: chat.PostKey{1}, Command: chat.Send{To: to, Body: "hi"}}})
 	}
 	c.step((leader+1)%3, replica.Calls{List: calls})
 	answers := len(c.replies)
@@ -59,7 +62,8 @@ func TestRefusedPostMakesWayForAnotherWithItsKey(t *testing.T) {
 func TestRepeatsUnderWayAreOnePost(t *testing.T) {
 	c, leader := relaying(t)
 	c.shellAsks(leader, replica.Operate{Command: chat.CreateBot{Name: "ci", Hash: hookHash}})
-	c.shellAsks(leader, replica.Operate{Command: chat.SetBotOption{Name: "ci", Option: chat.BotRepeatWindow, Value: 60}})
+	c.shellAsks(leader,
+		replica.Operate{Command: chat.SetBotOption{Name: "ci", Option: chat.BotRepeatWindow, Value: 60}})
 	c.wait(time.Second)
 	var calls []replica.Call
 	for i := range uint64(3) {

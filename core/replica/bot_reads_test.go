@@ -14,7 +14,8 @@ func (a *alone) askByToken(hash chat.InviteHash, q replica.Query) replica.Reply 
 	return a.call(replica.Call{Token: session.Token(hash), Bot: true, Query: q})
 }
 
-// botWithDevice is a team with the bot ci, whose token has hookHash. reads has each kind of query that a token may ask, but for Upload.
+// botWithDevice is a team with the bot ci, whose token has hookHash. reads has each kind of query that a token may ask,
+// but for Upload.
 func botWithDevice(t *testing.T) (a *alone, ada, bot *person, reads []replica.Query) {
 	a, people := inTeam(t, "ada", "bob")
 	ada = people[0]
@@ -26,8 +27,10 @@ func botWithDevice(t *testing.T) (a *alone, ada, bot *person, reads []replica.Qu
 		sent := a.apply(ada, chat.Send{To: to, Body: "early"})
 		id := sent.Conversation
 		a.apply(ada, chat.React{In: chat.Where{ID: id}, Seq: sent.Seq, Emoji: "👍"})
-		reads = append(reads, replica.History{With: to}, replica.History{Conversation: id}, replica.History{Conversation: id, Root: sent.Seq},
-			replica.History{Conversation: id, Latest: true, WithoutReplies: true}, replica.ListMembers{Room: chat.Where{ID: id}})
+		reads = append(reads, replica.History{With: to}, replica.History{Conversation: id},
+			replica.History{Conversation: id, Root: sent.Seq},
+			replica.History{Conversation: id, Latest: true, WithoutReplies: true},
+			replica.ListMembers{Room: chat.Where{ID: id}})
 	}
 	a.step(replica.FilesFound{})
 	for _, owner := range []*person{ada, bot} {
@@ -37,7 +40,8 @@ func botWithDevice(t *testing.T) (a *alone, ada, bot *person, reads []replica.Qu
 		}
 		reads = append(reads, replica.OpenFile{ID: r.File.ID})
 	}
-	return a, ada, bot, append(reads, replica.ListConversations{Groups: true}, replica.ListRooms{}, replica.ListPeople{}, replica.MayUpload{Key: 2, Size: 1})
+	return a, ada, bot, append(reads, replica.ListConversations{Groups: true}, replica.ListRooms{},
+		replica.ListPeople{}, replica.MayUpload{Key: 2, Size: 1})
 }
 
 // A bot reads with its token exactly what it reads with a device, as its rights change.
@@ -49,7 +53,9 @@ func TestTokenReadsLikeADevice(t *testing.T) {
 		seesOps bool
 	}{
 		{"an outsider", func() {}, false},
-		{"a member", func() { a.apply(ada, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ci"}, toOps("late")) }, true},
+		{"a member", func() {
+			a.apply(ada, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ci"}, toOps("late"))
+		}, true},
 		{"a guest", func() { a.operator(chat.SetRole{Name: "ci", Guest: true}) }, true},
 		{"a former member", func() { a.apply(bot, chat.ChangeRoom{Op: chat.LeaveRoom, Room: ops}) }, false},
 	} {
@@ -67,7 +73,8 @@ func TestTokenReadsLikeADevice(t *testing.T) {
 	}
 }
 
-// Only the present token of a bot that is not suspended reads, only if the shell sets Bot, and only what the Web API needs.
+// Only the present token of a bot that is not suspended reads, only if the shell sets Bot, and only what
+// the Web API needs.
 func TestOtherTokensReadNothing(t *testing.T) {
 	a, ada, _, reads := botWithDevice(t)
 	refused := func(what string, call replica.Call, code string, queries ...replica.Query) {
@@ -82,7 +89,8 @@ func TestOtherTokensReadNothing(t *testing.T) {
 	a.apply(ada, chat.CreateHook{Room: ops, Name: "alerts", Hash: webhook})
 	refused("a webhook", replica.Call{Token: session.Token(webhook), Bot: true}, string(chat.NoSuchHook), reads...)
 	refused("the hash from a client", replica.Call{Token: token.Token}, string(session.NoSession), reads...)
-	refused("another query", token, string(session.NoSession), replica.Whoami{}, replica.ListDevices{}, replica.ListAccounts{}, replica.ListHooks{})
+	refused("another query", token, string(session.NoSession), replica.Whoami{}, replica.ListDevices{},
+		replica.ListAccounts{}, replica.ListHooks{})
 	a.operator(chat.Suspend{Name: "ci"})
 	refused("suspended", token, string(chat.Suspended), reads...)
 	a.operator(chat.SetBotToken{Name: "ci"})

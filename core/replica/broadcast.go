@@ -6,9 +6,10 @@ import (
 	"parley/core/chat"
 )
 
-// A broadcast is a command that every member of a large room is told of. Each server works on it once for each member, so a burst of
-// twenty would hold up everybody's messages, and the leader's heartbeats. So from level Upkeep on, the broadcasts of an account
-// can be spaced. For each Config.BroadcastBytes that the members get, the account pauses as long as send-rate gives one message.
+// A broadcast is a command that every member of a large room is told of. Each server works on it once for each member,
+// so a burst of twenty would hold up everybody's messages, and the leader's heartbeats. So from level Upkeep on, the
+// broadcasts of an account can be spaced. For each Config.BroadcastBytes that the members get, the account pauses as
+// long as send-rate gives one message.
 //
 // A sender that does not repeat, or not for long enough, loses what a pause refuses. So with Config.TakeBursts only
 // send-rate refuses commands. The pauses are still counted, because notifications yield to them.
@@ -32,8 +33,8 @@ func (m *Machine) pauseAfter(members, bytes int) time.Duration {
 	return min(work*1e6/unit/rate*time.Microsecond, mostPause)
 }
 
-// pace returns how long a command must wait for the pauses before it, or else for its rate; 0 lets it pass, and begins its own pause.
-// A command that waits uses up neither.
+// pace returns how long a command must wait for the pauses before it, or else for its rate; 0 lets it pass, and begins
+// its own pause. A command that waits uses up neither.
 func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
 	if pause == 0 {
 		return rate()

@@ -11,7 +11,8 @@ import (
 	"parley/core/session"
 )
 
-// inLargeRoom is a team at the default send-rate, for which the two members of #general count as 1,000 do in production.
+// inLargeRoom is a team at the default send-rate, for which the two members of #general count as 1,000 do
+// in production.
 func inLargeRoom(t *testing.T) (a *alone, ada, bob *person) {
 	a, people := inTeam(t, "ada", "bob")
 	a.operator(chat.Set{Name: "send-rate", Value: "5"})
@@ -21,7 +22,8 @@ func inLargeRoom(t *testing.T) (a *alone, ada, bob *person) {
 	return a, people[0], people[1]
 }
 
-// In a large room an account keeps its send-rate for short messages, but has no burst. Longer messages are further apart.
+// In a large room an account keeps its send-rate for short messages, but has no burst. Longer messages
+// are further apart.
 func TestBroadcastsAreSpaced(t *testing.T) {
 	for bytes, pause := range map[int]time.Duration{1: 200 * time.Millisecond, 16384: time.Second} {
 		a, ada, bob := inLargeRoom(t)
@@ -29,7 +31,8 @@ func TestBroadcastsAreSpaced(t *testing.T) {
 		began := a.now
 		a.apply(ada, send)
 		for range 30 {
-			a.want(a.do(ada, send), session.NotApplied, string(replica.Rate)) // these leave the burst to the direct message
+			// these leave the burst to the direct message
+			a.want(a.do(ada, send), session.NotApplied, string(replica.Rate))
 		}
 		a.apply(ada, chat.Send{To: "bob", Body: "does not wait"})
 		a.apply(bob, send)
@@ -50,11 +53,13 @@ func TestPostsToLargeRoomAreSpaced(t *testing.T) {
 	a, ada, _ := inLargeRoom(t)
 	for i, name := range []string{"one", "two"} {
 		a.operator(chat.SetRole{Name: "ada", Admin: true})
-		a.apply(ada, chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: name, Hash: chat.InviteHash{byte(i + 1)}})
+		a.apply(ada, chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: name,
+			Hash: chat.InviteHash{byte(i + 1)}})
 		a.wait(time.Second)
 	}
 	a.operator(chat.CreateBot{Name: "ci", Hash: chat.InviteHash{3}})
-	a.call(replica.Call{Query: replica.Post{Hash: chat.InviteHash{3}, Key: chat.PostKey{9}, Command: chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}}}})
+	a.call(replica.Call{Query: replica.Post{Hash: chat.InviteHash{3}, Key: chat.PostKey{9},
+		Command: chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}}}})
 	for i, hash := range []byte{1, 2, 3, 3} {
 		post := replica.Post{Hash: chat.InviteHash{hash}, Key: chat.PostKey{byte(i + 1)}, Body: "down"}
 		if hash == 3 {
@@ -173,6 +178,7 @@ func notificationsYield(t *testing.T, configure func(*replica.Config)) {
 		took[broadcast] = await(people-1) - began
 	}
 	if took[true] <= 2*took[false] {
-		t.Errorf("the notifications took %v of simulated time beside a broadcast, and %v without", took[true], took[false])
+		t.Errorf("the notifications took %v of simulated time beside a broadcast, and %v without",
+			took[true], took[false])
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"parley/core/session"
 )
 
-// A leader whose entries were cut, and who leads again, takes these commands again. It does not wait until the log has grown
-// to where they stood: in a quiet cluster it never does.
+// A leader whose entries were cut, and who leads again, takes these commands again. It does not wait until the log has
+// grown to where they stood: in a quiet cluster it never does.
 func TestReelectedLeaderTakesCommandsThatWereCut(t *testing.T) {
 	c := newTrio(t, 0)
 	people := c.signup(10)

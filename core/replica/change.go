@@ -12,7 +12,8 @@ import (
 
 // The rules by which one configuration follows another. members.go has how a Change gets to the leader.
 
-// Change is a query that changes the members. Any replica takes it, from its shell and never from a client. It may be repeated:
+// Change is a query that changes the members. Any replica takes it, from its shell and never from a
+// client. It may be repeated:
 //
 //   - Applied: it is in force, with the configuration at Reply.Pos (Lead has none);
 //   - Rejected: it cannot be done, and Reply.Why says why;
@@ -86,7 +87,9 @@ func planInvite(from *raft.Members, t raft.Ticket, dateMs int64) (*raft.Members,
 	case t.InsteadOf != 0 && !from.Has(t.InsteadOf):
 		return nil, noMember(from, t.InsteadOf)
 	case t.InsteadOf == 0 && len(from.Voters) == raft.MaxVoters:
-		return nil, fmt.Sprintf("a cluster has at most %d voters: say with --instead-of which one the new server replaces", raft.MaxVoters)
+		return nil, fmt.Sprintf(
+			"a cluster has at most %d voters: say with --instead-of which one the new server replaces", raft.MaxVoters,
+		)
 	}
 	to := from.Clone()
 	to.Tickets = append(slices.DeleteFunc(to.Tickets, func(t raft.Ticket) bool { return t.UntilMs <= dateMs }), t)
@@ -112,14 +115,19 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	case dateMs >= t.UntilMs:
 		return nil, "this token has expired" + another
 	case known != 0:
-		return nil, fmt.Sprintf("this server has joined as %v with another token: use that one, or parleyd members remove %[1]v", known)
+		return nil, fmt.Sprintf(
+			"this server has joined as %v with another token: use that one, or parleyd members remove %[1]v", known,
+		)
 	case taken != "":
 		return nil, taken
 	}
 	to := from.Clone()
-	to.Servers = slices.DeleteFunc(to.Servers, func(o raft.Server) bool { return o.ID == t.InsteadOf && !from.Votes(o.ID) })
+	to.Servers = slices.DeleteFunc(to.Servers, func(o raft.Server) bool {
+		return o.ID == t.InsteadOf && !from.Votes(o.ID)
+	})
 	if len(to.Servers) == raft.MaxServers {
-		return nil, fmt.Sprintf("a cluster has at most %d servers: parleyd members remove NAME takes one out", raft.MaxServers)
+		return nil, fmt.Sprintf("a cluster has at most %d servers: parleyd members remove NAME takes one out",
+			raft.MaxServers)
 	}
 	s.ID = to.Next
 	s.InsteadOf = t.InsteadOf
@@ -135,17 +143,23 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	return to, ""
 }
 
-// addressTaken says why a server that comes instead of another, or of none, cannot have an address. Who replaces a learner also
-// replaces the voter that the learner came for. A learner is named before that voter, because it has to go first.
+// addressTaken says why a server that comes instead of another, or of none, cannot have an address. Who replaces a
+// learner also replaces the voter that the learner came for. A learner is named before that voter, because it has to go
+// first.
 func addressTaken(c *raft.Members, address string, insteadOf raft.ID) string {
 	for _, o := range slices.Backward(c.Servers) {
 		switch {
-		case !SameAddress(o.Address, address), o.ID == insteadOf, !c.Votes(insteadOf) && o.ID == c.Server(insteadOf).InsteadOf:
+		case !SameAddress(o.Address, address), o.ID == insteadOf,
+			!c.Votes(insteadOf) && o.ID == c.Server(insteadOf).InsteadOf:
 		case !c.Votes(o.ID) && c.Votes(o.InsteadOf):
 			return fmt.Sprintf("%v has the address %s, and has joined to replace %v: start it, or choose another address. If it is lost, "+
-				"run parleyd members remove %[1]v, and join with a new token from parleyd invite server --instead-of %[3]v", o.ID, address, o.InsteadOf)
+				"run parleyd members remove %[1]v, and join with a new token from parleyd invite server --instead-of %[3]v",
+				o.ID, address, o.InsteadOf)
 		default:
-			return fmt.Sprintf("%v has the address %s: choose another, or replace it with parleyd invite server --instead-of %[1]v", o.ID, address)
+			return fmt.Sprintf(
+				"%v has the address %s: choose another, or replace it with parleyd invite server --instead-of %[1]v",
+				o.ID, address,
+			)
 		}
 	}
 	return ""
@@ -165,7 +179,8 @@ func plainAddress(address string) string {
 	return string(plain)
 }
 
-// endTickets goes with every removal: who goes may have made a token, and would come back with it. A finished join can still be repeated.
+// endTickets goes with every removal: who goes may have made a token, and would come back with it. A finished join can
+// still be repeated.
 func endTickets(c *raft.Members) {
 	for i := range c.Tickets {
 		c.Tickets[i].Uses = uint8(len(c.Tickets[i].UsedBy))
@@ -204,8 +219,8 @@ func without(from *raft.Members, ids ...raft.ID) *raft.Members {
 	return to
 }
 
-// planPromotion gives learners that are ready a vote: one in for one out, or as many as make the number of voters odd. With an
-// even number, one more machine can fail and no more may. Nil: they have to wait.
+// planPromotion gives learners that are ready a vote: one in for one out, or as many as make the number of voters odd.
+// With an even number, one more machine can fail and no more may. Nil: they have to wait.
 func planPromotion(from *raft.Members, ready []raft.ID) *raft.Members {
 	promote := func(to *raft.Members, ids ...raft.ID) *raft.Members {
 		to.Voters = append(to.Voters, ids...)

@@ -8,14 +8,16 @@ import (
 	"parley/core/raft"
 )
 
-// cluster has so many voters, and a learner for each voter to be replaced; 0: for none. Server n is at "hn", with the key {n}.
+// cluster has so many voters, and a learner for each voter to be replaced; 0: for none. Server n is at
+// "hn", with the key {n}.
 func cluster(voters int, insteadOf ...raft.ID) *raft.Members {
 	c := &raft.Members{Next: 1}
 	for i, old := range append(make([]raft.ID, voters), insteadOf...) {
 		if i < voters {
 			c.Voters = append(c.Voters, c.Next)
 		}
-		c.Servers = append(c.Servers, raft.Server{ID: c.Next, Address: fmt.Sprint("h", i+1), Key: raft.Key{byte(i + 1)}, InsteadOf: old})
+		c.Servers = append(c.Servers,
+			raft.Server{ID: c.Next, Address: fmt.Sprint("h", i+1), Key: raft.Key{byte(i + 1)}, InsteadOf: old})
 		c.Next++
 	}
 	return c
@@ -38,10 +40,12 @@ func planned(c *raft.Members) string {
 	if c == nil {
 		return "nothing to do"
 	}
-	return fmt.Sprintf("%v, the last instead of %v, %d tickets", c, c.Servers[len(c.Servers)-1].InsteadOf, len(c.Tickets))
+	return fmt.Sprintf("%v, the last instead of %v, %d tickets",
+		c, c.Servers[len(c.Servers)-1].InsteadOf, len(c.Tickets))
 }
 
-// Each change leads to a configuration, is done already, or is rejected with its reason. The one before stays as it was.
+// Each change leads to a configuration, is done already, or is rejected with its reason. The one before
+// stays as it was.
 func TestRulesOfChanges(t *testing.T) {
 	invite := func(hash byte, old raft.ID) Change {
 		return Change{Kind: Invite, Ticket: raft.Ticket{Hash: [32]byte{hash}, UntilMs: 200, Uses: 1, InsteadOf: old}}
@@ -68,24 +72,34 @@ func TestRulesOfChanges(t *testing.T) {
 		{"invite instead of nobody", cluster(3), invite(1, 4), 0, "n4 is no member: the members are n1, n2, n3"},
 		{"invite an eighth", cluster(7), invite(1, 0), 0, "at most 7 voters"},
 		{"invite instead of the seventh", cluster(7), invite(1, 7), 0, " 1 tickets"},
-		{"join", ticketed(cluster(3), 0), join(20, "new"), 99, "voters [n1 n2 n3], learners [n4], the last instead of n0"},
+		{"join", ticketed(cluster(3), 0), join(20, "new"), 99,
+			"voters [n1 n2 n3], learners [n4], the last instead of n0"},
 		{"join too late", ticketed(cluster(3), 0), join(20, "new"), 100, "this token has expired"},
 		{"join without a ticket", cluster(3), join(20, "new"), 0, "not known"},
 		{"join again, also late", ticketed(cluster(3, 0), 0, raft.Key{4}), join(4, "h4"), 100, "nothing to do"},
 		{"join again as a voter", ticketed(cluster(3), 0, raft.Key{3}), join(3, "h3"), 0, "used up"},
-		{"join again after the removal", ticketed(without(cluster(3, 0), 4), 0, raft.Key{4}), join(4, "h4"), 0, "used up"},
+		{"join again after the removal", ticketed(without(cluster(3, 0), 4), 0, raft.Key{4}),
+			join(4, "h4"), 0, "used up"},
 		{"join with another's token", ticketed(cluster(3, 0), 0, raft.Key{4}), join(20, "new"), 0, "used up"},
 		{"join with a second token", ticketed(cluster(3, 0), 0), join(4, "h4"), 0, "has joined as n4"},
 		{"join at a member's address", ticketed(cluster(3), 0), join(20, "h2"), 0, "n2 has the address h2"},
-		{"join at the address of the replaced", ticketed(cluster(3), 2), join(20, "h2"), 0, "learners [n4], the last instead of n2"},
+		{"join at the address of the replaced", ticketed(cluster(3), 2), join(20, "h2"), 0,
+			"learners [n4], the last instead of n2"},
 		{"join at a member's address in capitals", ticketed(cluster(3), 0), join(20, "H2"), 0, "n2 has the address H2"},
-		{"join at the address of a replacement", ticketed(replacedInPlace(), 3), join(20, "h3"), 0, "parleyd members remove n4"},
-		{"join there with a plain token", ticketed(replacedInPlace(), 0), join(20, "h3"), 0, "parleyd members remove n4"},
-		{"join there after its removal", ticketed(without(replacedInPlace(), 4), 3), join(20, "h3"), 0, "learners [n5], the last instead of n3"},
-		{"join there instead of it", ticketed(replacedInPlace(), 4), join(20, "h3"), 0, "learners [n5], the last instead of n3"},
-		{"join instead of a learner at another's address", ticketed(cluster(3, 3), 4), join(20, "h2"), 0, "n2 has the address h2"},
-		{"join instead of a learner", ticketed(cluster(3, 2), 4), join(20, "new"), 0, "learners [n5], the last instead of n2"},
-		{"join instead of one that has gone", ticketed(without(cluster(3), 3), 3), join(20, "new"), 0, "learners [n4], the last instead of n0"},
+		{"join at the address of a replacement", ticketed(replacedInPlace(), 3), join(20, "h3"), 0,
+			"parleyd members remove n4"},
+		{"join there with a plain token", ticketed(replacedInPlace(), 0), join(20, "h3"), 0,
+			"parleyd members remove n4"},
+		{"join there after its removal", ticketed(without(replacedInPlace(), 4), 3), join(20, "h3"), 0,
+			"learners [n5], the last instead of n3"},
+		{"join there instead of it", ticketed(replacedInPlace(), 4), join(20, "h3"), 0,
+			"learners [n5], the last instead of n3"},
+		{"join instead of a learner at another's address", ticketed(cluster(3, 3), 4), join(20, "h2"), 0,
+			"n2 has the address h2"},
+		{"join instead of a learner", ticketed(cluster(3, 2), 4), join(20, "new"), 0,
+			"learners [n5], the last instead of n2"},
+		{"join instead of one that has gone", ticketed(without(cluster(3), 3), 3), join(20, "new"), 0,
+			"learners [n4], the last instead of n0"},
 		{"join as the tenth", ticketed(cluster(7, 0, 0), 1), join(20, "new"), 0, "at most 9 servers"},
 		{"remove", cluster(3, 0), remove(1, 4), 0, "voters [n2 n3], the last"},
 		{"remove again", without(cluster(3), 3), remove(3), 0, "nothing to do"},
@@ -133,9 +147,12 @@ func TestRemovalEndsUnusedTokens(t *testing.T) {
 	removed, _ := planRemove(from, []raft.ID{3})
 	madeWay, _ := planJoin(from, [32]byte{}, raft.Server{Key: raft.Key{6}, Address: "h6"}, 0)
 	for name, c := range map[string]*raft.Members{
-		"nobody goes": from, "removed": removed, "a voter is replaced": planPromotion(from, []raft.ID{4}), "a learner is replaced": madeWay,
+		"nobody goes": from, "removed": removed, "a voter is replaced": planPromotion(from, []raft.ID{4}),
+		"a learner is replaced": madeWay,
 	} {
-		if _, why := planJoin(c, [32]byte{1}, raft.Server{Key: raft.Key{20}, Address: "new"}, 0); strings.Contains(why, "ended when") == (c == from) {
+		if _, why := planJoin(
+			c, [32]byte{1}, raft.Server{Key: raft.Key{20}, Address: "new"}, 0,
+		); strings.Contains(why, "ended when") == (c == from) {
 			t.Errorf("%s: a newcomer is told %q", name, why)
 		}
 		if to, why := planJoin(c, [32]byte{1}, from.Server(5), 0); to != nil || why != "" {
@@ -146,7 +163,9 @@ func TestRemovalEndsUnusedTokens(t *testing.T) {
 
 // Capitals and a final dot do not make another address.
 func TestSameAddress(t *testing.T) {
-	for other, want := range map[string]bool{"Chat.Example:1": true, "chat.example.:1": true, "chat.example:2": false, "chat:1": false} {
+	for other, want := range map[string]bool{
+		"Chat.Example:1": true, "chat.example.:1": true, "chat.example:2": false, "chat:1": false,
+	} {
 		if SameAddress("chat.example:1", other) != want {
 			t.Errorf("%s: want %t", other, want)
 		}

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Crowd decides who stays when more come to a server than it takes: connections, say, or sessions on them. Who has logged in
-// stays as long as he likes. Of the others whoever came first goes, so that nobody keeps the rest out by being there.
+// Crowd decides who stays when more come to a server than it takes: connections, say, or sessions on them. Who has
+// logged in stays as long as he likes. Of the others whoever came first goes, so that nobody keeps the rest out by
+// being there.
 type Crowd[T any] struct {
 	Most       int // in all
 	MostOfOne  int // from one address
@@ -35,7 +36,8 @@ const (
 	TooManyOfOne
 )
 
-// Arrive counts a guest in, and says who has to go for it, and why. That may be the guest itself: all others have logged in.
+// Arrive counts a guest in, and says who has to go for it, and why. That may be the guest itself: all
+// others have logged in.
 func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Excess) {
 	if c.from == nil {
 		c.from = map[string]int{}
@@ -120,8 +122,8 @@ type Holder[T any] struct {
 	Bytes  int
 }
 
-// Shed says which holders have to go, so that the others hold at most so many bytes. It begins with the address that holds most,
-// and there with the largest. Strangers go first as long as they hold more than a quarter. It reorders all.
+// Shed says which holders have to go, so that the others hold at most so many bytes. It begins with the address that
+// holds most, and there with the largest. Strangers go first as long as they hold more than a quarter. It reorders all.
 func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 	type group struct {
 		origin string

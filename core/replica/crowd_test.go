@@ -38,10 +38,12 @@ func TestCrowdKeepsWhoHasLoggedIn(t *testing.T) {
 	come("eve", "bus", "", NoExcess)
 }
 
-// However they come, log in and leave, there are never more than the limits say, and nobody who has logged in has to go.
+// However they come, log in and leave, there are never more than the limits say, and nobody who has
+// logged in has to go.
 func TestCrowdStaysWithinItsLimits(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		c := Crowd[string]{Most: rapid.IntRange(1, 6).Draw(t, "most"), MostOfOne: rapid.IntRange(1, 6).Draw(t, "of one")}
+		c := Crowd[string]{Most: rapid.IntRange(1, 6).Draw(t, "most"),
+			MostOfOne: rapid.IntRange(1, 6).Draw(t, "of one")}
 		var here []*Guest[string]
 		known := map[*Guest[string]]bool{}
 		out := func(g *Guest[string]) { here = slices.DeleteFunc(here, func(h *Guest[string]) bool { return h == g }) }
@@ -74,7 +76,8 @@ func TestCrowdStaysWithinItsLimits(t *testing.T) {
 				from[g.Of]++
 			}
 			if len(here) != c.all || len(here) > c.Most || max(from["a"], from["b"], from["c"]) > c.MostOfOne {
-				t.Fatalf("%d are here (%v), counted are %d, limits are %d and %d", len(here), from, c.all, c.Most, c.MostOfOne)
+				t.Fatalf("%d are here (%v), counted are %d, limits are %d and %d",
+					len(here), from, c.all, c.Most, c.MostOfOne)
 			}
 		}
 	})
@@ -98,7 +101,9 @@ func TestPace(t *testing.T) {
 func TestShedBeginsWithWhoHoldsMost(t *testing.T) {
 	all := []Holder[string]{{"ada", "office", true, 50}, {"bob", "home", false, 40}, {"idle", "office", false, 0},
 		{"s1", "office", false, 20}, {"s2", "office", false, 30}, {"s3", "office", false, 10}}
-	for keep, want := range map[int][]string{150: nil, 100: {"s2", "s1"}, 89: {"s2", "s1", "s3", "bob"}, 49: {"s2", "s1", "s3", "bob", "ada"}} {
+	for keep, want := range map[int][]string{
+		150: nil, 100: {"s2", "s1"}, 89: {"s2", "s1", "s3", "bob"}, 49: {"s2", "s1", "s3", "bob", "ada"},
+	} {
 		var got []string
 		for _, h := range Shed(slices.Clone(all), keep) {
 			got = append(got, h.Of)

@@ -6,8 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// ListEmoji asks for a page of the custom emoji whose names come after After, in order. If Only is set, it asks for these names,
-// with commas between them. Names that no emoji has are left out.
+// ListEmoji asks for a page of the custom emoji whose names come after After, in order. If Only is set, it asks for
+// these names, with commas between them. Names that no emoji has are left out.
 type ListEmoji struct {
 	After string
 	Only  string

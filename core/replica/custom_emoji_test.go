@@ -24,7 +24,8 @@ func TestListEmoji(t *testing.T) {
 	a := start(t, nil)
 	ada := withEmoji(a, "c", "a", "b")
 	for q, wanted := range map[replica.ListEmoji]string{
-		{}: "abc false", {Limit: 2}: "ab true", {After: "a", Limit: 2}: "bc false", {Only: "c,x,,a"}: "ca false", {After: "c"}: " false",
+		{}: "abc false", {Limit: 2}: "ab true", {After: "a", Limit: 2}: "bc false", {Only: "c,x,,a"}: "ca false",
+		{After: "c"}: " false",
 	} {
 		page := a.ask(ada, q).Emoji
 		names := ""

@@ -116,7 +116,8 @@ func TestDistantServerRepairsItsLog(t *testing.T) {
 		}
 		for _, p := range out.Sends {
 			if q := p.Missing; q != nil {
-				r := replica.PeerMessage{From: p.To, To: 3, Entries: &replica.Entries{From: q.From, List: log[q.From-1 : q.From]}}
+				r := replica.PeerMessage{From: p.To, To: 3,
+					Entries: &replica.Entries{From: q.From, List: log[q.From-1 : q.From]}}
 				responses = append(responses, delayedMessage{r, now + roundTrip})
 			}
 		}

@@ -10,7 +10,9 @@ import (
 // A draining leader hands over first. It moves its readers evenly and in time, serves the rest, and takes no new ones.
 func TestDrainMovesReadersOneByOne(t *testing.T) {
 	const feeds = 100
-	for every, takes := range map[time.Duration]time.Duration{0: 800 * time.Millisecond, time.Second: replica.DrainWithin} {
+	for every, takes := range map[time.Duration]time.Duration{
+		0: 800 * time.Millisecond, time.Second: replica.DrainWithin,
+	} {
 		c, p := withReaders(t, trackLost, func(cfg *replica.Config) { cfg.DrainEvery = every })
 		c.attach(0, p, feeds-1)
 		c.step(0, replica.Drain{})
@@ -19,7 +21,8 @@ func TestDrainMovesReadersOneByOne(t *testing.T) {
 		p.leader = int(c.machines[0].Role().Leader) - 1
 		c.send(p)
 		if p.leader == 0 || c.feeds(0) != feeds/2 || len(c.pushes[0]) < feeds/2 || c.out[0].Idle {
-			t.Errorf("halfway n%d leads, and %d of %d feeds get %d pushes", p.leader+1, c.feeds(0), feeds, len(c.pushes[0]))
+			t.Errorf("halfway n%d leads, and %d of %d feeds get %d pushes",
+				p.leader+1, c.feeds(0), feeds, len(c.pushes[0]))
 		}
 		c.pass(takes / 2)
 		if c.feeds(0) != 0 || !c.out[0].Idle {

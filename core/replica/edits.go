@@ -10,7 +10,8 @@ import (
 
 // Whoever reads messages also reads their edits, their activities and whom they mention, in one step.
 
-// fetchEdits is the third step of a fetch, for the messages in f.got. It says false if none of them can have such a row.
+// fetchEdits is the third step of a fetch, for the messages in f.got. It says false if none of them can
+// have such a row.
 func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 	if m.chat.Level() < chat.Rooms {
 		return false
@@ -22,7 +23,9 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 			continue
 		}
 		next := chat.EditRange(msg.Conversation, msg.Seq, msg.Seq)
-		if i := slices.IndexFunc(ranges, func(r row.Range) bool { return r.Eq == next.Eq && r.To+1 == next.From }); i >= 0 {
+		if i := slices.IndexFunc(ranges, func(r row.Range) bool {
+			return r.Eq == next.Eq && r.To+1 == next.From
+		}); i >= 0 {
 			ranges[i].To = next.To
 		} else {
 			ranges = append(ranges, next)
@@ -83,8 +86,8 @@ func (e edits) after(pos Pos) bool {
 	return slices.ContainsFunc(e, func(r chat.Revision) bool { return r.Index > uint64(pos.Index) })
 }
 
-// updatePage moves the answer to a History to the present position, if the query would get the same messages now. Reading
-// the page again after each edit would never end while somebody keeps editing.
+// updatePage moves the answer to a History to the present position, if the query would get the same messages now.
+// Reading the page again after each edit would never end while somebody keeps editing.
 func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 	q := f.call.Query.(History)
 	t := r.Thread
@@ -95,7 +98,8 @@ func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 		return false
 	case in.Archived && q.Conversation == 0, t.Room == "" && m.names(t.Members) != t.Names: // the name has become free
 		return false
-	case t.Room != "" && (in.Name != t.Room || (q.Conversation == 0 && !m.leadsTo(uid, q.With, in.ID))): // it was renamed
+	case t.Room != "" && (in.Name != t.Room || (q.Conversation == 0 && !m.leadsTo(uid, q.With, in.ID))):
+		// it was renamed
 		return false
 	case q.hasGaps():
 		if f.limit != m.pageLimit(q) || (in.Last != t.Last && (q.Before == 0 || q.Before > t.Last+1)) {
@@ -121,8 +125,8 @@ func (m *Machine) leadsTo(uid chat.UID, name string, id chat.ConversationID) boo
 	return in.ID == id
 }
 
-// shown is the message of an event as its account gets it. Where the account may not get a text that is newer than the event, it
-// gets chat.ReplacedBody, or below level Teams the first one: those between are not stored.
+// shown is the message of an event as its account gets it. Where the account may not get a text that is newer than the
+// event, it gets chat.ReplacedBody, or below level Teams the first one: those between are not stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions mentions) *chat.Message {
 	msg := m.chat.Revised(first, edits)
 	switch {

@@ -68,7 +68,8 @@ func TestLeaderCountsOwnMessagesForAMark(t *testing.T) {
 	for _, test := range []struct {
 		mark   chat.MarkRead
 		unread uint64
-	}{{chat.MarkRead{Back: true}, 50}, {chat.MarkRead{Seq: 41}, 40}, {chat.MarkRead{Seq: 201}, 0}, {chat.MarkRead{Seq: 81, Back: true}, 30}} {
+	}{{chat.MarkRead{Back: true}, 50}, {chat.MarkRead{Seq: 41}, 40}, {chat.MarkRead{Seq: 201}, 0},
+		{chat.MarkRead{Seq: 81, Back: true}, 30}} {
 		test.mark.In = ops
 		a.want(a.do(bob, test.mark), session.Applied, "")
 		if got := a.ask(bob, replica.ListConversations{Only: ops}).Listing.Conversations[0]; got.Unread != test.unread {
@@ -77,7 +78,8 @@ func TestLeaderCountsOwnMessagesForAMark(t *testing.T) {
 	}
 }
 
-// The store may answer from a snapshot before it says that it has installed it. Messages that are erased there are no sign of damage.
+// The store may answer from a snapshot before it says that it has installed it. Messages that are erased there are no
+// sign of damage.
 func TestRowsOfASnapshotThatIsNotToldYet(t *testing.T) {
 	a := start(t, nil)
 	ada := newest(a)
@@ -86,7 +88,9 @@ func TestRowsOfASnapshotThatIsNotToldYet(t *testing.T) {
 	var held []replica.Fetch
 	a.held = &held
 	a.replies = nil
-	a.step(replica.Calls{List: []replica.Call{{Conn: 1, ID: 99, Device: ada.dev, Token: ada.tok, Query: replica.History{With: "bob"}}}})
+	a.step(replica.Calls{
+		List: []replica.Call{{Conn: 1, ID: 99, Device: ada.dev, Token: ada.tok, Query: replica.History{With: "bob"}}},
+	})
 	rows := replica.Rows{Index: a.m.Status().Applied + 10, Sets: make([][]row.Row, len(held[0].Ranges))}
 	a.step(replica.Fetched{ID: held[0].ID, Rows: rows})
 	want(t, "replies", len(a.replies), 0)
@@ -96,7 +100,11 @@ func TestRowsOfASnapshotThatIsNotToldYet(t *testing.T) {
 func (a *alone) readUpTo(p *person, table string) (finish func() []chat.Message) {
 	held := new([]replica.Fetch)
 	a.held = held
-	a.step(replica.Calls{List: []replica.Call{{Conn: 7, ID: 99, Device: p.dev, Token: p.tok, Query: replica.History{With: ops.Name, Limit: 3}}}})
+	a.step(replica.Calls{
+		List: []replica.Call{
+			{Conn: 7, ID: 99, Device: p.dev, Token: p.tok, Query: replica.History{With: ops.Name, Limit: 3}},
+		},
+	})
 	for !slices.ContainsFunc((*held)[0].Ranges, func(r row.Range) bool { return r.Table.Name == table }) {
 		a.held = nil
 		answer := a.perform(&replica.Output{Fetches: *held})[0]
@@ -112,7 +120,8 @@ func (a *alone) readUpTo(p *person, table string) (finish func() []chat.Message)
 	}
 }
 
-// A read of edits that began below level Teams has not asked for removals. If one comes meanwhile, the read is repeated.
+// A read of edits that began below level Teams has not asked for removals. If one comes meanwhile, the
+// read is repeated.
 func TestRemovalDuringAReadFromBeforeTheUpgrade(t *testing.T) {
 	a, ada, bob := inRoom(t, nil)
 	seq := a.apply(bob, toOps("rude")).Seq
@@ -125,7 +134,8 @@ func TestRemovalDuringAReadFromBeforeTheUpgrade(t *testing.T) {
 	want(t, "removed by", messages[len(messages)-1].RemovedBy, "ada")
 }
 
-// An erasure moves a page that is being read to a later position. The page must then show the conversation's first edit, too.
+// An erasure moves a page that is being read to a later position. The page must then show the
+// conversation's first edit, too.
 func TestFirstEditAndAnErasureDuringARead(t *testing.T) {
 	a, ada, bob, _ := withAdmin(t)
 	seq := a.apply(ada, toOps("first")).Seq
@@ -137,12 +147,15 @@ func TestFirstEditAndAnErasureDuringARead(t *testing.T) {
 	a.wantBodies(finish(), "created the room|second|")
 }
 
-// Whom a root names follows its thread, on all replicas. So a leader that has lost the root's edit stops, and proposes no reply.
+// Whom a root names follows its thread, on all replicas. So a leader that has lost the root's edit stops,
+// and proposes no reply.
 func TestReplyToARootWhoseEditIsLost(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob")
 	a.apply(people[0], chat.Send{To: chat.General, Body: "look"}, chat.Edit{In: general, Seq: 1, Body: "@bob look"})
 	a.settle()
-	if out := a.callWithLostRow("edit", people[0].command(replyTo(chat.General, 1, "reply"))); !strings.Contains(out.Fatal, "the edit of message 1") {
+	if out := a.callWithLostRow(
+		"edit", people[0].command(replyTo(chat.General, 1, "reply")),
+	); !strings.Contains(out.Fatal, "the edit of message 1") {
 		t.Errorf("fatal %q, want the missing edit", out.Fatal)
 	}
 }

@@ -43,8 +43,8 @@ type Look struct {
 }
 
 // LookTwice believes damage only if two looks at the whole store find the same, and the system refused nothing during
-// either. SQLite calls data damaged that it could not read: without this a disk that does not answer for a moment would have
-// intact data repaired. The error, if any, has an ending.
+// either. SQLite calls data damaged that it could not read: without this a disk that does not answer for a moment would
+// have intact data repaired. The error, if any, has an ending.
 func LookTwice(look func() Look) (Look, error) {
 	first := look()
 	if first.Failed != nil || first.Verdict == Clean {

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A disk that does not answer is tried again for about a minute, a full one for ever, and what nobody judged not at all.
+// A disk that does not answer is tried again for about a minute, a full one for ever, and what nobody
+// judged not at all.
 func TestRestarts(t *testing.T) {
 	for _, c := range []struct {
 		err   error
@@ -41,7 +42,8 @@ func TestRestarts(t *testing.T) {
 	}
 }
 
-// Damage is believed if it is found twice and nothing was refused meanwhile. All else is tried again, or waits for room.
+// Damage is believed if it is found twice and nothing was refused meanwhile. All else is tried again, or
+// waits for room.
 func TestLookTwice(t *testing.T) {
 	clean := Look{}
 	rows := Look{Verdict: StateDamaged, Why: "a row"}

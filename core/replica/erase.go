@@ -8,7 +8,8 @@ import (
 	"parley/core/raft"
 )
 
-// erasure is all that a replica remembers of erasing. None of it is stored, and no list in it is changed in place, so a copy is a clone.
+// erasure is all that a replica remembers of erasing. None of it is stored, and no list in it is changed in place, so a
+// copy is a clone.
 type erasure struct {
 	expirer // the leader erases the messages that are too old
 	sweeper // the leader deletes the rows of what is erased
@@ -38,7 +39,8 @@ func (e *erasure) summary(m *Machine) string {
 	if m.chat.LastErasure() == 0 && (x.lookAt == 0 || x.lookAt == never) {
 		return ""
 	}
-	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.entry, x.lookAt, w.piece, w.read.id, w.entry, w.nextAt, w.walked)
+	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.entry, x.lookAt, w.piece, w.read.id,
+		w.entry, w.nextAt, w.walked)
 }
 
 // refusedPause is how long the leader waits after raft has not taken a step.

@@ -60,7 +60,8 @@ func (e *expirer) beginSurvey(m *Machine, out *Output) {
 	now := m.clusterNow(m.now)
 	e.survey = survey{left: m.chat.WithImports(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), erases: true}
 	e.lookAt = m.now + min(max(shortest/surveysPerRetention, surveyEveryAtLeast), surveyEveryAtMost)
-	if m.now-m.clockedAt >= surveyEveryAtMost { // the next leader goes on from the last entry's time, so an idle cluster would lose all since
+	// the next leader goes on from the last entry's time, so an idle cluster would lose all since
+	if m.now-m.clockedAt >= surveyEveryAtMost {
 		m.proposeOwn(m.now, chat.ExpireMessages{}, out)
 	}
 }
@@ -81,16 +82,16 @@ func (e *expirer) needs() need                        { return need{} }
 func (e *expirer) overtaken(*Machine, raft.Index)     {}
 func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.after(m, v) }
 
-// survey finds out how many messages of some conversations are too old. Times never fall within a conversation, so it is a binary
-// search in each. Its lists are never changed in place.
+// survey finds out how many messages of some conversations are too old. Times never fall within a conversation, so it
+// is a binary search in each. Its lists are never changed in place.
 type survey struct {
 	left   []chat.Aging // not begun
 	probes []probe
 	found  []chat.Expiry
 	dated  []chat.Expiry // found by their dates
 
-	// Dates can fall. So a survey that erases reads imported messages one by one, and stops at the first young one. A preview must be
-	// quick: its binary search then counts too many, and never too few.
+	// Dates can fall. So a survey that erases reads imported messages one by one, and stops at the first young one. A
+	// preview must be quick: its binary search then counts too many, and never too few.
 	erases bool
 }
 
@@ -136,7 +137,8 @@ func (v *survey) next(s *chat.State) (ranges []row.Range) {
 			p = probe{Aging: v.left[0]}
 			v.left = v.left[1:]
 		}
-		if erased := s.ErasedThrough(p.Conversation); p.seq <= erased { // most often not even the first message is too old
+		// most often not even the first message is too old
+		if erased := s.ErasedThrough(p.Conversation); p.seq <= erased {
 			p = probe{Aging: p.Aging, young: p.Last + 1, seq: erased + 1}
 		}
 		if p.seq < p.young {

@@ -11,8 +11,8 @@ import (
 	"parley/core/session"
 )
 
-// ListErased asks what was erased in bulk after a position, so that a device can drop its copies. The reply's position is the next
-// After. It is no event, so a device that was away for months gets one short answer.
+// ListErased asks what was erased in bulk after a position, so that a device can drop its copies. The reply's position
+// is the next After. It is no event, so a device that was away for months gets one short answer.
 type ListErased struct{ After raft.Index }
 
 // ErasedList answers ListErased.
@@ -26,8 +26,10 @@ func (ListErased) level() uint8                         { return chat.FirstLevel
 func (ListErased) price(*Machine) (messages, bytes int) { return 0, longestListing }
 
 func (q ListErased) answer(m *Machine, a asking) {
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.ErasedCount()/8)*costOfName) // it looks at all of them
-	m.answerList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(), m.chat.Settings().UnsendAlways}})
+	// it looks at all of them
+	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.ErasedCount()/8)*costOfName)
+	m.answerList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(),
+		m.chat.Settings().UnsendAlways}})
 }
 
 // pushErased tells devices that the entry just applied may have changed their answer to ListErased, or a retention.
@@ -156,7 +158,9 @@ func (v *survey) pinRanges(byDate bool) (ranges []row.Range) {
 	slices.SortFunc(going, func(a, b chat.Expiry) int {
 		return cmp.Or(cmp.Compare(a.Conversation, b.Conversation), cmp.Compare(b.Through, a.Through))
 	})
-	for _, e := range slices.CompactFunc(going, func(a, b chat.Expiry) bool { return a.Conversation == b.Conversation }) {
+	for _, e := range slices.CompactFunc(going, func(a, b chat.Expiry) bool {
+		return a.Conversation == b.Conversation
+	}) {
 		r := chat.PinList(chat.Summary{ID: e.Conversation, First: 1})
 		r.To = int64(e.Through)
 		ranges = append(ranges, r)

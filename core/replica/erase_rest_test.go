@@ -7,7 +7,8 @@ import (
 
 // The sweeper rests for as long as it has worked, up to a bound, and also if the clock was too coarse to see the work.
 func TestSweeperRests(t *testing.T) {
-	rests := map[time.Duration]time.Duration{0: time.Millisecond, time.Microsecond: time.Microsecond, time.Hour: longestRest}
+	rests := map[time.Duration]time.Duration{0: time.Millisecond, time.Microsecond: time.Microsecond,
+		time.Hour: longestRest}
 	for worked, want := range rests {
 		w := sweeper{since: time.Second}
 		now := w.since + worked

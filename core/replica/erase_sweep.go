@@ -68,8 +68,8 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 // unplaced is the last message of the piece whose place is not known.
 func (w *sweeper) unplaced() uint64 { return w.piece.To - uint64(len(w.places)) }
 
-// rest waits for as long as the last piece has taken. If the clock has not moved meanwhile, it still waits: else a piece that must
-// be read again would be read without a pause.
+// rest waits for as long as the last piece has taken. If the clock has not moved meanwhile, it still waits: else a
+// piece that must be read again would be read without a pause.
 func (w *sweeper) rest(now time.Duration) {
 	w.entry = 0
 	w.nextAt = now + min(cmp.Or(now-w.since, time.Millisecond), longestRest)
@@ -159,14 +159,16 @@ func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 	return err
 }
 
-// blankingFor proposes a step of a walk. An activity in it must not be outdated when it is applied: see evidence.go. So the piece is
-// read again if an entry that may change one is under way.
+// blankingFor proposes a step of a walk. An activity in it must not be outdated when it is applied: see evidence.go. So
+// the piece is read again if an entry that may change one is under way.
 func (w *sweeper) blankingFor(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
 	step, err := m.chat.Blanking(w.piece, messages, others)
 	changing := m.door.changing()
 	switch {
 	case err != nil:
-	case slices.ContainsFunc(step.Messages, func(b chat.Blanked) bool { return b.Activity != "" && changing[b.Message.Index] }):
+	case slices.ContainsFunc(step.Messages, func(b chat.Blanked) bool {
+		return b.Activity != "" && changing[b.Message.Index]
+	}):
 		w.rest(m.now)
 	case len(step.Messages) == 0 && w.skips < maxSkips:
 		w.walked = w.piece

@@ -34,7 +34,8 @@ func (a *alone) operator(cmd chat.Command) {
 	a.want(a.call(replica.Call{Query: replica.Operate{Command: cmd}}), session.Applied, "")
 }
 
-// storedRows waits for the sweeps, and gives all rows of the store as text: a line each, which begins with the table's name.
+// storedRows waits for the sweeps, and gives all rows of the store as text: a line each, which begins
+// with the table's name.
 func (a *alone) storedRows() string {
 	a.t.Helper()
 	a.wait(2 * time.Second)
@@ -74,14 +75,16 @@ func (a *alone) wholeHistory(p *person, with string) *replica.Thread {
 func (a *alone) chatter(ada, bob *person, text string, n int) {
 	for range n / 3 {
 		seq := a.apply(ada, toOps(text+" @bob")).Seq
-		a.apply(ada, chat.Edit{In: ops, Seq: seq, Body: text + " again"}, chat.Edit{In: ops, Seq: seq, Body: text + " @bob once more"})
+		a.apply(ada, chat.Edit{In: ops, Seq: seq, Body: text + " again"},
+			chat.Edit{In: ops, Seq: seq, Body: text + " @bob once more"})
 		reply := chat.Send{To: ops.Name, Body: text, ReplyTo: seq, Placement: chat.InThread}
 		a.apply(bob, reply, reply, chat.React{In: ops, Seq: seq, Emoji: "🎉"}, chat.Pin{In: ops, Seq: seq})
 	}
 }
 
 var noMessageRows = map[string]int{
-	"\nmessage ": 0, "\nthread ": 0, "\nedit": 0, "\nactivity": 0, "\nreply": 0, "\nfollowed ": 0, "\npin ": 0, "\nmention ": 0, "\nreference ": 0,
+	"\nmessage ": 0, "\nthread ": 0, "\nedit": 0, "\nactivity": 0, "\nreply": 0, "\nfollowed ": 0, "\npin ": 0,
+	"\nmention ": 0, "\nreference ": 0,
 	"\nremoval ": 0, "\nreport ": 0,
 }
 
@@ -106,7 +109,8 @@ func TestEditAndUnsendErase(t *testing.T) {
 // The upgrade erases the first texts of earlier edits, and leaves all that a history shows.
 func TestUpgradeErasesReplacedTexts(t *testing.T) {
 	a, ada, bob := inRoom(t, nil)
-	a.apply(ada, toOps("kept"), toOps("first"), chat.Edit{In: ops, Seq: 3, Body: "second"}, toOps("third"), chat.Unsend{In: ops, Seq: 4})
+	a.apply(ada, toOps("kept"), toOps("first"), chat.Edit{In: ops, Seq: 3, Body: "second"}, toOps("third"),
+		chat.Unsend{In: ops, Seq: 4})
 	a.wantRows(map[string]int{"first": 1})
 	a.upgrade()
 	a.wantRows(map[string]int{"first": 0, chat.ReplacedBody: 1})
@@ -118,13 +122,16 @@ func TestRemoveAndReport(t *testing.T) {
 	a, ada, bob, cat := withAdmin(t)
 	room := a.apply(bob, toOps("rude"), toOps("ruder"))
 	a.want(a.do(bob, chat.RemoveMessage{In: ops, Seq: 2}), session.Rejected, "E_NOT_ALLOWED")
-	a.want(a.do(cat, chat.RemoveMessage{In: chat.Where{ID: room.Conversation}, Seq: 2}), session.Rejected, "E_NO_SUCH_ROOM")
+	a.want(a.do(cat, chat.RemoveMessage{In: chat.Where{ID: room.Conversation}, Seq: 2}),
+		session.Rejected, "E_NO_SUCH_ROOM")
 	a.apply(ada, chat.RemoveMessage{In: ops, Seq: 2})
 	if msg := a.wholeHistory(bob, ops.Name).Messages[0]; msg.Body != "" || msg.RemovedBy != "ada" {
 		t.Errorf("bob reads %+v", msg)
 	}
 
-	direct := chat.Where{ID: a.apply(bob, chat.Send{To: "ada", Body: "threat"}, chat.Send{To: "ada", Body: "private"}).Conversation}
+	direct := chat.Where{
+		ID: a.apply(bob, chat.Send{To: "ada", Body: "threat"}, chat.Send{To: "ada", Body: "private"}).Conversation,
+	}
 	a.want(a.do(ada, chat.RemoveMessage{In: direct, Seq: 1}), session.Rejected, "E_NOT_ALLOWED")
 	a.apply(ada, chat.ReportMessage{In: direct, Seq: 1, Reason: "scary"}, chat.ReportMessage{In: ops, Seq: 3})
 	a.want(a.ask(bob, replica.ListReports{}), session.Rejected, "E_NOT_ADMIN")
@@ -138,7 +145,8 @@ func TestRemoveAndReport(t *testing.T) {
 		t.Errorf("the administrator was told %d times", n)
 	}
 	a.want(a.do(cat, chat.RemoveMessage{In: direct, Seq: 2}), session.Rejected, "E_NO_SUCH_ROOM")
-	a.apply(cat, chat.RemoveMessage{In: direct, Seq: 1}, chat.DismissReport{In: chat.Where{ID: room.Conversation}, Seq: 3})
+	a.apply(cat, chat.RemoveMessage{In: direct, Seq: 1},
+		chat.DismissReport{In: chat.Where{ID: room.Conversation}, Seq: 3})
 	a.wantBodies(a.wholeHistory(ada, "bob").Messages, "|private")
 	a.wantRows(map[string]int{"threat": 0, "scary": 0, "rude": 1})
 
@@ -148,7 +156,8 @@ func TestRemoveAndReport(t *testing.T) {
 	for _, action := range actions {
 		got = append(got, fmt.Sprintf("%d %s: %s", action.Date, action.By, action.Text))
 	}
-	if want := []string{"1000 cat: dismissed the reports on message 3 of bob in #ops", "1000 cat: removed message 1 of bob in ada,bob", "1000 : gave cat the role admin"}; !slices.Equal(got, want) {
+	if want := []string{"1000 cat: dismissed the reports on message 3 of bob in #ops",
+		"1000 cat: removed message 1 of bob in ada,bob", "1000 : gave cat the role admin"}; !slices.Equal(got, want) {
 		t.Errorf("the record is %q, want %q", got, want)
 	}
 }
@@ -169,7 +178,8 @@ func TestTakeBackAtAnyAge(t *testing.T) {
 	a.want(a.do(ada, unsend), session.Rejected, "E_UNSENT")
 }
 
-// A deleted room is gone at once, and the sweep leaves no row about its messages. What waits in feeds says that it is erased.
+// A deleted room is gone at once, and the sweep leaves no row about its messages. What waits in feeds
+// says that it is erased.
 func TestDeletedRoomLeavesNoRows(t *testing.T) {
 	a, ada, bob, cat := withAdmin(t)
 	a.chatter(ada, bob, "secret", 300)
@@ -179,7 +189,8 @@ func TestDeletedRoomLeavesNoRows(t *testing.T) {
 		t.Errorf("the preview has %d messages, the result %d, want 302", p.Messages, r.Discarded)
 	}
 	a.want(a.ask(ada, replica.History{With: ops.Name}), session.Rejected, "E_NO_SUCH_ROOM")
-	a.wantBodies(a.ask(ada, replica.History{Conversation: p.Room, WithoutReplies: true}).Thread.Messages, "") // as a catch-up that comes too late
+	// as a catch-up that comes too late
+	a.wantBodies(a.ask(ada, replica.History{Conversation: p.Room, WithoutReplies: true}).Thread.Messages, "")
 	if hits := a.ask(bob, replica.ListMessages{Kind: replica.Mentions}).Found.Hits; len(hits) > 0 {
 		t.Errorf("bob's mentions still have %d messages", len(hits))
 	}
@@ -207,7 +218,8 @@ func TestSweepOfAMessageWithManyEdits(t *testing.T) {
 	a.wantRows(noMessageRows)
 }
 
-// A new leader's store can still have the references that the last step has deleted. They do not hide those behind them.
+// A new leader's store can still have the references that the last step has deleted. They do not hide
+// those behind them.
 func TestSweepGoesOnBeforeTheLastStepIsStored(t *testing.T) {
 	a, ada, _, cat := withAdmin(t)
 	var id chat.ConversationID
@@ -279,14 +291,20 @@ func TestRetentionErasesWhatIsTooOld(t *testing.T) {
 	a.apply(ada, chat.Send{To: "bob", Body: "young"})
 
 	a.apply(cat, chat.SetRetention{Room: general, Seconds: chat.KeepForever})
-	if p := a.ask(cat, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 60}).Preview; p.Messages != 101 || p.Conversations != 2 {
+	if p := a.ask(
+		cat, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 60},
+	).Preview; p.Messages != 101 || p.Conversations != 2 {
 		t.Errorf("the preview is %+v, want 101 messages in 2 conversations", p)
 	}
 	a.apply(cat, chat.SetRetention{Cluster: true, Seconds: 60})
-	if room, direct := a.wholeHistory(bob, ops.Name), a.wholeHistory(bob, "ada"); room.First != 101 || len(room.Messages) != 60 || direct.First != 2 {
-		t.Errorf("the room has %d messages from %d, the direct conversation begins at %d", len(room.Messages), room.First, direct.First)
+	if room, direct := a.wholeHistory(bob, ops.Name), a.wholeHistory(bob, "ada"); room.First != 101 ||
+		len(room.Messages) != 60 || direct.First != 2 {
+		t.Errorf("the room has %d messages from %d, the direct conversation begins at %d",
+			len(room.Messages), room.First, direct.First)
 	}
-	if sum := a.ask(bob, replica.ListConversations{Only: chat.Where{Name: "ada"}}).Listing.Conversations[0]; sum.Unread != 1 || sum.Erased != 1 || sum.RetentionSec != 60 {
+	if sum := a.ask(
+		bob, replica.ListConversations{Only: chat.Where{Name: "ada"}},
+	).Listing.Conversations[0]; sum.Unread != 1 || sum.Erased != 1 || sum.RetentionSec != 60 {
 		t.Errorf("bob sees %+v", sum)
 	}
 	a.wantRows(map[string]int{"ancient": 0, "\nmessage ": 62})
@@ -304,18 +322,21 @@ func TestErasedAccountLeavesNoTexts(t *testing.T) {
 	a, ada, bob, _ := withAdmin(t)
 	a.chatter(ada, bob, "of ada and bob", 150)
 	last := a.apply(bob, toOps("of bob")).Seq
-	a.apply(ada, chat.React{In: ops, Seq: last, Emoji: "🙈"}, chat.React{In: ops, Seq: last, Emoji: "👍"}, chat.Send{To: "bob", Body: "of ada"})
+	a.apply(ada, chat.React{In: ops, Seq: last, Emoji: "🙈"}, chat.React{In: ops, Seq: last, Emoji: "👍"},
+		chat.Send{To: "bob", Body: "of ada"})
 	a.apply(bob, chat.React{In: ops, Seq: last, Emoji: "👍"})
 
 	a.apply(ada, chat.DeleteAccount{Erase: true})
 	before := a.wholeHistory(bob, ops.Name).Messages
-	if root, msg := before[0], before[150]; !root.AuthorErased || root.Body != "" || root.Activity.Replies != 2 || fmt.Sprint(msg.Activity.Reactions) != "[{👍 1 [bob] true}]" {
+	if root, msg := before[0], before[150]; !root.AuthorErased || root.Body != "" || root.Activity.Replies != 2 ||
+		fmt.Sprint(msg.Activity.Reactions) != "[{👍 1 [bob] true}]" {
 		t.Errorf("bob reads %+v with %+v, and %+v", root, root.Activity, msg.Activity)
 	}
 	a.wantRows(map[string]int{"of ada": 100, "of bob": 1, "🙈": 0, "🎉": 0, "👍": 1, "\npin ": 0, "\nedit ": 0})
 	after := a.wholeHistory(bob, ops.Name).Messages
 	for i := range before {
-		if x, y := before[i], after[i]; x.Body != y.Body || x.Edited != y.Edited || fmt.Sprint(x.Activity) != fmt.Sprint(y.Activity) {
+		if x, y := before[i], after[i]; x.Body != y.Body || x.Edited != y.Edited ||
+			fmt.Sprint(x.Activity) != fmt.Sprint(y.Activity) {
 			t.Fatalf("the sweep has changed an answer from %+v to %+v", x, y)
 		}
 	}
@@ -358,18 +379,20 @@ func TestSweepOvertakesReaders(t *testing.T) {
 	}
 }
 
-// The log is compacted past an erasure once a server that was briefly away has had its time. Then the files are purged, and again in
-// the next life.
+// The log is compacted past an erasure once a server that was briefly away has had its time. Then the files are purged,
+// and again in the next life.
 func TestPurgeFollowsCompaction(t *testing.T) {
 	a, ada, _, _ := withAdmin(t)
 	a.apply(ada, toOps("secret"))
 	erased := a.do(ada, chat.Unsend{In: ops, Seq: 2}).Pos.Index
 	a.wait(119 * time.Second)
-	if s := a.m.Status(); s.Raft.Compact.Index != 0 || len(a.purged) > 0 || s.Erasure.Last != erased || s.Erasure.Waiting < 119*time.Second {
+	if s := a.m.Status(); s.Raft.Compact.Index != 0 || len(a.purged) > 0 || s.Erasure.Last != erased ||
+		s.Erasure.Waiting < 119*time.Second {
 		t.Errorf("too early: compacted to %d, purged %v, status %+v", s.Raft.Compact.Index, a.purged, s.Erasure)
 	}
 	a.wait(2 * time.Second)
-	if s := a.m.Status(); s.Raft.Compact.Index != erased || s.Erasure != (replica.ErasureStatus{Last: erased, Purged: erased}) {
+	if s := a.m.Status(); s.Raft.Compact.Index != erased ||
+		s.Erasure != (replica.ErasureStatus{Last: erased, Purged: erased}) {
 		t.Errorf("compacted to %d, status %+v, want %d", s.Raft.Compact.Index, s.Erasure, erased)
 	}
 	a.wait(10 * time.Minute)
@@ -395,7 +418,8 @@ func TestPreviewSparesAnEarlierNamesake(t *testing.T) {
 	}
 }
 
-// The rows of late edits go with their message, also if a whole read of references about later messages stands before them.
+// The rows of late edits go with their message, also if a whole read of references about later messages
+// stands before them.
 func TestSweepReadsOnToALateEdit(t *testing.T) {
 	a, ada, _, cat := withAdmin(t)
 	seq := a.apply(ada, toOps("ancient")).Seq
@@ -404,11 +428,13 @@ func TestSweepReadsOnToALateEdit(t *testing.T) {
 	for range later {
 		a.apply(ada, toOps("young @bob"))
 	}
-	a.apply(ada, chat.Edit{In: ops, Seq: seq, Body: "ancient @bob"}, chat.Edit{In: ops, Seq: seq, Body: "ancient @bob again"})
+	a.apply(ada, chat.Edit{In: ops, Seq: seq, Body: "ancient @bob"},
+		chat.Edit{In: ops, Seq: seq, Body: "ancient @bob again"})
 	a.wantRows(map[string]int{"\nreference ": later + 2})
 
 	a.apply(cat, chat.SetRetention{Cluster: true, Seconds: 60})
-	a.wantRows(map[string]int{"ancient": 0, "\nedit": 0, "\nmessage ": later, "\nreference ": later, "\nmention ": later})
+	a.wantRows(map[string]int{"ancient": 0, "\nedit": 0, "\nmessage ": later, "\nreference ": later,
+		"\nmention ": later})
 }
 
 // The preview of a retention counts the pins among the messages that would go, and no others.

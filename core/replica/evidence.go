@@ -85,8 +85,8 @@ func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
 	return l
 }
 
-// withEvidence takes those commands out of a batch that wait for the store or for an earlier change of their message, and the later
-// ones of their devices: the log refuses a number that comes before its turn.
+// withEvidence takes those commands out of a batch that wait for the store or for an earlier change of their message,
+// and the later ones of their devices: the log refuses a number that comes before its turn.
 func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []waiting) {
 	first := 0
 	for first < len(batch) && batch[first].needsNoEvidence() { // most batches end here, and are not copied
@@ -161,7 +161,8 @@ func (p *evidencePass) takeTurn(m *Machine, w *waiting) bool {
 	return free
 }
 
-// changes is the position of the message whose activity a command may change. It is 0 if there is none, or the message is not read yet.
+// changes is the position of the message whose activity a command may change. It is 0 if there is none, or the message
+// is not read yet.
 func (w *waiting) changes() uint64 {
 	if !w.lookup.activity || w.evidence.Message == nil {
 		return 0
@@ -188,8 +189,8 @@ func (m *Machine) changers(batch []waiting) (list []chat.UID) {
 	return list
 }
 
-// lastInLine puts the commands of these accounts behind all others. So accounts take turns at a message, and one that has to wait for
-// its share of the server's time keeps nobody else waiting.
+// lastInLine puts the commands of these accounts behind all others. So accounts take turns at a message, and one that
+// has to wait for its share of the server's time keeps nobody else waiting.
 func (m *Machine) lastInLine(line []waiting, accounts []chat.UID) []waiting {
 	if len(accounts) == 0 {
 		return line
@@ -205,7 +206,8 @@ func (m *Machine) lastInLine(line []waiting, accounts []chat.UID) []waiting {
 	return append(first, last...)
 }
 
-// activityChanged gives an activity that was just applied to the commands that wait with its message. It replaces what they have read, or are reading.
+// activityChanged gives an activity that was just applied to the commands that wait with its message. It replaces what
+// they have read, or are reading.
 func (d *door) activityChanged(changed *chat.StoredActivity) {
 	for i := 0; changed != nil && i < len(d.batch); i++ {
 		if w := &d.batch[i]; w.changes() == changed.Message {
@@ -223,7 +225,8 @@ func (w *waiting) takeActivity(bytes string) {
 func (m *Machine) lookUp(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
 		if l.mentioning != nil { // an edit may have deleted the row, so the store's answer is brought up to the present
-			l.read = m.startRead(chat.WithKeyCopies(chat.MentionRange(l.conversation, l.seq, l.seq), m.chat.Level()), out)
+			l.read = m.startRead(chat.WithKeyCopies(chat.MentionRange(l.conversation, l.seq, l.seq), m.chat.Level()),
+				out)
 			return
 		}
 		ranges := []row.Range{chat.ThreadRange(l.conversation, l.seq, l.seq)}

@@ -15,8 +15,8 @@ func (ListFactors) answer(m *Machine, a asking) {
 	m.answerList(a, Reply{Factors: new(m.chat.Factors(a.uid))})
 }
 
-// findFactor gives the shell the seed or the key with which it checks a proof, and notes whose that is. Apply refuses the proof if
-// the account has lost that factor by then.
+// findFactor gives the shell the seed or the key with which it checks a proof, and notes whose that is. Apply refuses
+// the proof if the account has lost that factor by then.
 func (m *Machine) findFactor(p *pendingProof) {
 	switch info := chat.InfoOf(p.call.Command); p.call.Way {
 	case chat.ByPasskey:
@@ -30,8 +30,8 @@ func (m *Machine) findFactor(p *pendingProof) {
 	}
 }
 
-// noteWrongCode tells the operator of a code that the log has refused. The shell's check cannot do that: it passes used codes and
-// wrong recovery codes, and also sees the codes of strangers who have made up a reset link.
+// noteWrongCode tells the operator of a code that the log has refused. The shell's check cannot do that: it passes used
+// codes and wrong recovery codes, and also sees the codes of strangers who have made up a reset link.
 func (m *Machine) noteWrongCode(dev session.DeviceID, origin string, cmd chat.Command, code chat.Code, out *Output) {
 	if code != chat.BadCode && code != chat.CodeUsed && code != chat.CodesLocked {
 		return

@@ -10,7 +10,8 @@ import (
 	"parley/core/replica"
 )
 
-// A copy that could not be read is checked again soon, long before the scrubber is back. So a passing error loses no file for long.
+// A copy that could not be read is checked again soon, long before the scrubber is back. So a passing error loses no
+// file for long.
 func TestUnreadableCopyIsCheckedAgain(t *testing.T) {
 	c := newSharers(t, func(cfg *replica.Config) { cfg.ScrubEvery = 24 * time.Hour })
 	f := c.upload(0, "a")
@@ -81,7 +82,8 @@ func TestSuspectCopiesAreCheckedFirst(t *testing.T) {
 	want(t, "new entries", c.machines[0].Status().Raft.Last.Index-last, 0)
 }
 
-// A file that has moved out of a bucket rests on the disks alone. So the leader declares it lost when all copies are gone.
+// A file that has moved out of a bucket rests on the disks alone. So the leader declares it lost when all
+// copies are gone.
 func TestFileForgetsTheBucketThatItHasLeft(t *testing.T) {
 	c := newSharers(t)
 	c.ask(0, replica.Operate{Command: chat.SetBucket{URL: "s3", Folder: "f", Epoch: 1}})
@@ -101,7 +103,8 @@ func TestFileForgetsTheBucketThatItHasLeft(t *testing.T) {
 	want(t, "lost", c.machines[0].Status().Files.Lost.Files, 1)
 }
 
-// A restored cluster fetches from its ancestor's bucket only what somebody asks for. A change of voters waits for the rest, and says what to do.
+// A restored cluster fetches from its ancestor's bucket only what somebody asks for. A change of voters waits for the
+// rest, and says what to do.
 func TestRestoredClusterLeavesFilesInTheBucket(t *testing.T) {
 	c := newSharers(t, func(cfg *replica.Config) { cfg.FileCache = 1 })
 	c.ask(0, replica.Operate{Command: chat.SetBucket{URL: "s3", Folder: "f", Epoch: 1}})
@@ -112,7 +115,9 @@ func TestRestoredClusterLeavesFilesInTheBucket(t *testing.T) {
 	want(t, "download", c.ask(1, replica.OpenFile{ID: asked.ID}).Code, "")
 	c.pass(3 * time.Second)
 	want(t, "holders", c.files.holders(asked)+", "+c.files.holders(other), "1 2 3 bucket, bucket")
-	if r := c.change(0, removal(3)); !strings.Contains(r.Why, "run parleyd confirm-restore, or parleyd files bucket off") {
+	if r := c.change(0, removal(3)); !strings.Contains(
+		r.Why, "run parleyd confirm-restore, or parleyd files bucket off",
+	) {
 		t.Errorf("remove n3: %+v", r)
 	}
 	c.ask(0, replica.Operate{Command: chat.SetBucket{}})
@@ -120,7 +125,8 @@ func TestRestoredClusterLeavesFilesInTheBucket(t *testing.T) {
 	want(t, "without the bucket", c.files.holders(other), "1 2 3 bucket")
 }
 
-// A report from a peer that has applied more says nothing of a file that it does not list: the file may be lost or gone by then.
+// A report from a peer that has applied more says nothing of a file that it does not list: the file may
+// be lost or gone by then.
 func TestLaterReportProvesNoCopy(t *testing.T) {
 	c := newSharers(t)
 	c.files.fails = pullsFailAt(2)

@@ -7,7 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// A leader without the disk of its files takes none, lets the others take them, and declares nothing lost that its disk may have.
+// A leader without the disk of its files takes none, lets the others take them, and declares nothing lost
+// that its disk may have.
 func TestLeaderWithoutItsFilesDisk(t *testing.T) {
 	c := newSharers(t)
 	f := c.upload(0, "a")

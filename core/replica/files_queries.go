@@ -9,7 +9,8 @@ import (
 // bytes. The call carries the device of the user on whose behalf it is made. Each query may be retried, and E_BUSY
 // asks for a retry, because a transfer can take longer than a call.
 
-// MayUpload asks whether a file would be taken, before its first byte is sent. Here and for OpenFile, Result.UID tells who asks.
+// MayUpload asks whether a file would be taken, before its first byte is sent. Here and for OpenFile,
+// Result.UID tells who asks.
 type MayUpload struct {
 	Key       uint64 // as in Upload
 	Size      int64
@@ -20,7 +21,8 @@ type MayUpload struct {
 
 // Upload says that the shell has received and synced a file. The answer is Reply.File, once the file is stored.
 type Upload struct {
-	Key  uint64 // drawn by the client. With the same key, name and bytes, an upload at any server comes to the same file
+	// drawn by the client. With the same key, name and bytes, an upload at any server comes to the same file
+	Key  uint64
 	Temp uint64 // the shell's name for the bytes: see KeepFile
 
 	Size          int64
@@ -40,7 +42,8 @@ type OpenFile struct {
 	ByOperator bool // it needs no device, and may be any file
 }
 
-// SurveyFiles asks for the files behind After that are lost, or that some member is not known to hold. It needs no device.
+// SurveyFiles asks for the files behind After that are lost, or that some member is not known to hold. It
+// needs no device.
 type SurveyFiles struct {
 	After chat.FileID
 	Limit int
@@ -53,7 +56,8 @@ type FileSurvey = files.FileSurvey
 // (Lackers). The other members have not reported.
 type SurveyedFile = files.SurveyedFile
 
-// BucketFailed means that an upload or download failed because of a problem with the S3 bucket. `Reply.Why` contains the reason.
+// BucketFailed means that an upload or download failed because of a problem with the S3 bucket.
+// `Reply.Why` contains the reason.
 // Not applied: try again later. Operators can see the error in `parleyd status`.
 const BucketFailed Code = "E_BUCKET"
 

@@ -59,7 +59,8 @@ func (d *folders) do(at int, j replica.FileJob) replica.Input {
 		delete(d.bucket, j.Key)
 	case j.Kind == replica.ListBucket:
 		for key, good := range d.bucket {
-			done.Listed = append(done.Listed, replica.FoundFile{Key: key, Size: map[bool]int64{true: 1000, false: 1}[good]})
+			done.Listed = append(done.Listed,
+				replica.FoundFile{Key: key, Size: map[bool]int64{true: 1000, false: 1}[good]})
 		}
 	}
 	return done
@@ -88,7 +89,9 @@ type sharers struct {
 }
 
 func newSharers(t *testing.T, alter ...func(*replica.Config)) *sharers {
-	c := &sharers{trio: newTrio(t, 0, append(alter, func(cfg *replica.Config) { cfg.FileGrace = 10 * time.Second })...), t: t}
+	c := &sharers{
+		trio: newTrio(t, 0, append(alter, func(cfg *replica.Config) { cfg.FileGrace = 10 * time.Second })...), t: t,
+	}
 	c.stored = true
 	for i := range c.machines {
 		c.tell(raft.ID(i+1), chat.NewestLevel)
@@ -157,13 +160,15 @@ func TestUploadWaitsForAMajority(t *testing.T) {
 	want(t, "holders later", c.files.holders(f), "1 2 3")
 }
 
-// A change of voters waits until a majority of the new ones has all files, or an operator has declared the missing ones lost.
+// A change of voters waits until a majority of the new ones has all files, or an operator has declared
+// the missing ones lost.
 func TestChangeWaitsForFiles(t *testing.T) {
 	for _, declared := range []bool{false, true} {
 		c := newSharers(t)
 		c.files.fails = pullsFailAt(1)
 		f := c.upload(0, "a")
-		if r := c.change(0, removal(3)); r.Class != session.NotApplied || !strings.Contains(r.Why, "n2 lacks 1") || c.machines[0].Status().Files.ChangeWaits != r.Why {
+		if r := c.change(0, removal(3)); r.Class != session.NotApplied || !strings.Contains(r.Why, "n2 lacks 1") ||
+			c.machines[0].Status().Files.ChangeWaits != r.Why {
 			t.Errorf("remove n3: %+v", r)
 		}
 		if declared {
@@ -228,7 +233,8 @@ func TestFilesStopBeforeTheChat(t *testing.T) {
 		want(t, "where there is room", c.ask(0, replica.MayUpload{Size: 3 << 20}).Code, wanted)
 	}
 	want(t, "a smaller file", c.ask(1, replica.MayUpload{Size: 1 << 20}).Code, "")
-	want(t, "beside another", c.ask(1, replica.MayUpload{Size: 1 << 20, Receiving: 2 << 20}).Code, string(replica.NoSpace))
+	want(t, "beside another", c.ask(1, replica.MayUpload{Size: 1 << 20, Receiving: 2 << 20}).Code,
+		string(replica.NoSpace))
 	want(t, "the chat is short", c.machines[1].Status().Short, false)
 }
 
@@ -327,13 +333,16 @@ func uploaded(a *alone) (*person, *chat.File) {
 func TestMessagesShowTheirFiles(t *testing.T) {
 	a := start(t, nil)
 	ada, f := uploaded(a)
-	a.apply(ada, chat.Send{To: "bob", Body: chat.WithFiles("look", f.Name), Files: chat.FileIDsOf(f.ID)}, chat.Send{To: "bob", Body: "no file"})
+	a.apply(ada, chat.Send{To: "bob", Body: chat.WithFiles("look", f.Name), Files: chat.FileIDsOf(f.ID)},
+		chat.Send{To: "bob", Body: "no file"})
 	a.settle()
 	a.watch(2, device(2))
 	i := slices.IndexFunc(a.pushes, func(p replica.Push) bool { return p.Message != nil })
 	hits := a.ask(ada, replica.ListMessages{Kind: replica.Files, In: chat.Where{Name: "bob"}}).Found.Hits
 	want(t, "listed", len(hits), 1)
-	for _, msg := range []*chat.Message{a.pushes[i].Message, &hits[0].Message, &a.ask(device(2), replica.History{With: "ada"}).Thread.Messages[0]} {
+	for _, msg := range []*chat.Message{
+		a.pushes[i].Message, &hits[0].Message, &a.ask(device(2), replica.History{With: "ada"}).Thread.Messages[0],
+	} {
 		want(t, "text", msg.Text(), "look")
 		want(t, "file", msg.Files.List[0], *f)
 	}

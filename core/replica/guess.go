@@ -7,9 +7,9 @@ import (
 	"parley/core/session"
 )
 
-// Whoever knows a name can guess at its password. Each wrong one counts, for who tried it and for the name; a right one costs
-// nothing. A device that is logged in to the account has a count of its own, and from each address a few may be tried
-// whatever others do: so guesses of strangers do not shut out the owner.
+// Whoever knows a name can guess at its password. Each wrong one counts, for who tried it and for the name; a right one
+// costs nothing. A device that is logged in to the account has a count of its own, and from each address a few may be
+// tried whatever others do: so guesses of strangers do not shut out the owner.
 
 // guesses is a bucket: so many wrong passwords at once, then one in every.
 type guesses struct {
@@ -130,7 +130,8 @@ func (m *Machine) guesser(c *Call) (who guesser, stranger bool) {
 	if login, ok := c.Command.(chat.Login); ok {
 		who.name = chat.Key(login.Name)
 	}
-	if reset, ok := c.Command.(chat.UseReset); ok { // apart from passwords: who needs a link has just tried many of those
+	// apart from passwords: who needs a link has just tried many of those
+	if reset, ok := c.Command.(chat.UseReset); ok {
 		who.name = "reset " + chat.Key(reset.Name)
 	}
 	if me.UID != 0 && who.name == chat.Key(me.Name) && m.sessions.Authenticate(c.Device, c.Token) == session.Known {

@@ -9,8 +9,8 @@ import (
 	"parley/core/session"
 )
 
-// Guessing at a password soon has to wait, from one address and from many. The owner gets in all the same: with the device
-// that is logged in, and from an address that has not tried much.
+// Guessing at a password soon has to wait, from one address and from many. The owner gets in all the same: with the
+// device that is logged in, and from an address that has not tried much.
 func TestGuessesHaveToWait(t *testing.T) {
 	a := start(t, func(s *chat.Settings) {
 		s.OpenAuth = false
@@ -61,8 +61,8 @@ func TestGuessesHaveToWait(t *testing.T) {
 	}
 }
 
-// Many devices of one account may log in at once from one address: who comes while the others' passwords are being looked at
-// is asked to come again, and nobody is told of wrong ones.
+// Many devices of one account may log in at once from one address: who comes while the others' passwords are being
+// looked at is asked to come again, and nobody is told of wrong ones.
 func TestRightPasswordsAtOnce(t *testing.T) {
 	a := start(t, func(s *chat.Settings) {
 		s.OpenAuth = false
@@ -73,8 +73,9 @@ func TestRightPasswordsAtOnce(t *testing.T) {
 	var calls []replica.Call
 	for n := range byte(12) {
 		p := device(n + 2)
-		calls = append(calls, replica.Call{Conn: 5, ID: uint64(n) + 1, Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "here",
-			Command: chat.Login{Name: "ada", Token: chat.Token(p.tok)}})
+		calls = append(calls,
+			replica.Call{Conn: 5, ID: uint64(n) + 1, Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "here",
+				Command: chat.Login{Name: "ada", Token: chat.Token(p.tok)}})
 	}
 	before := len(a.replies)
 	a.slow = true

@@ -20,8 +20,9 @@ type History struct {
 	Conversation chat.ConversationID // instead of With, which may also be "#room", or a group
 
 	// With one of these, the page has gaps in its numbers, and Thread.More tells whether it goes on.
-	Root           uint64 // only the replies in this message's thread. The message itself stands before them, if the account may read it
-	WithoutReplies bool   // only what is shown in the conversation itself
+	// only the replies in this message's thread. The message itself stands before them, if the account may read it
+	Root           uint64
+	WithoutReplies bool // only what is shown in the conversation itself
 }
 
 func (q History) level() uint8 {

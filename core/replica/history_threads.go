@@ -8,8 +8,8 @@ import (
 	"parley/core/session"
 )
 
-// A page of a thread, and a page without replies, have numbers with gaps. The store first tells which they are. Either costs one page,
-// however many messages lie between.
+// A page of a thread, and a page without replies, have numbers with gaps. The store first tells which they are. Either
+// costs one page, however many messages lie between.
 
 // An indexStep is what a fetch asks the store before it knows the entries of its messages.
 type indexStep uint8

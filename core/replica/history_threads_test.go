@@ -17,7 +17,8 @@ func seqs(messages []chat.Message) (list []uint64) {
 	return list
 }
 
-// pages reads a history with gaps from one end to the other, and gives its numbers in order. Each page of a thread must begin with the root.
+// pages reads a history with gaps from one end to the other, and gives its numbers in order. Each page of a thread must
+// begin with the root.
 func (a *alone) pages(p *person, q replica.History) (all []uint64) {
 	a.t.Helper()
 	for {
@@ -66,7 +67,8 @@ func (a *alone) cost(p *person, q replica.Query) (fetches, rows int) {
 	return fetches, rows
 }
 
-// A history without replies, and a thread, are the whole history less the other messages. They cost one page, however long the threads are.
+// A history without replies, and a thread, are the whole history less the other messages. They cost one page, however
+// long the threads are.
 func TestHistoryWithoutReplies(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("pages ", seed), func(t *testing.T) {
@@ -98,7 +100,8 @@ func TestHistoryWithoutReplies(t *testing.T) {
 				}))
 				for _, limit := range []int{1, 2 + draw(8), max(len(wanted), 1)} {
 					for _, latest := range []bool{false, true} {
-						q := replica.History{With: with, Root: root, WithoutReplies: root == 0, Latest: latest, Limit: limit}
+						q := replica.History{With: with, Root: root, WithoutReplies: root == 0,
+							Latest: latest, Limit: limit}
 						want(t, fmt.Sprintf("%+v", q), fmt.Sprint(a.pages(ada, q)), fmt.Sprint(wanted))
 					}
 				}
@@ -115,7 +118,9 @@ func TestHistoryWithoutReplies(t *testing.T) {
 			a.apply(ada, slices.Repeat([]chat.Command{replyTo(chat.General, 1, "x")}, replies)...)
 			a.apply(ada, say, say)
 			a.settle()
-			for _, q := range []replica.History{{WithoutReplies: true}, {WithoutReplies: true, Latest: true}, {Root: 1}, {Root: 1, Latest: true}} {
+			for _, q := range []replica.History{
+				{WithoutReplies: true}, {WithoutReplies: true, Latest: true}, {Root: 1}, {Root: 1, Latest: true},
+			} {
 				q.With = chat.General
 				q.Limit = 5
 				fetches, rows := a.cost(ada, q)
@@ -141,7 +146,9 @@ func TestPageKeepsItsLimitWhileItIsRead(t *testing.T) {
 	a.settle()
 	held := new([]replica.Fetch)
 	a.held = held
-	a.step(replica.Calls{List: []replica.Call{people[0].query(replica.History{With: chat.General, WithoutReplies: true})}})
+	a.step(replica.Calls{
+		List: []replica.Call{people[0].query(replica.History{With: chat.General, WithoutReplies: true})},
+	})
 	a.held = nil
 	setLimit("2")
 	for _, in := range a.perform(&replica.Output{Fetches: *held}) {

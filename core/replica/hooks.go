@@ -34,8 +34,9 @@ func (q ListHooks) answer(m *Machine, a asking) {
 // maxListedHooks keeps the list of all hooks within one answer.
 const maxListedHooks = 10 * maxListing
 
-// Post sends a message as the program whose token has this hash: see chat.Post. Only the shell asks it, and it needs no device.
-// A body that is too long is cut. A refusal by the log is not remembered, so a copy that was under way may still be stored.
+// Post sends a message as the program whose token has this hash: see chat.Post. Only the shell asks it, and it needs no
+// device. A body that is too long is cut. A refusal by the log is not remembered, so a copy that was under way may
+// still be stored.
 type Post struct {
 	Hash chat.InviteHash
 	Key  chat.PostKey
@@ -79,7 +80,8 @@ func (q Post) answer(m *Machine, a asking) {
 	}
 	set := m.chat.Settings()
 	post := &chat.Post{
-		Hash: q.Hash, Key: q.Key, To: chat.CutText(q.To, maxPostedTo), Body: chat.CutText(q.Body, set.MaxBody), Date: a.call.Date, Since: uint64(m.applied),
+		Hash: q.Hash, Key: q.Key, To: chat.CutText(q.To, maxPostedTo), Body: chat.CutText(q.Body, set.MaxBody),
+		Date: a.call.Date, Since: uint64(m.applied),
 		AttachmentsLine: q.attachmentsLine(m),
 	}
 	if after := m.pacePost(post, func() time.Duration { return ratePost(m, known.UID) }); after > 0 {
@@ -98,8 +100,8 @@ func ratePost(m *Machine, program chat.UID) time.Duration {
 	return m.door.spend(m.now, usage{program, writing}, time.Second/time.Duration(set.SendPerSec), set.SendBurst)
 }
 
-// postApplied answers those who wait for the post that was just applied. A refusal counts only for the same post: another with its key
-// may have another text.
+// postApplied answers those who wait for the post that was just applied. A refusal counts only for the same post:
+// another with its key may have another text.
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	rs.countPost(m, c)
 	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" {
@@ -133,8 +135,8 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	})
 }
 
-// becameRepeat says that a post is due and counts as stored, because its bot's repeat window has grown while it waited. The leader
-// would drop it. Its answer needs a read, which the caller's next try gets.
+// becameRepeat says that a post is due and counts as stored, because its bot's repeat window has grown while it waited.
+// The leader would drop it. Its answer needs a read, which the caller's next try gets.
 func (w *relayWaiter) becameRepeat(m *Machine) bool {
 	if w.Post == nil || w.sendAt > m.now {
 		return false
@@ -143,7 +145,8 @@ func (w *relayWaiter) becameRepeat(m *Machine) bool {
 	return stored != 0
 }
 
-// countPost begins the pause after a post in the log that another replica has taken. So asking several servers gains nothing.
+// countPost begins the pause after a post in the log that another replica has taken. So asking several
+// servers gains nothing.
 func (rs *relays) countPost(m *Machine, post *chat.Post) {
 	own := func(w relayWaiter) bool { return w.Post != nil && w.Post.Hash == post.Hash && w.Post.Key == post.Key }
 	if payer, pause := m.pauseAfterPost(post); pause > 0 && !slices.ContainsFunc(rs.waiting, own) {

@@ -7,11 +7,13 @@ import (
 	"parley/core/session"
 )
 
-// ImportMessages has some messages of an import applied, in their order. Only the shell asks it, for an operator. It can be repeated.
-// If one is refused, the result names it, and those before it are applied. E_RETRY then means that it is not the next of its conversation.
+// ImportMessages has some messages of an import applied, in their order. Only the shell asks it, for an operator. It
+// can be repeated. If one is refused, the result names it, and those before it are applied. E_RETRY then means that it
+// is not the next of its conversation.
 type ImportMessages struct{ List []chat.ImportMessage }
 
-// One ImportMessages has at most so many messages, and should have about so many bytes. People's messages wait while it is written.
+// One ImportMessages has at most so many messages, and should have about so many bytes. People's messages
+// wait while it is written.
 const (
 	MaxImportMessages = 512
 	MaxImportBytes    = 256 << 10
@@ -39,8 +41,9 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 	case len(list) == 0:
 		m.answerNow(a, Reply{})
 	case m.chat.ImportWaits():
-		m.reply(a.call, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied), AfterMs: time.Second.Milliseconds(),
-			Why: "the import waits until the messages of an erased account are swept"}, a.out)
+		m.reply(a.call, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied),
+			AfterMs: time.Second.Milliseconds(),
+			Why:     "the import waits until the messages of an erased account are swept"}, a.out)
 	default:
 		m.relays.add(m, a.call, Relay{Messages: list})
 	}
@@ -66,6 +69,7 @@ func (rs *relays) importApplied(m *Machine, applied *chat.ImportMessage, out *Ou
 		}
 		r.Pos = m.pos(m.applied)
 		r.setResult(result)
-		return r, nameOfImported(&w.Messages[0]) == nameOfImported(applied) && result.Code != chat.OK && !m.chat.ImportWaits()
+		return r, nameOfImported(&w.Messages[0]) == nameOfImported(applied) && result.Code != chat.OK &&
+			!m.chat.ImportWaits()
 	})
 }

@@ -6,7 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// ListInvites asks for all open invites. Only administrators may. It is answered at every level, because it changes nothing.
+// ListInvites asks for all open invites. Only administrators may. It is answered at every level, because
+// it changes nothing.
 type ListInvites struct{}
 
 // InviteList answers ListInvites.

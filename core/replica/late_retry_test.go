@@ -9,7 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// A retry whose command was applied while it waited for a read index stays out of the log. Its text may have been erased by then.
+// A retry whose command was applied while it waited for a read index stays out of the log. Its text may have been
+// erased by then.
 func TestRetryThatWaitedIsNotLoggedAgain(t *testing.T) {
 	c := newTrio(t, 1000, func(cfg *replica.Config) { cfg.HoldCalls = time.Minute })
 	for id := range raft.ID(3) {
@@ -21,7 +22,8 @@ func TestRetryThatWaitedIsNotLoggedAgain(t *testing.T) {
 	retry := p.calls[0]
 	retry.ID++
 	retry.DSeq++
-	retry.Anchor.Index = uint64(c.machines[old].Status().Applied) + 1 // as if the client had seen the next leader's first entry
+	// as if the client had seen the next leader's first entry
+	retry.Anchor.Index = uint64(c.machines[old].Status().Applied) + 1
 	c.step(old, replica.Calls{List: []replica.Call{retry}})
 	c.wait(time.Second)
 	p.leader = c.lead()

@@ -70,12 +70,12 @@ func (o *OlderProgram) Error() string {
 // knows is the newest level that this replica knows.
 func (m *Machine) knows() uint8 { return chat.NewestLevel - m.cfg.Older }
 
-// modern says that the shell tells which levels are known. Those that did not are met in their input logs only, and an old
-// input log must give what it gave then: whatever would differ asks here first.
+// modern says that the shell tells which levels are known. Those that did not are met in their input logs only, and an
+// old input log must give what it gave then: whatever would differ asks here first.
 func (m *Machine) modern() bool { return m.levels.known != nil }
 
-// knowsTeams says that this program knows level Teams, whichever level is in force. It is false in the input logs of older
-// programs, which must give what they gave then.
+// knowsTeams says that this program knows level Teams, whichever level is in force. It is false in the input logs of
+// older programs, which must give what they gave then.
 func (m *Machine) knowsTeams() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Teams }
 
 // knowsUpkeep is the same for level Upkeep.
@@ -120,16 +120,16 @@ func (m *Machine) learn(in Knows) {
 	}
 }
 
-// demand takes note that a level is needed, unless somebody is behind: who was told so has to ask again. A level that came
-// long after that could not be taken back.
+// demand takes note that a level is needed, unless somebody is behind: who was told so has to ask again. A level that
+// came long after that could not be taken back.
 func (m *Machine) demand(level uint8) {
 	if level > m.ifAllKnow(m.levels.asked) && len(m.behind(level)) == 0 {
 		m.levels.asked = level
 	}
 }
 
-// coming is the highest level that is wanted and that all members know; 0: there is none. A level that waits for a member
-// does not hold up a lower one.
+// coming is the highest level that is wanted and that all members know; 0: there is none. A level that waits for a
+// member does not hold up a lower one.
 func (m *Machine) coming() uint8 { return max(m.ifAllKnow(m.levels.asked), m.ifAllKnow(m.cfg.Level)) }
 
 // ifAllKnow returns the level, or 0 if a member is behind.
@@ -150,7 +150,8 @@ func (m *Machine) behind(level uint8) (list []raft.ID) {
 	return list
 }
 
-// Require asks for nothing but a feature level: it is done once that is in force. Any replica takes it. It needs no device.
+// Require asks for nothing but a feature level: it is done once that is in force. Any replica takes it.
+// It needs no device.
 type Require struct{ Level uint8 }
 
 func (Require) fromShell()                           {}
@@ -158,8 +159,8 @@ func (q Require) level() uint8                       { return q.Level }
 func (Require) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (Require) answer(m *Machine, a asking)          { m.answerNow(a, Reply{}) }
 
-// LevelOf is the feature level that must be in force for a call with this command, or this query. A command that names a room
-// needs chat.Rooms, whatever its bytes need.
+// LevelOf is the feature level that must be in force for a call with this command, or this query. A command that names
+// a room needs chat.Rooms, whatever its bytes need.
 func LevelOf(cmd chat.Command, q Query) uint8 {
 	info := chat.InfoOf(cmd)
 	level := max(info.Level, chat.FirstLevel)
@@ -172,8 +173,8 @@ func LevelOf(cmd chat.Command, q Query) uint8 {
 	return level
 }
 
-// needs is the level that must be in force before a call can be taken. A device's query is taken at any level: evaluate looks at
-// it once the state is known to be the present one.
+// needs is the level that must be in force before a call can be taken. A device's query is taken at any level: evaluate
+// looks at it once the state is known to be the present one.
 func needs(c *Call) uint8 {
 	if _, own := c.Query.(shellQuery); c.Query != nil && !own {
 		return chat.FirstLevel
@@ -194,7 +195,8 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	if _, ok := c.Command.(chat.Send); ok && !m.modern() {
 		return false // in old input logs "#ops" is an unknown account
 	}
-	if c.Command != nil && !chat.InfoOf(c.Command).FirstContact && m.sessions.Authenticate(c.Device, c.Token) != session.Known {
+	if c.Command != nil && !chat.InfoOf(c.Command).FirstContact &&
+		m.sessions.Authenticate(c.Device, c.Token) != session.Known {
 		return false // a stranger raises no level: identify turns the call away
 	}
 	if _, operator := c.Query.(Operate); operator && level > lastOnDemand {
@@ -208,7 +210,8 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 		return m.leads() && m.ready
 	}
 	if c.Command != nil && m.role.Leader == 0 && m.knowsTeams() {
-		// This server may be cut off, and the level in force elsewhere. The command waits for a leader like any other, or is sent away.
+		// This server may be cut off, and the level in force elsewhere. The command waits for a leader like any other,
+		// or is sent away.
 		return false
 	}
 	if why := m.whoIsBehind(level); why != "" {
@@ -224,8 +227,8 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	return true
 }
 
-// refuseBelow answers a call whose level is not in force, and that must not raise it, because that cannot be undone: a query, a
-// command from the background, or a command above lastOnDemand.
+// refuseBelow answers a call whose level is not in force, and that must not raise it, because that cannot be undone: a
+// query, a command from the background, or a command above lastOnDemand.
 func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
 	why := m.whoIsBehind(level)
 	if m.coming() >= level {
@@ -283,7 +286,8 @@ func (m *Machine) raise(now time.Duration, out *Output) {
 		m.proposeOwn(now, m.raiseTo(level), out)
 		return
 	}
-	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Presence: &Presence{Level: level}})
+	out.Sends = append(out.Sends,
+		PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Presence: &Presence{Level: level}})
 }
 
 // raising says which level is needed, and whether there is anything to be done about it.

@@ -58,7 +58,8 @@ func TestALevelNeedsTheWordOfAll(t *testing.T) {
 			c.tell(step.member, step.level)
 			r := c.require(at)
 			if r.Class != session.NotApplied || r.Code != string(replica.OlderServer) || r.Why != step.why {
-				t.Errorf("after n%d said %d: %d %s %q, want %q", step.member, step.level, r.Class, r.Code, r.Why, step.why)
+				t.Errorf("after n%d said %d: %d %s %q, want %q",
+					step.member, step.level, r.Class, r.Code, r.Why, step.why)
 			}
 			c.wait(2 * time.Second)
 			c.send(people)
@@ -86,15 +87,16 @@ func TestALevelNeedsTheWordOfAll(t *testing.T) {
 			for _, e := range c.log(i) {
 				req, err := replica.DecodeRequest(e.Data)
 				if want := e.Index > first; err != nil || want != (req.Level == chat.NewestLevel) {
-					t.Errorf("n%d: entry %d has level %d, %v; the first of the newest level comes after %d", i+1, e.Index, req.Level, err, first)
+					t.Errorf("n%d: entry %d has level %d, %v; the first of the newest level comes after %d",
+						i+1, e.Index, req.Level, err, first)
 				}
 			}
 		}
 	}
 }
 
-// Who is told that a member is behind has to ask again later: a level does not come by itself, long after, for it cannot be
-// taken back.
+// Who is told that a member is behind has to ask again later: a level does not come by itself, long after, for it
+// cannot be taken back.
 func TestARefusedLevelDoesNotComeLater(t *testing.T) {
 	c := newTrio(t, 0)
 	leader := c.lead()
@@ -102,7 +104,8 @@ func TestARefusedLevelDoesNotComeLater(t *testing.T) {
 		c.tell(id+1, chat.NewestLevel)
 	}
 	other := raft.ID((leader+2)%3 + 1)
-	c.step(leader, replica.Knows{Member: other, Level: chat.FirstLevel}) // the follower that is asked has not heard of it yet
+	// the follower that is asked has not heard of it yet
+	c.step(leader, replica.Knows{Member: other, Level: chat.FirstLevel})
 	at := (leader + 1) % 3
 	if r := c.require(at); r.Code != string(replica.Busy) {
 		t.Fatalf("%s %s", r.Code, r.Why)
@@ -118,8 +121,8 @@ func TestARefusedLevelDoesNotComeLater(t *testing.T) {
 	}
 }
 
-// A block that needs a level is answered by the leader: a follower that has heard from a member from which the leader never did
-// would have it asked for again for ever.
+// A block that needs a level is answered by the leader: a follower that has heard from a member from which the leader
+// never did would have it asked for again for ever.
 func TestTheLeaderSaysWhoseLevelIsMissing(t *testing.T) {
 	c := newTrio(t, 0)
 	people := c.signup(2)
@@ -145,14 +148,16 @@ func TestTheLeaderSaysWhoseLevelIsMissing(t *testing.T) {
 		return c.replies[0]
 	}
 	if r := ask((people.leader + 1) % 3); r.Code != string(replica.NotLeader) || int(r.Leader) != people.leader+1 {
-		t.Errorf("a follower answers %s, and that n%d leads; want %s and n%d", r.Code, r.Leader, replica.NotLeader, people.leader+1)
+		t.Errorf("a follower answers %s, and that n%d leads; want %s and n%d",
+			r.Code, r.Leader, replica.NotLeader, people.leader+1)
 	}
 	if r := ask(people.leader); r.Code != string(replica.OlderServer) {
 		t.Errorf("the leader answers %s, want %s", r.Code, replica.OlderServer)
 	}
 }
 
-// A server without a leader cannot raise a level, so it sends the client away. In an input log of 0.2 it answers as that version does.
+// A server without a leader cannot raise a level, so it sends the client away. In an input log of 0.2 it answers as
+// that version does.
 func TestCutOffServerSendsAwayACommandThatNeedsALevel(t *testing.T) {
 	for _, tt := range []struct {
 		own, others uint8 // the levels that it knows, and that it has last heard from them
@@ -252,14 +257,15 @@ func TestOlderProgramsDoNotOpenNewerData(t *testing.T) {
 	}
 }
 
-// A replica that is given entries of a level that it does not know stops, and says so. It skips none of them, nor is what
-// follows applied.
+// A replica that is given entries of a level that it does not know stops, and says so. It skips none of them, nor is
+// what follows applied.
 func TestANewerLevelStopsTheReplica(t *testing.T) {
 	a := start(t, nil, 1, 2, 3)
 	chain := raft.Chain{1}
 	in := &raft.Message{Kind: raft.Append, From: 2, To: 1, Term: 9, Chain: chain, Commit: 4}
 	for i := range raft.Index(4) {
-		e := raft.Entry{Index: i + 1, Term: 9, Kind: raft.Command, Time: 1, Data: []byte{chat.NewestLevel + 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0}}
+		e := raft.Entry{Index: i + 1, Term: 9, Kind: raft.Command, Time: 1,
+			Data: []byte{chat.NewestLevel + 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0}}
 		e.Chain = raft.ChainNext(chain, &e)
 		chain = e.Chain
 		in.Entries = append(in.Entries, e)
@@ -279,8 +285,8 @@ func TestANewerLevelStopsTheReplica(t *testing.T) {
 	}
 }
 
-// A command of level Teams never puts that level in force, whoever gives it to whichever server. It says what it waits for.
-// Commands of earlier levels raise theirs and no more, and invites can be listed at each.
+// A command of level Teams never puts that level in force, whoever gives it to whichever server. It says what it waits
+// for. Commands of earlier levels raise theirs and no more, and invites can be listed at each.
 func TestOnlyAnUpgradeBringsLevelTeams(t *testing.T) {
 	c := newTrio(t, 0)
 	people := c.signup(1)
@@ -323,8 +329,10 @@ func TestOnlyAnUpgradeBringsLevelTeams(t *testing.T) {
 	refused := func(why string) {
 		t.Helper()
 		follower := (people.leader + 1) % 3
-		for _, r := range []replica.Reply{ask(people.leader, revoke), ask(people.leader, operator(revoke.Command)), ask(follower, operator(revoke.Command))} {
-			if r.Class != session.NotApplied || r.Code != string(replica.OlderServer) || !strings.HasSuffix(r.Why, why) {
+		for _, r := range []replica.Reply{ask(people.leader, revoke), ask(people.leader, operator(revoke.Command)),
+			ask(follower, operator(revoke.Command))} {
+			if r.Class != session.NotApplied || r.Code != string(replica.OlderServer) ||
+				!strings.HasSuffix(r.Why, why) {
 				t.Errorf("%d %s %q, want E_OLDER_SERVER and %q", r.Class, r.Code, r.Why, why)
 			}
 		}
@@ -352,7 +360,8 @@ func TestOnlyAnUpgradeBringsLevelTeams(t *testing.T) {
 	}
 }
 
-// A level that all know comes on demand, even while the higher one that the cluster was founded with waits for an older member.
+// A level that all know comes on demand, even while the higher one that the cluster was founded with
+// waits for an older member.
 func TestTheFoundingLevelDoesNotHoldUpALowerOne(t *testing.T) {
 	c := newTrio(t, 0, func(cfg *replica.Config) { cfg.Level = chat.Teams })
 	people := c.signup(2)

@@ -44,7 +44,9 @@ func TestOnlyAConfirmedLeaderDecidesAChange(t *testing.T) {
 		if r := c.change(0, removal(4)); (r.Class == session.Rejected) == cut {
 			t.Errorf("cut off: %t; remove n4: %+v", cut, r)
 		}
-		if r := c.change(0, replica.Change{Kind: replica.Lead, IDs: []raft.ID{1}}); (r.Class == session.Applied) == cut {
+		if r := c.change(
+			0, replica.Change{Kind: replica.Lead, IDs: []raft.ID{1}},
+		); (r.Class == session.Applied) == cut {
 			t.Errorf("cut off: %t; lead n1: %+v", cut, r)
 		}
 	}
@@ -55,23 +57,28 @@ func TestRemovalNeedsAMajorityOfThoseLeft(t *testing.T) {
 	c := upgradedTrio(t)
 	c.loses = func(m *replica.PeerMessage) bool { return m.From == 3 || m.To == 3 }
 	c.wait(time.Second)
-	if r := c.change(1, removal(2)); r.Class != session.NotApplied || !strings.Contains(r.Why, "no majority without n3") || r.Pos.Index != 1 {
+	if r := c.change(1, removal(2)); r.Class != session.NotApplied ||
+		!strings.Contains(r.Why, "no majority without n3") || r.Pos.Index != 1 {
 		t.Errorf("remove n2: %+v", r)
 	}
 	c.change(1, removal(3))
-	if r, left := c.change(1, removal(3)), c.machines[1].Members(); r.Class != session.Applied || r.Pos.Index != left.Index || left.String() != "voters [n1 n2]" {
+	if r, left := c.change(1, removal(3)), c.machines[1].Members(); r.Class != session.Applied ||
+		r.Pos.Index != left.Index || left.String() != "voters [n1 n2]" {
 		t.Errorf("remove n3: %+v, with %v", r, left)
 	}
 }
 
-// Writes wait during a transfer. An operator who keeps asking for a leader that does not stand must not stop them, and is told.
+// Writes wait during a transfer. An operator who keeps asking for a leader that does not stand must not
+// stop them, and is told.
 func TestAFailedHandOverIsNotRepeatedAtOnce(t *testing.T) {
 	c := upgradedTrio(t)
 	c.loses = func(m *replica.PeerMessage) bool { return m.Raft != nil && m.Raft.Kind == raft.TimeoutNow }
 	blocked := 0
 	told := 0
 	for range 100 {
-		if strings.Contains(c.change(0, replica.Change{Kind: replica.Lead, IDs: []raft.ID{2}}).Why, "n2 has not taken over") {
+		if strings.Contains(
+			c.change(0, replica.Change{Kind: replica.Lead, IDs: []raft.ID{2}}).Why, "n2 has not taken over",
+		) {
 			told++
 		}
 		if c.machines[0].Raft().Transferring() != 0 {
@@ -84,7 +91,8 @@ func TestAFailedHandOverIsNotRepeatedAtOnce(t *testing.T) {
 	}
 }
 
-// splitTrio has compared rows, of which n2 and n3 each had their own. Since then n3 is away, and n2 is not heard on digests.
+// splitTrio has compared rows, of which n2 and n3 each had their own. Since then n3 is away, and n2 is
+// not heard on digests.
 func splitTrio(t *testing.T) *trio {
 	c := upgradedTrio(t)
 	c.wait(time.Second)
@@ -137,7 +145,8 @@ func TestRemovalEndsASplit(t *testing.T) {
 	}
 }
 
-// A newcomer that does not know a level would stop at the entry that raises it. It keeps its token, also while that entry is not committed.
+// A newcomer that does not know a level would stop at the entry that raises it. It keeps its token, also while that
+// entry is not committed.
 func TestAnOlderNewcomerWaitsForALevelInTheLog(t *testing.T) {
 	c := upgradedTrio(t)
 	ticket := raft.Ticket{Hash: [32]byte{1}, UntilMs: 1000, Uses: 1}
@@ -145,7 +154,8 @@ func TestAnOlderNewcomerWaitsForALevelInTheLog(t *testing.T) {
 	c.wait(time.Second)
 	c.loses = func(*replica.PeerMessage) bool { return true }
 	c.require(0)
-	join := replica.Change{Kind: replica.Join, Ticket: ticket, Level: chat.NewestLevel - 1, Server: raft.Server{Address: "new:2056", Key: raft.Key{4}}}
+	join := replica.Change{Kind: replica.Join, Ticket: ticket, Level: chat.NewestLevel - 1,
+		Server: raft.Server{Address: "new:2056", Key: raft.Key{4}}}
 	if r := c.change(0, join); r.Class != session.NotApplied || c.machines[0].Raft().Members().Has(4) {
 		t.Fatalf("while the level is in the log: %+v, with %v", r, c.machines[0].Raft().Members())
 	}

@@ -35,10 +35,12 @@ func newSurvivors(t *testing.T, log []raft.Entry, all ...stored) *survivors {
 	for i, s := range all {
 		id := raft.ID(i + 1)
 		chain := raft.Chain{1}
-		site := storagetest.NewMemory(storagetest.Birth{Node: id, Chain: chain, Genesis: replica.Genesis(chat.DefaultSettings()), Tables: replica.Catalogue()})
+		site := storagetest.NewMemory(storagetest.Birth{Node: id, Chain: chain,
+			Genesis: replica.Genesis(chat.DefaultSettings()), Tables: replica.Catalogue()})
 		store, err := site.Open([16]byte{}, id)
 		c.must(err)
-		_, err = store.Save(replica.Save{Seq: 1, Hard: &raft.Hard{Term: 1, Commit: s.commit}, Append: log[:s.last], Applied: s.applied, Compact: s.compact})
+		_, err = store.Save(replica.Save{Seq: 1, Hard: &raft.Hard{Term: 1, Commit: s.commit}, Append: log[:s.last],
+			Applied: s.applied, Compact: s.compact})
 		c.must(err)
 		rec, err := store.Recover()
 		c.must(err)
@@ -46,9 +48,12 @@ func newSurvivors(t *testing.T, log []raft.Entry, all ...stored) *survivors {
 			rec.Verdict = replica.EntryDamaged
 			rec.End = markOf(log[s.last-1])
 			rec.Why = "entries are damaged"
-			rec.Raft.Entries = slices.DeleteFunc(rec.Raft.Entries, func(e raft.Entry) bool { return s.holeFrom <= e.Index && e.Index <= s.holeTo })
+			rec.Raft.Entries = slices.DeleteFunc(rec.Raft.Entries, func(e raft.Entry) bool {
+				return s.holeFrom <= e.Index && e.Index <= s.holeTo
+			})
 		}
-		m, err := replica.New(replica.Config{Raft: raft.Config{ID: id, Voters: voters, Seed: uint64(id), Chain: chain}, Epoch: 1}, rec, 0)
+		m, err := replica.New(replica.Config{Raft: raft.Config{ID: id, Voters: voters, Seed: uint64(id), Chain: chain},
+			Epoch: 1}, rec, 0)
 		c.must(err)
 		c.machines = append(c.machines, m)
 		c.stores = append(c.stores, store)
@@ -114,9 +119,10 @@ func (c *survivors) applies(after raft.Index) bool {
 	return false
 }
 
-// While a replica that the majority needs mends its log, nobody leads, so its peers never learn that more is committed. What they
-// have must do: however far each has committed, applied and compacted, all go on if a peer's log reaches to the end of the damage.
-// Nothing of the damaged log is lost. Without such a peer the replica waits, unless it has applied what follows the damage.
+// While a replica that the majority needs mends its log, nobody leads, so its peers never learn that more is committed.
+// What they have must do: however far each has committed, applied and compacted, all go on if a peer's log reaches to
+// the end of the damage. Nothing of the damaged log is lost. Without such a peer the replica waits, unless it has
+// applied what follows the damage.
 func TestMendingNeedsNoLeader(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -144,7 +150,8 @@ func TestMendingNeedsNoLeader(t *testing.T) {
 			c := newSurvivors(t, log, all...)
 			want := peer.last >= d.holeTo || d.applied > d.holeTo || d.applied == end
 			if got := c.applies(end); got != want {
-				t.Fatalf("%s: they go on: %t, want %t; n1 is mending: %q", c.name, got, want, c.machines[0].Status().Mending)
+				t.Fatalf("%s: they go on: %t, want %t; n1 is mending: %q",
+					c.name, got, want, c.machines[0].Status().Mending)
 			}
 			if mark, ok := c.markAt(end); want && (!ok || mark != markOf(log[end-1])) {
 				t.Fatalf("%s: entry %d is %+v", c.name, end, mark)

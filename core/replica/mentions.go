@@ -9,13 +9,15 @@ import (
 	"parley/core/row"
 )
 
-// Each reader is told whether a message mentions them. A new text brings that with its outcome, and a stored one has it in a row that
-// is read with its edits.
+// Each reader is told whether a message mentions them. A new text brings that with its outcome, and a stored one has it
+// in a row that is read with its edits.
 
-// mentionCopies are the copies of a new text that its readers get. Those who are told the same share one, so it is encoded once.
+// mentionCopies are the copies of a new text that its readers get. Those who are told the same share one, so it is
+// encoded once.
 type mentionCopies []*chat.Message
 
-// copyFor returns the message of the entry just applied, as an account is to get it. shared is the copy that tells nothing.
+// copyFor returns the message of the entry just applied, as an account is to get it. shared is the copy
+// that tells nothing.
 func (c *mentionCopies) copyFor(uid chat.UID, shared *chat.Message, mentions *chat.StoredMentions) *chat.Message {
 	if mentions == nil {
 		return shared
@@ -45,8 +47,8 @@ func (l mentions) told(uid chat.UID, msg chat.Message) chat.Message {
 	return msg
 }
 
-// mentionRanges asks for the rows of those messages of a fetch that may have one. One range covers neighbours, as each costs the
-// store a statement.
+// mentionRanges asks for the rows of those messages of a fetch that may have one. One range covers neighbours, as each
+// costs the store a statement.
 func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
 	if s.Level() < chat.Everyday {
 		return nil
@@ -68,8 +70,9 @@ func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
 	return ranges
 }
 
-// missesMentions says that the third step of a fetch must be repeated, because an edit has come since its messages were read. That
-// edit has brought a row which was not asked for, or may have replaced one with that of a text which was not asked for.
+// missesMentions says that the third step of a fetch must be repeated, because an edit has come since its messages were
+// read. That edit has brought a row which was not asked for, or may have replaced one with that of a text which was not
+// asked for.
 func (f *fetch) missesMentions(s *chat.State) bool {
 	if s.Level() < chat.Everyday {
 		return false
@@ -96,8 +99,8 @@ func (f *fetch) hasAsked(part row.Range) bool {
 	})
 }
 
-// needsUserGroups says whether a command's evidence must tell which user groups its message mentions: for a reply in the message's
-// thread, and for an edit that may keep one of them.
+// needsUserGroups says whether a command's evidence must tell which user groups its message mentions: for a reply in
+// the message's thread, and for an edit that may keep one of them.
 func (w *waiting) needsUserGroups(msg *chat.Message, s *chat.State) bool {
 	mayHaveOne := strings.Contains(msg.Body, "@") || msg.Body == chat.ReplacedBody
 	if s.Level() < chat.Everyday || !mayHaveOne || s.IsErased(msg.Author) {

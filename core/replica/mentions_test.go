@@ -58,7 +58,8 @@ func TestEveryReadTellsOfAMention(t *testing.T) {
 			want(t, "history "+where, told(&a.ask(bob, q).Thread.Messages[0]), mentioned)
 		}
 		for _, kind := range []replica.ListKind{replica.Mentions, replica.Pins} {
-			want(t, "list "+where, told(&a.ask(bob, replica.ListMessages{Kind: kind, In: ops}).Found.Hits[0].Message), mentioned)
+			want(t, "list "+where, told(&a.ask(bob, replica.ListMessages{Kind: kind, In: ops}).Found.Hits[0].Message),
+				mentioned)
 		}
 		a.wait(5 * time.Second)
 	}
@@ -91,7 +92,11 @@ func TestLogoutOvertakesTheReadOfMentions(t *testing.T) {
 	a.wait(5 * time.Second)
 	var held []replica.Fetch
 	a.held = &held
-	a.step(replica.Calls{List: []replica.Call{{Conn: 7, ID: 99, Device: bob.dev, Token: bob.tok, Query: replica.History{With: ops.Name}}}})
+	a.step(replica.Calls{
+		List: []replica.Call{
+			{Conn: 7, ID: 99, Device: bob.dev, Token: bob.tok, Query: replica.History{With: ops.Name}},
+		},
+	})
 	a.apply(bob, chat.Logout{})
 	a.answerHeld()
 	want(t, "code", a.answered(7, 99).Code, string(session.NoSession))
@@ -100,8 +105,11 @@ func TestLogoutOvertakesTheReadOfMentions(t *testing.T) {
 // Only live feeds that know user groups hear of a change. The list comes in pages.
 func TestUserGroupsArePushedAndListed(t *testing.T) {
 	a, _, bob := onDuty(t)
-	for i, in := range []replica.Attach{{Level: chat.Everyday, Live: true}, {Level: chat.Continuity, Live: true}, {Level: chat.Everyday}} {
-		a.step(replica.Attach{Conn: replica.Conn(7 + i), Sub: 1, Device: bob.dev, Token: bob.tok, Level: in.Level, Live: in.Live})
+	for i, in := range []replica.Attach{
+		{Level: chat.Everyday, Live: true}, {Level: chat.Continuity, Live: true}, {Level: chat.Everyday},
+	} {
+		a.step(replica.Attach{Conn: replica.Conn(7 + i), Sub: 1, Device: bob.dev, Token: bob.tok,
+			Level: in.Level, Live: in.Live})
 	}
 	a.pushes = nil
 	a.changeOncall(chat.AddToUserGroup, "ada")
@@ -109,7 +117,11 @@ func TestUserGroupsArePushedAndListed(t *testing.T) {
 	want(t, "pushes", fmt.Sprint(len(a.pushes), a.pushes[0].Conn, a.pushes[0].UserGroupsChanged), "1 7 true")
 
 	for i := range 200 {
-		a.call(replica.Call{Query: replica.Operate{Command: chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: fmt.Sprintf("G%03d", i)}}})
+		a.call(replica.Call{
+			Query: replica.Operate{
+				Command: chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: fmt.Sprintf("G%03d", i)},
+			},
+		})
 	}
 	first := a.ask(bob, replica.ListUserGroups{}).UserGroups
 	want(t, "first page", fmt.Sprint(len(first.List), first.More), "200 true")

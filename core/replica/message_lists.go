@@ -9,8 +9,8 @@ import (
 	"parley/core/session"
 )
 
-// ListMessages asks for a page of one of the account's lists of messages. The answer is Reply.Found. It has only what the account
-// may read now, so a page can be short, or empty, and still have a Next.
+// ListMessages asks for a page of one of the account's lists of messages. The answer is Reply.Found. It has only what
+// the account may read now, so a page can be short, or empty, and still have a Next.
 type ListMessages struct {
 	Kind   ListKind
 	In     chat.Where // Pins, Files
@@ -87,7 +87,8 @@ func (q ListMessages) answer(m *Machine, a asking) {
 // listFetched goes on with a page of a list.
 func (m *Machine) listFetched(f fetch, v view, out *Output) {
 	q := f.call.Query.(ListMessages)
-	if lists, _ := q.rows(m, f.call); !slices.Equal(lists, f.ranges) { // the rows are as they are now, so the name and the rights must be
+	// the rows are as they are now, so the name and the rights must be
+	if lists, _ := q.rows(m, f.call); !slices.Equal(lists, f.ranges) {
 		f.overtaken(m, 0)
 		return
 	}
@@ -98,13 +99,15 @@ func (m *Machine) listFetched(f fetch, v view, out *Output) {
 	m.fetchMessages(f, slices.Sorted(slices.Values(f.places)), out)
 }
 
-// pageOfLists merges the ranges of a view. It gives the positions of the first messages, and the place before which the next page begins.
+// pageOfLists merges the ranges of a view. It gives the positions of the first messages, and the place before which the
+// next page begins.
 func pageOfLists(uid chat.UID, v view, limit int) (messages []uint64, next uint64) {
 	type item struct{ place, message uint64 }
 	var items []item
 	for i, list := range v.ranges {
 		rows := v.currentOf(i)
-		for _, read := range [][]row.Row{v.stored(i), rows} { // nothing is known beyond the end of either, even if the overlay has removed rows
+		// nothing is known beyond the end of either, even if the overlay has removed rows
+		for _, read := range [][]row.Row{v.stored(i), rows} {
 			if len(read) == list.Limit {
 				place, _ := chat.ListedFor(uid, read[len(read)-1])
 				next = max(next, place)
@@ -150,7 +153,8 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 			return
 		}
 		msg = m.present(&f, uid, msg)
-		if in, code := m.chat.Find(uid, chat.Where{ID: msg.Conversation}); code == chat.OK && m.lists(kind, uid, &in, &msg) {
+		if in, code := m.chat.Find(uid, chat.Where{ID: msg.Conversation}); code == chat.OK &&
+			m.lists(kind, uid, &in, &msg) {
 			found.Hits = append(found.Hits, Hit{msg, in.FullName(), m.chat.ShownName(msg.Author)})
 		}
 	}
@@ -161,7 +165,8 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 	m.reply(f.call, r, out)
 }
 
-// mayLack says whether the sweep may have deleted a message of a list. An account's own lists do not say in which conversation it was.
+// mayLack says whether the sweep may have deleted a message of a list. An account's own lists do not say in which
+// conversation it was.
 func (m *Machine) mayLack(q ListMessages, uid chat.UID) bool {
 	if in, code := m.chat.Find(uid, q.In); code == chat.OK && (q.Kind == Pins || q.Kind == Files) {
 		return in.Erased > 0

@@ -9,7 +9,8 @@ import (
 	"parley/core/session"
 )
 
-// ShowNotify asks for the settings of the device's account, and for the device's subscription. The answer is Reply.Notify.
+// ShowNotify asks for the settings of the device's account, and for the device's subscription. The answer is
+// Reply.Notify.
 type ShowNotify struct{}
 
 // NotifyState answers a ShowNotify. Push.NotifyChanged says when to ask again.
@@ -47,7 +48,8 @@ func pushNotifyChanged(m *Machine, out *Output) {
 	}
 	for i := 0; m.outcome.WebPushChanged && i < len(m.feeds.subs); i++ {
 		if s := &m.feeds.subs[i]; s.live {
-			out.Pushes = append(out.Pushes, Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), NotifyChanged: true})
+			out.Pushes = append(out.Pushes,
+				Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), NotifyChanged: true})
 		}
 	}
 }
@@ -65,8 +67,8 @@ func (m *Machine) offerPushKey(batch []waiting) {
 	}
 }
 
-// TryNotify has this server send a notification to the device, whatever its account's settings are. The reply comes when the push
-// service has answered. If it is a refusal, Reply.Why says what failed.
+// TryNotify has this server send a notification to the device, whatever its account's settings are. The reply comes
+// when the push service has answered. If it is a refusal, Reply.Why says what failed.
 type TryNotify struct{}
 
 // The refusals of a TryNotify, beside chat.PushOff.
@@ -102,7 +104,8 @@ func (TryNotify) answer(m *Machine, a asking) {
 	case m.chat.WebPush().Off:
 		refuse(Code(chat.PushOff), "the setting push is off")
 	case notify.IsUnconfirmed(m.notifyHost()):
-		refuse(Code(chat.PushOff), "the cluster was restored from a backup, and sends nothing until its operator confirms that")
+		refuse(Code(chat.PushOff),
+			"the cluster was restored from a backup, and sends nothing until its operator confirms that")
 	case !subscribed:
 		refuse(NotSubscribed, "this device has no subscription")
 	case n.JoinTest(&sub, caller): // a client repeats a query after a short silence
@@ -125,7 +128,8 @@ func (m *Machine) notificationDone(in NotificationDone, out *Output) {
 }
 
 func testDone(m *Machine, caller key, in *NotificationDone, out *Output) {
-	reply := Reply{Conn: caller.conn, ID: caller.id, Class: session.Rejected, Code: string(PushFailed), Pos: m.pos(m.applied), Why: in.Why}
+	reply := Reply{Conn: caller.conn, ID: caller.id, Class: session.Rejected, Code: string(PushFailed),
+		Pos: m.pos(m.applied), Why: in.Why}
 	switch in.Outcome {
 	case Accepted:
 		reply.Class = session.Applied

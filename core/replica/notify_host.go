@@ -66,7 +66,8 @@ func (n *notifier) take(m *Machine, v view, _ *Output) {
 
 // rangesOf asks for an alert's message, and then for its newest text.
 func rangesOf(alert *chat.Alert) []row.Range {
-	return append([]row.Range{chat.MessageAt(alert.Message)}, chat.RevisionRanges(alert.Conversation, alert.Seq, alert.Seq)...)
+	return append([]row.Range{chat.MessageAt(alert.Message)},
+		chat.RevisionRanges(alert.Conversation, alert.Seq, alert.Seq)...)
 }
 
 // revisedMessage reads the rows of rangesOf.

@@ -31,7 +31,8 @@ func (p *pushServices) do(now time.Duration, out *replica.Output) (answers []rep
 		}
 	}
 	if out.Clock != nil {
-		answers = append(answers, replica.ClockRead{Date: now.Milliseconds(), Offsets: []replica.ZoneOffset{{Zone: "Europe/Berlin", Minutes: 60}}})
+		answers = append(answers, replica.ClockRead{Date: now.Milliseconds(),
+			Offsets: []replica.ZoneOffset{{Zone: "Europe/Berlin", Minutes: 60}}})
 	}
 	return answers
 }
@@ -43,7 +44,8 @@ func always(outcome replica.NotificationOutcome) func(replica.Notification) repl
 var spareKey = replica.SpareKey{Key: chat.PushKey{Private: "private", Public: "public"}}
 
 func subscription(endpoint string) chat.Subscribe {
-	return chat.Subscribe{Endpoint: endpoint, PublicKey: strings.Repeat("k", 65), Auth: strings.Repeat("a", 16), ServerKey: "public", Page: "https://chat.test"}
+	return chat.Subscribe{Endpoint: endpoint, PublicKey: strings.Repeat("k", 65), Auth: strings.Repeat("a", 16),
+		ServerKey: "public", Page: "https://chat.test"}
 }
 
 // notified is a trio with the people u0, u1 and so on. u1 has subscribed.
@@ -61,7 +63,8 @@ func newNotified(t *testing.T, people int, alter ...func(*replica.Config)) *noti
 		c.step(i, spareKey)
 	}
 	c.crowd = c.signup(people)
-	c.step(c.leader, replica.Calls{List: []replica.Call{{Conn: 1, ID: 1000, Query: replica.Require{Level: chat.NewestLevel}}}})
+	c.step(c.leader,
+		replica.Calls{List: []replica.Call{{Conn: 1, ID: 1000, Query: replica.Require{Level: chat.NewestLevel}}}})
 	c.pass(time.Second)
 	c.do(1, chat.AskPushKey{})
 	c.do(1, subscription("https://web.push.apple.com/u1"))
@@ -154,7 +157,8 @@ func TestOutageEndsWithOneSummary(t *testing.T) {
 	c.sends(15*time.Second, "u0: a", "u0: a", "u0: a")
 	c.do(0, chat.Edit{In: chat.Where{Name: "u1"}, Seq: 1, Body: "b"})
 	c.sends(5*time.Second, "u0: b")
-	if s := c.machines[c.leader].Status().WebPush.Services; len(s) != 1 || s[0].Name != "Apple" || s[0].Failed != 4 || s[0].Failure != "it said so" {
+	if s := c.machines[c.leader].Status().WebPush.Services; len(s) != 1 || s[0].Name != "Apple" || s[0].Failed != 4 ||
+		s[0].Failure != "it said so" {
 		t.Errorf("status: %+v", s)
 	}
 	for i := range 4 {

@@ -27,16 +27,20 @@ func (p *Push) level() uint8 {
 	return p.Event.Kind.Level()
 }
 
-// forClient decides what a client that knows a level gets for an event. It always gets something under the event's number,
-// because it takes a missing number for a gap. Clients of versions 0.1 and 0.2 also end their stream at an unknown kind.
+// forClient decides what a client that knows a level gets for an event. It always gets something under the event's
+// number, because it takes a missing number for a gap. Clients of versions 0.1 and 0.2 also end their stream at an
+// unknown kind.
 func (m *Machine) forClient(p Push, knows uint8) Push {
-	if knows == chat.Rooms && p.Message != nil { // its watch of a room compares names, and would fall silent without a word
+	// its watch of a room compares names, and would fall silent without a word
+	if knows == chat.Rooms && p.Message != nil {
 		p.Room = cmp.Or(p.Message.RenamedFrom(), p.Room)
 	}
-	if e := &p.Event; knows < chat.Teams && p.namesDirectMessages() { // it fetches them by number, and stops for good at a missing one
+	// it fetches them by number, and stops for good at a missing one
+	if e := &p.Event; knows < chat.Teams && p.namesDirectMessages() {
 		first := m.chat.ErasedThrough(e.Conversation) + 1
 		if first > e.To {
-			return m.asDirectMessage(p, fmt.Sprintf("messages %d to %d of a direct conversation are erased", e.From, e.To))
+			return m.asDirectMessage(p,
+				fmt.Sprintf("messages %d to %d of a direct conversation are erased", e.From, e.To))
 		}
 		e.From = max(e.From, first)
 	}
@@ -70,7 +74,8 @@ func (m *Machine) asDirectMessage(p Push, words string) Push {
 	}
 	old := Push{
 		Event: chat.Event{Account: e.Account, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},
-		Pos:   p.Pos, Check: p.Check, Message: &msg, Members: [2]chat.UID{from, e.Account}, Names: [2]string{name, m.chat.ShownName(e.Account)},
+		Pos:   p.Pos, Check: p.Check, Message: &msg, Members: [2]chat.UID{from, e.Account},
+		Names: [2]string{name, m.chat.ShownName(e.Account)},
 	}
 	if from > e.Account {
 		slices.Reverse(old.Members[:])

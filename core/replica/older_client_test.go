@@ -8,7 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// A released client fetches the messages that an event names, and stops for good if one is missing. So it is never told of erased ones.
+// A released client fetches the messages that an event names, and stops for good if one is missing. So it is never told
+// of erased ones.
 func TestOlderClientIsNotSentAfterErasedMessages(t *testing.T) {
 	for _, young := range []bool{true, false} {
 		a, ada, bob, cat := withAdmin(t)
@@ -25,7 +26,8 @@ func TestOlderClientIsNotSentAfterErasedMessages(t *testing.T) {
 		switch p := a.pushes[len(a.pushes)-1]; {
 		case young && (p.Event.Kind != chat.UndeliverableEvent || p.Event.From != 3 || p.Event.To != 3):
 			t.Errorf("got %+v, want only message 3 as undeliverable", p.Event)
-		case !young && (p.Event.Kind != chat.MessageEvent || p.Message.Body != "messages 1 to 2 of a direct conversation are erased"):
+		case !young && (p.Event.Kind != chat.MessageEvent ||
+			p.Message.Body != "messages 1 to 2 of a direct conversation are erased"):
 			t.Errorf("got %+v with %+v, want words", p.Event, p.Message)
 		}
 	}

@@ -27,7 +27,8 @@ import (
 // An operator who retries after Unknown gets a new number, so these commands must be harmless when they are executed
 // twice in a row (see chat.OperatorMay).
 
-// Operate has the cluster decide a command of an operator: see chat.OperatorMay. Only the shell asks it, never a client.
+// Operate has the cluster decide a command of an operator: see chat.OperatorMay. Only the shell asks it,
+// never a client.
 type Operate struct{ Command chat.Command }
 
 func (Operate) fromShell()                           {}
@@ -48,8 +49,8 @@ const (
 	forwardEvery  = 250 * time.Millisecond
 	operateWithin = 3 * time.Second
 
-	// maxOperatorEntries bounds a leader's entries of operators that are not applied. Most of them are copies with one number, so
-	// without a bound a slow log would get more copies, and become slower still.
+	// maxOperatorEntries bounds a leader's entries of operators that are not applied. Most of them are copies with one
+	// number, so without a bound a slow log would get more copies, and become slower still.
 	maxOperatorEntries = 32
 )
 
@@ -71,11 +72,13 @@ func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 	case m.reserveIsSpent() && !chat.InfoOf(cmd).Background:
 		m.refuseFor(c, NoSpace, spaceAfter, out)
 	default:
-		m.operations = append(m.operations, operation{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardWait(), overtime{}})
+		m.operations = append(m.operations,
+			operation{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardWait(), overtime{}})
 	}
 }
 
-// forwardOperations gives up the commands that cannot be answered here, and sends the next one that is due to the leader.
+// forwardOperations gives up the commands that cannot be answered here, and sends the next one that is
+// due to the leader.
 func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 	if len(m.operations) == 0 {
 		return
@@ -87,7 +90,8 @@ func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
 		over := now >= o.until || m.isOutOfService() || o.command.Seq <= m.chat.OperatorSeq()
 		if over {
-			m.deliver(Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, out)
+			m.deliver(Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.Unknown, Code: string(Unavailable),
+				Pos: m.pos(m.applied)}, out)
 		}
 		return over
 	})
@@ -138,7 +142,8 @@ func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
 		if o.command.Seq != cmd.Seq {
 			return false
 		}
-		r := Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied)}
+		r := Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.NotApplied, Code: string(Busy),
+			Pos: m.pos(m.applied)}
 		if bytes.Equal(chat.EncodeCommand(o.command.Command), chat.EncodeCommand(cmd.Command)) {
 			r.setResult(m.outcome.Result)
 		}

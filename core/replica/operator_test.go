@@ -34,22 +34,29 @@ func TestOperatorsAtOnce(t *testing.T) {
 		t.Fatalf("replies %+v, want one applied and one not", replies)
 	}
 	for _, r := range replies {
-		if me := c.machines[follower].Chat().Whoami(chat.DeviceID(people.calls[r.ID].Device)); me.Admin != (r.Class == session.Applied) {
+		if me := c.machines[follower].Chat().Whoami(
+			chat.DeviceID(people.calls[r.ID].Device),
+		); me.Admin != (r.Class == session.Applied) {
 			t.Errorf("%+v after the answer %+v", me, r)
 		}
 	}
 }
 
-// A level cannot be taken back, so nobody without a session raises it: not by a command that needs it, and not by an invite.
+// A level cannot be taken back, so nobody without a session raises it: not by a command that needs it,
+// and not by an invite.
 func TestStrangersRaiseNoLevel(t *testing.T) {
 	a := start(t, nil)
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	p := device(3)
-	if r := a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Command: chat.Suspend{Name: "ada"}}); r.Code != string(session.NoSession) {
+	if r := a.call(
+		replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Command: chat.Suspend{Name: "ada"}},
+	); r.Code != string(session.NoSession) {
 		t.Errorf("suspend: %q", r.Code)
 	}
 	signup := chat.Signup{Name: "cat", Token: chat.Token(p.tok)}
-	if r := a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Command: signup, Invite: chat.InviteHash{1}}); r.Code != "" {
+	if r := a.call(
+		replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Command: signup, Invite: chat.InviteHash{1}},
+	); r.Code != "" {
 		t.Errorf("signup: %q, want the code ignored", r.Code)
 	}
 	a.wait(2 * time.Second)
@@ -58,8 +65,8 @@ func TestStrangersRaiseNoLevel(t *testing.T) {
 	}
 }
 
-// Servers send an operator's command again until it is applied. A leader whose log moves slowly does not fill it with these copies,
-// and takes commands again when it has caught up.
+// Servers send an operator's command again until it is applied. A leader whose log moves slowly does not fill it with
+// these copies, and takes commands again when it has caught up.
 func TestCopiesOfOperatorCommandsAreLimited(t *testing.T) {
 	c := newTrio(t, 0)
 	leader := c.signup(1).leader
@@ -71,7 +78,9 @@ func TestCopiesOfOperatorCommandsAreLimited(t *testing.T) {
 	m := c.machines[leader]
 	forward := func(seq uint64) {
 		cmd := chat.ByOperator{Seq: seq, Command: chat.SetRole{Name: "u0", Admin: true}}
-		c.step(leader, replica.Peer{Message: &replica.PeerMessage{From: raft.ID((leader+1)%3 + 1), To: raft.ID(leader + 1), Operator: &cmd}})
+		c.step(leader, replica.Peer{
+			Message: &replica.PeerMessage{From: raft.ID((leader+1)%3 + 1), To: raft.ID(leader + 1), Operator: &cmd},
+		})
 	}
 	c.loses = func(*replica.PeerMessage) bool { return true }
 	for range 100 {

@@ -23,8 +23,8 @@ import (
 // longestOvertime covers a commit behind several saves of five seconds each.
 const longestOvertime = 30 * time.Second
 
-// overtime extends the wait for a command that was forwarded to the leader. When the usual timeout expires, the command is
-// probably in the log, so the replica waits until it has applied the entries that it has at that moment.
+// overtime extends the wait for a command that was forwarded to the leader. When the usual timeout expires, the command
+// is probably in the log, so the replica waits until it has applied the entries that it has at that moment.
 type overtime struct {
 	last raft.Index // of those entries; 0: the usual timeout has not expired
 }
@@ -42,7 +42,8 @@ func (o *overtime) deadline(m *Machine, until time.Duration) time.Duration {
 	return until
 }
 
-// forwardWait is the timeout of a forwarded command, before any overtime. The command takes the same path as a read index.
+// forwardWait is the timeout of a forwarded command, before any overtime. The command takes the same path
+// as a read index.
 func (m *Machine) forwardWait() time.Duration { return max(operateWithin, m.raft.ReadWait()) }
 
 // readUntil is when a read is given up. The notifier's read starts a lease, which must not grow, so that read
@@ -71,8 +72,8 @@ func (m *Machine) changeUntil() time.Duration {
 	return m.readUntil(&pendingRead{until: m.changes.asked[0].until})
 }
 
-// isProposed reports whether this leader's log has an unapplied operator command with the number seq. More copies would have no
-// effect, and on slow disks they would reach maxOperatorEntries and block the next command.
+// isProposed reports whether this leader's log has an unapplied operator command with the number seq. More copies would
+// have no effect, and on slow disks they would reach maxOperatorEntries and block the next command.
 func (m *Machine) isProposed(seq uint64) bool {
 	return m.cfg.Raft.Adaptive && len(m.operatorEntries) > 0 && m.operatorSeq == seq
 }

@@ -11,8 +11,8 @@ import (
 	"parley/core/row"
 )
 
-// counting is how far the leader is with counting a caller's own messages for a chat.MarkRead. It reads a piece at a time, in
-// two steps: where the messages are, then the messages. Nothing that it counts ever changes.
+// counting is how far the leader is with counting a caller's own messages for a chat.MarkRead. It reads a piece at a
+// time, in two steps: where the messages are, then the messages. Nothing that it counts ever changes.
 type counting struct {
 	chat.OwnCount
 	author chat.UID

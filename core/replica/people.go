@@ -7,8 +7,8 @@ import (
 	"parley/core/chat"
 )
 
-// ListPeople asks for a page of the directory, by name from behind After. If Only is set, it asks for these names, with commas
-// between them. Names that the account sees no bearer of are left out.
+// ListPeople asks for a page of the directory, by name from behind After. If Only is set, it asks for these names, with
+// commas between them. Names that the account sees no bearer of are left out.
 type ListPeople struct {
 	After string
 	Only  string

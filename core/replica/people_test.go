@@ -32,7 +32,8 @@ func (a *alone) search(p *person, q replica.Search) (r replica.Reply, asked repl
 	return a.replies[len(a.replies)-1], asked
 }
 
-// aimed gives a command or a query with a name in each of its texts, an id in each of its ids, and this number in the others.
+// aimed gives a command or a query with a name in each of its texts, an id in each of its ids, and this
+// number in the others.
 func aimed(zero any, name string, id, number uint64) any {
 	v := reflect.New(reflect.TypeOf(zero)).Elem()
 	var fill func(v reflect.Value)
@@ -59,22 +60,27 @@ func aimed(zero any, name string, id, number uint64) any {
 	return v.Interface()
 }
 
-// For a guest, other rooms and the people in them do not exist. Each command and query that names one is answered as if it named
-// nothing, and no list or search shows one.
+// For a guest, other rooms and the people in them do not exist. Each command and query that names one is answered as if
+// it named nothing, and no list or search shows one.
 func TestGuestSeesOnlyItsRooms(t *testing.T) {
 	a, people := inTeam(t, "ada", "secret")
 	ada := people[0]
 	secret := people[1]
 	gil := device(9)
-	a.call(replica.Call{Query: replica.Operate{Command: chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: int64(time.Hour), Guest: true}}})
+	a.call(replica.Call{Query: replica.Operate{
+		Command: chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: int64(time.Hour), Guest: true},
+	}})
 	signup := gil.command(chat.Signup{Name: "gil", Token: chat.Token(gil.tok)})
 	signup.Invite = chat.InviteHash{1}
 	a.step(replica.Calls{List: []replica.Call{signup}})
 	a.watch(9, gil)
-	own := a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops}, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "gil"}, toOps("welcome")).Conversation
+	own := a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "gil"}, toOps("welcome")).Conversation
 	hidden := chat.Where{Name: "#secret"}
-	room := a.apply(secret, chat.SetProfile{Parts: chat.ProfileTitle, Title: "secret"}, chat.Send{To: chat.General, Body: "secret @gil @channel"},
-		chat.ChangeRoom{Op: chat.CreateRoom, Room: hidden}, chat.Pin{In: hidden, Seq: 1}, replyTo("#secret", 1, "secret @gil")).Conversation
+	room := a.apply(secret, chat.SetProfile{Parts: chat.ProfileTitle, Title: "secret"},
+		chat.Send{To: chat.General, Body: "secret @gil @channel"},
+		chat.ChangeRoom{Op: chat.CreateRoom, Room: hidden}, chat.Pin{In: hidden, Seq: 1},
+		replyTo("#secret", 1, "secret @gil")).Conversation
 	direct := a.apply(secret, chat.Send{To: "ada", Body: "secret"})
 	a.ask(secret, replica.Typing{In: hidden})
 
@@ -105,12 +111,14 @@ func TestGuestSeesOnlyItsRooms(t *testing.T) {
 	}
 	var all []any
 	for _, cmd := range chat.Commands() {
-		if info := chat.InfoOf(cmd); info.From.Any(chat.FromClients) && !info.FirstContact && !slices.Contains([]string{"logout", "deleteaccount", "setprofile"}, info.Name) {
+		if info := chat.InfoOf(cmd); info.From.Any(chat.FromClients) && !info.FirstContact &&
+			!slices.Contains([]string{"logout", "deleteaccount", "setprofile"}, info.Name) {
 			all = append(all, cmd)
 		}
 	}
 	for _, q := range replica.Queries() {
-		if !slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "SurveyFiles", "PreviewForOperator", "Post",
+		if !slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "SurveyFiles",
+			"PreviewForOperator", "Post",
 			"ImportMessages", "FindAttachments"}, reflect.TypeOf(q).Name()) { // only the shell asks these
 			all = append(all, q)
 		}
@@ -135,30 +143,37 @@ func TestGuestSeesOnlyItsRooms(t *testing.T) {
 	}
 	gilUID := a.ask(gil, replica.Whoami{}).Identity.UID
 	for _, pair := range [][2]any{
-		{replica.History{Members: [2]chat.UID{direct.Members[1], gilUID}}, replica.History{Members: [2]chat.UID{1, gilUID}}},
+		{replica.History{Members: [2]chat.UID{direct.Members[1], gilUID}},
+			replica.History{Members: [2]chat.UID{1, gilUID}}},
 		{replica.Search{From: "secret"}, replica.Search{From: "nobody"}},
 		{replica.Search{In: "#secret"}, replica.Search{In: "#nothing"}},
 		{replica.ListPeople{Only: "ada,secret"}, replica.ListPeople{Only: "ada"}},
-		{chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "secret"}, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "nobody"}},
-		{chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "secret"}, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "nobody"}},
+		{chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "secret"},
+			chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "nobody"}},
+		{chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "secret"},
+			chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "nobody"}},
 	} {
 		want(t, fmt.Sprintf("%T%+[1]v", pair[0]), text(answer(pair[0])), text(answer(pair[1])))
 	}
 
 	shown := text(a.pushes)
-	for _, q := range []any{replica.List{}, replica.ListPeople{}, replica.ListRooms{}, replica.ListConversations{Groups: true}, replica.ListMembers{Room: ops},
-		replica.ListMessages{Kind: replica.Mentions}, replica.ListMessages{Kind: replica.FollowedThreads}, replica.Search{Words: "x", Limit: 100}} {
+	for _, q := range []any{replica.List{}, replica.ListPeople{}, replica.ListRooms{},
+		replica.ListConversations{Groups: true}, replica.ListMembers{Room: ops},
+		replica.ListMessages{Kind: replica.Mentions}, replica.ListMessages{Kind: replica.FollowedThreads},
+		replica.Search{Words: "x", Limit: 100}} {
 		shown += text(answer(q))
 	}
-	want(t, "the guest is shown something secret, or #general", strings.Contains(shown, "secret") || strings.Contains(shown, chat.General), false)
+	want(t, "the guest is shown something secret, or #general",
+		strings.Contains(shown, "secret") || strings.Contains(shown, chat.General), false)
 	want(t, "names", fmt.Sprint(a.ask(gil, replica.List{}).Page.Names), "[ada gil]")
 	_, asked := a.search(gil, replica.Search{Words: "x"})
-	want(t, "where the index looks", fmt.Sprint(asked.Account, asked.Spans), fmt.Sprint(0, []chat.Span{{Conversation: own, First: 1}}))
+	want(t, "where the index looks",
+		fmt.Sprint(asked.Account, asked.Spans), fmt.Sprint(0, []chat.Span{{Conversation: own, First: 1}}))
 	a.wantBodies(a.ask(gil, replica.History{With: "#ops", After: 1}).Thread.Messages, "welcome")
 }
 
-// Any server takes a Typing, and members on all servers hear of it at once. No log grows, and no queue. Outsiders, the typist and
-// who blocks the typist hear nothing.
+// Any server takes a Typing, and members on all servers hear of it at once. No log grows, and no queue. Outsiders, the
+// typist and who blocks the typist hear nothing.
 func TestTypingEntersNoLog(t *testing.T) {
 	c := newTeam(t, "ada", "bob", "cy", "eve")
 	ada := c.people[0]
@@ -179,7 +194,8 @@ func TestTypingEntersNoLog(t *testing.T) {
 		want(t, "answer", c.call(follower, p.query(q))[0].Code, "")
 		for at, pushes := range c.pushes {
 			for _, push := range pushes {
-				list = append(list, fmt.Sprintf("n%d/%d: %s in %d", at+1, push.Conn, push.Typist.Name, push.Typist.Root))
+				list = append(list,
+					fmt.Sprintf("n%d/%d: %s in %d", at+1, push.Conn, push.Typist.Name, push.Typist.Root))
 			}
 		}
 		return list
@@ -198,9 +214,11 @@ func TestTypingEntersNoLog(t *testing.T) {
 // The directory comes in pages, or for the names that are asked for.
 func TestDirectory(t *testing.T) {
 	a, people := inTeam(t, "cy", "Bob", "ada")
-	a.apply(people[1], chat.SetProfile{Parts: chat.ProfileName | chat.ProfileStatus, DisplayName: "Bób", Title: "not set", Status: "away"})
+	a.apply(people[1], chat.SetProfile{Parts: chat.ProfileName | chat.ProfileStatus, DisplayName: "Bób",
+		Title: "not set", Status: "away"})
 	for q, page := range map[replica.ListPeople]string{
-		{Limit: 2}: "ada// Bob/Bób/away true", {After: "BOB", Limit: 1}: "cy// false", {Only: "cy,nobody,bob"}: "cy// Bob/Bób/away false",
+		{Limit: 2}: "ada// Bob/Bób/away true", {After: "BOB", Limit: 1}: "cy// false",
+		{Only: "cy,nobody,bob"}: "cy// Bob/Bób/away false",
 	} {
 		got := ""
 		r := a.ask(people[0], q).People

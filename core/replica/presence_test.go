@@ -36,7 +36,9 @@ func TestWhatWasReadLeavesTheQueue(t *testing.T) {
 			}
 			at := (people.leader + c.follow) % 3
 			reader := people.calls[1].Device
-			queued := func() uint64 { return cluster.machines[people.leader].Chat().Whoami(chat.DeviceID(reader)).Queued }
+			queued := func() uint64 {
+				return cluster.machines[people.leader].Chat().Whoami(chat.DeviceID(reader)).Queued
+			}
 			for range 100 { // until the followers have applied it
 				cluster.pass(10 * time.Millisecond)
 			}

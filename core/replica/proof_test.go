@@ -34,14 +34,17 @@ func (p *identityProvider) do(out *replica.Output) (answers []replica.Input) {
 // setProvider admits the group "chat", and has the provider vouch for cy. Accounts are refreshed every ten seconds.
 func (a *alone) setProvider(epoch uint64) (admin *person) {
 	admin = administrator(a)
-	a.operator(chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "parley", Groups: []string{"chat"}, RefreshSec: 10, Epoch: epoch}})
-	a.provider.answer.Claims = chat.Claims{Subject: "cy", Username: "cy", Groups: []string{"all", "chat"}, RefreshToken: "first"}
+	a.operator(chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "parley",
+		Groups: []string{"chat"}, RefreshSec: 10, Epoch: epoch}})
+	a.provider.answer.Claims = chat.Claims{Subject: "cy", Username: "cy", Groups: []string{"all", "chat"},
+		RefreshToken: "first"}
 	return admin
 }
 
 func signInCall(n byte, way chat.Way) replica.Call {
 	p := device(n)
-	return replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Way: way, Origin: "here", Command: chat.SignIn{Token: chat.Token(p.tok)}}
+	return replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Way: way, Origin: "here",
+		Command: chat.SignIn{Token: chat.Token(p.tok)}}
 }
 
 // signInAfter is a company sign-in that the shell answers with proof.
@@ -85,7 +88,8 @@ func TestNamedWaySkipsNoPassword(t *testing.T) {
 	}
 }
 
-// An outage ends nothing and warns. The leader then goes on with the rotated token, and the provider's refusal ends the device.
+// An outage ends nothing and warns. The leader then goes on with the rotated token, and the provider's
+// refusal ends the device.
 func TestRefreshThroughAnOutage(t *testing.T) {
 	a := start(t, withPasswords)
 	a.setProvider(1)
@@ -111,7 +115,8 @@ func TestRefreshThroughAnOutage(t *testing.T) {
 	}
 }
 
-// A restored cluster refreshes nothing until it is confirmed. Then it asks for a few accounts at a time, and failures hold up no others.
+// A restored cluster refreshes nothing until it is confirmed. Then it asks for a few accounts at a time, and failures
+// hold up no others.
 func TestRefreshWaitsForConfirmRestore(t *testing.T) {
 	a := start(t, withPasswords)
 	a.setProvider(7)
@@ -179,7 +184,9 @@ func TestLeaderChecksResetLinks(t *testing.T) {
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	a.call(replica.Call{Query: replica.Require{Level: chat.Upkeep}})
 	a.wait(2 * time.Second)
-	a.operator(chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "p", Groups: []string{"chat"}}})
+	a.operator(chat.SetProvider{
+		Provider: chat.Provider{Issuer: "https://id.example", ClientID: "p", Groups: []string{"chat"}},
+	})
 	a.operator(chat.CreateReset{Name: "ada", Hash: code, LifeNs: int64(time.Hour)})
 	signIn := func(n byte, group string) replica.Reply {
 		a.provider.answer.Claims = chat.Claims{Subject: group, Groups: []string{group}}

@@ -36,7 +36,8 @@ var queries = []Query{
 // Queries gives the zero value of each type of query.
 func Queries() []Query { return slices.Clone(queries) }
 
-// shellQuery is one that only the shell asks. It needs no device unless it is forPerson, and it may raise the level that it needs: see lacks.
+// shellQuery is one that only the shell asks. It needs no device unless it is forPerson, and it may raise the level
+// that it needs: see lacks.
 type shellQuery interface {
 	Query
 	fromShell()

@@ -22,7 +22,8 @@ func TestMarksOfAllRoomsDoNotWait(t *testing.T) {
 	for i := range rooms - 2 { // beside #general and #ops
 		in := chat.Where{Name: fmt.Sprint("#", i)}
 		a.wait(400 * time.Millisecond)
-		a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: in}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: "bob"})
+		a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: in},
+			chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: "bob"})
 	}
 	for _, passes := range []int{4 * (rooms + 20), 20} {
 		for range passes {
@@ -62,7 +63,8 @@ func TestLoginsOfOneAccountAreLimited(t *testing.T) {
 	a.want(a.firstLogins(1, "ada", "address 3"), session.Applied, "")
 }
 
-// One address that is refused again and again cannot take all the room for tombstones, without which nobody could log in.
+// One address that is refused again and again cannot take all the room for tombstones, without which
+// nobody could log in.
 func TestRefusedLoginsLeaveRoom(t *testing.T) {
 	a := start(t, func(s *chat.Settings) { s.SendPerSec = 5 })
 	newest(a)

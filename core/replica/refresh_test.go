@@ -43,7 +43,8 @@ func startCompany(t *testing.T, level uint8, size int, lifeSec uint64) *company 
 func (c *company) signIn(person, token int) {
 	name := fmt.Sprint("p", person)
 	text := fmt.Sprint(token)
-	c.provider.answer.Claims = chat.Claims{Subject: name, Username: name, Session: text, RefreshToken: text, TokenLifeSec: c.lifeSec}
+	c.provider.answer.Claims = chat.Claims{Subject: name, Username: name, Session: text, RefreshToken: text,
+		TokenLifeSec: c.lifeSec}
 	call := signInCall(byte(10+token), chat.ByProvider)
 	call.Origin = text
 	c.call(call)
@@ -185,7 +186,8 @@ func TestDoubtSurvivesChangesOfLeader(t *testing.T) {
 	changeLeaders := func(times int) {
 		for range times {
 			c.run(renewEvery / 2)
-			c.operator(chat.Set{Name: "contact", Value: c.now.String()}) // only entries carry the time to the next leader
+			// only entries carry the time to the next leader
+			c.operator(chat.Set{Name: "contact", Value: c.now.String()})
 			c.restart()
 		}
 	}
@@ -240,7 +242,8 @@ func TestOtherSessionIsAWitness(t *testing.T) {
 	}
 }
 
-// A provider that goes on rotating a leaver's token, and refuses only UserInfo, does not begin the doubt anew each time.
+// A provider that goes on rotating a leaver's token, and refuses only UserInfo, does not begin the doubt
+// anew each time.
 func TestRotationKeepsTheDoubt(t *testing.T) {
 	for _, level := range []uint8{chat.Upkeep, chat.Continuity} {
 		c := startCompany(t, level, 3, 0)

@@ -162,14 +162,17 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	status := m.raft.Status()
 	r.survey.Include(members)
 	r.survey.Exclude(m.raft.CommittedMembers())
-	if members.Quorum(func(id raft.ID) bool { return id == status.ID || (m.levels.of(id) != 0 && !m.answersSurveys(id)) }) {
+	if members.Quorum(func(id raft.ID) bool {
+		return id == status.ID || (m.levels.of(id) != 0 && !m.answersSurveys(id))
+	}) {
 		r.survey.Connected() // a majority may never send a report
 	}
 	if now >= r.roundAt {
 		r.roundAt = now + logsurvey.Interval
 		for _, id := range r.survey.Round(status.Last) {
 			if m.answersSurveys(id) {
-				out.Sends = append(out.Sends, PeerMessage{From: status.ID, To: id, Survey: &LogSurvey{ID: m.cfg.Raft.Seed}})
+				out.Sends = append(out.Sends,
+					PeerMessage{From: status.ID, To: id, Survey: &LogSurvey{ID: m.cfg.Raft.Seed}})
 			}
 		}
 	}

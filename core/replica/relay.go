@@ -106,7 +106,9 @@ func (r *Relay) updates() (list []chat.ConversationID) {
 
 // updating says that entries which are not applied yet may change any activity in a conversation: see evidence.go.
 func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
-	return slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool { return p.index > m.applied && slices.Contains(p.updates, id) })
+	return slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool {
+		return p.index > m.applied && slices.Contains(p.updates, id)
+	})
 }
 
 const (
@@ -152,7 +154,8 @@ func (rs *relays) tend(m *Machine, out *Output) {
 	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
 		over := m.now >= w.until || m.isOutOfService() || w.becameRepeat(m)
 		if over {
-			m.deliver(Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, out)
+			m.deliver(Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable),
+				Pos: m.pos(m.applied)}, out)
 		}
 		return over
 	})
@@ -206,8 +209,8 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	}
 }
 
-// toPropose gives the commands of a Relay that are not applied, if there is room for them. An import leaves half of what may wait for the
-// disk to the people who chat.
+// toPropose gives the commands of a Relay that are not applied, if there is room for them. An import leaves half of
+// what may wait for the disk to the people who chat.
 func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	if r.Post != nil {
 		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
@@ -248,7 +251,8 @@ func (rs *relays) answer(m *Machine, out *Output, decided func(*relayWaiter) (Re
 // deposed forgets what only a leader knows.
 func (rs *relays) deposed() { rs.proposed = nil }
 
-// installed gives up those that wait: a snapshot may hold their entries, which are then never applied here. Their callers repeat them.
+// installed gives up those that wait: a snapshot may hold their entries, which are then never applied here. Their
+// callers repeat them.
 func (rs *relays) installed(now time.Duration) {
 	for i := range rs.waiting {
 		rs.waiting[i].until = now

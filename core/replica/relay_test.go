@@ -40,7 +40,8 @@ func (c *trio) shellAsks(at int, q replica.Query) replica.Reply {
 	return c.replies[0]
 }
 
-// A post gets through although its first copy is lost. Repeated at another replica, it is answered with the position of the first.
+// A post gets through although its first copy is lost. Repeated at another replica, it is answered with
+// the position of the first.
 func TestPostIsRelayedOnce(t *testing.T) {
 	c, leader := relaying(t)
 	c.shellAsks(leader, replica.Operate{Command: chat.CreateBot{Name: "ci", Hash: hookHash}})
@@ -68,7 +69,8 @@ func TestPostIsRelayedOnce(t *testing.T) {
 // A leader that has lost a batch with its term takes it again when it leads once more.
 func TestImportBatchAfterALostTerm(t *testing.T) {
 	c, leader := relaying(t)
-	id := c.shellAsks(leader, replica.Operate{Command: chat.BeginImport{Source: "C1", Name: "#ops"}}).Result.Conversation
+	id := c.shellAsks(leader,
+		replica.Operate{Command: chat.BeginImport{Source: "C1", Name: "#ops"}}).Result.Conversation
 	var batch replica.ImportMessages
 	for seq := range uint64(100) {
 		batch.List = append(batch.List, chat.ImportMessage{Conversation: id, Seq: seq + 1, Body: "hi"})

@@ -5,8 +5,8 @@ import (
 	"parley/core/session"
 )
 
-// admitReset counts a wrong code as a guess. Only the log refuses it: after a refusal at the door, a client with an earlier attempt
-// in doubt could never learn the outcome.
+// admitReset counts a wrong code as a guess. Only the log refuses it: after a refusal at the door, a client with an
+// earlier attempt in doubt could never learn the outcome.
 func (m *Machine) admitReset(w *waiting, c chat.UseReset, out *Output) {
 	m.countGuess(w, !m.chat.HasReset(c.Name, w.call.Invite, m.clusterNow(m.now)), out)
 	m.passwordPassed(*w, out)

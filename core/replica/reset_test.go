@@ -22,11 +22,13 @@ func withPasswords(s *chat.Settings) {
 	s.MultiLogin = true
 }
 
-// Wrong codes are refused by the log, and soon have to wait. Wrong passwords do not hold up a link, and its answer can be had again.
+// Wrong codes are refused by the log, and soon have to wait. Wrong passwords do not hold up a link, and its answer can
+// be had again.
 func TestResetLinkAtTheDoor(t *testing.T) {
 	a := start(t, withPasswords)
 	code := chat.InviteHash{1}
-	a.want(a.do(administrator(a), chat.CreateReset{Name: "bob", Hash: code, LifeNs: int64(time.Hour)}), session.Applied, "")
+	a.want(a.do(administrator(a), chat.CreateReset{Name: "bob", Hash: code, LifeNs: int64(time.Hour)}),
+		session.Applied, "")
 	for n := range byte(10) {
 		a.want(a.useReset(10+n, "elsewhere", chat.InviteHash{2}), session.Rejected, "E_NO_SUCH_RESET")
 	}
@@ -34,7 +36,8 @@ func TestResetLinkAtTheDoor(t *testing.T) {
 	a.wrong = true
 	for range 11 {
 		p := device(4)
-		a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "home", Command: chat.Login{Name: "bob", Token: chat.Token(p.tok)}})
+		a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "home",
+			Command: chat.Login{Name: "bob", Token: chat.Token(p.tok)}})
 	}
 	first := a.useReset(5, "home", code)
 	a.want(first, session.Applied, "")
@@ -82,12 +85,15 @@ func TestListsAreForAdministrators(t *testing.T) {
 	a := start(t, withPasswords)
 	bob := device(2)
 	ada := administrator(a)
-	for _, q := range []replica.Query{replica.ListDevices{Name: "ada"}, replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListSettings{}} {
+	for _, q := range []replica.Query{
+		replica.ListDevices{Name: "ada"}, replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListSettings{},
+	} {
 		a.want(a.ask(ada, q), session.Applied, "")
 		a.want(a.ask(bob, q), session.Rejected, "E_NOT_ADMIN")
 	}
 	a.want(a.ask(bob, replica.ListDevices{Name: "nobody"}), session.Rejected, "E_NOT_ADMIN")
-	if l := a.ask(bob, replica.ListDevices{}).Devices; l == nil || l.Name != "bob" || len(l.Devices) != 1 || !l.Devices[0].Current {
+	if l := a.ask(bob, replica.ListDevices{}).Devices; l == nil || l.Name != "bob" || len(l.Devices) != 1 ||
+		!l.Devices[0].Current {
 		t.Errorf("his own: %+v", l)
 	}
 }

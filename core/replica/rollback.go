@@ -28,7 +28,8 @@ import (
 // Detection is best effort: the checksums have 20 bits, and an anchor that is too old to verify is accepted. A device
 // can also lie, so a rejection changes no state and only notifies the operator.
 
-// A check has three parts, which together stay exact as a number in JavaScript. The last two serve when the entry is compacted.
+// A check has three parts, which together stay exact as a number in JavaScript. The last two serve when
+// the entry is compacted.
 type check struct {
 	entry   uint64 // from the entry's chain; 0: not known
 	stretch uint64 // the checksum of a stretch (core/chat/stretch.go); 0: not known
@@ -50,8 +51,8 @@ func unpackCheck(n uint64) check {
 // chainSum is never 0.
 func chainSum(chain raft.Chain) uint64 { return max(1, binary.BigEndian.Uint64(chain[:])&sumMask) }
 
-// checkAt gives the check of the log up to an applied entry, or 0. After a long time without messages it is 0, so that devices keep
-// the anchors that they have.
+// checkAt gives the check of the log up to an applied entry, or 0. After a long time without messages it is 0, so that
+// devices keep the anchors that they have.
 func (m *Machine) checkAt(i raft.Index) uint64 {
 	if i == 0 || i > m.applied || m.unfit() {
 		return 0
@@ -70,8 +71,8 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 	return c.pack()
 }
 
-// markAt gives what the log holds at an index. Calls are answered from a snapshot's state a moment before raft drops its log for that
-// snapshot. That log may end with entries that were never committed, so it says nothing then.
+// markAt gives what the log holds at an index. Calls are answered from a snapshot's state a moment before raft drops
+// its log for that snapshot. That log may end with entries that were never committed, so it says nothing then.
 func (m *Machine) markAt(i raft.Index) (raft.Mark, bool) {
 	if m.store.install != nil && !m.store.out {
 		return raft.Mark{}, false
@@ -119,8 +120,8 @@ func (m *Machine) ahead(a session.Anchor, pos Pos) bool {
 	return a.Index != 0 && max(raft.Index(a.Index), pos.Index) > m.applied
 }
 
-// lost tells whether a device has seen something that the cluster lacks. current says that a read index was granted after its
-// request came, and is applied.
+// lost tells whether a device has seen something that the cluster lacks. current says that a read index was granted
+// after its request came, and is applied.
 func (m *Machine) lost(a session.Anchor, pos Pos, current bool) bool {
 	return m.judge(a) == anchorLost || (current && m.ahead(a, pos))
 }
@@ -141,7 +142,8 @@ func (m *Machine) declineLost(in Attach, current bool, out *Output) bool {
 		return false
 	}
 	m.noteRollback(in.Device, in.Token, out)
-	out.Closings = append(out.Closings, Closing{Conn: in.Conn, Sub: in.Sub, Why: OtherHistory, Pos: m.pos(m.applied), WentBack: true})
+	out.Closings = append(out.Closings,
+		Closing{Conn: in.Conn, Sub: in.Sub, Why: OtherHistory, Pos: m.pos(m.applied), WentBack: true})
 	return true
 }
 
@@ -155,7 +157,8 @@ func (m *Machine) confirmAttach(now time.Duration, in Attach) {
 // attachConfirmed is called when the read index for a feed is applied.
 func (m *Machine) attachConfirmed(in Attach, out *Output) {
 	f := &m.feeds
-	if i := slices.IndexFunc(f.waiting, func(w attaching) bool { return w.in == in }); i >= 0 && m.declineLost(in, true, out) {
+	if i := slices.IndexFunc(f.waiting, func(w attaching) bool { return w.in == in }); i >= 0 &&
+		m.declineLost(in, true, out) {
 		f.waiting = slices.Delete(f.waiting, i, i+1)
 	}
 }

@@ -53,7 +53,8 @@ func (q ListRooms) level() uint8 {
 
 func (q ListRooms) answer(m *Machine, a asking) {
 	if q.Archived {
-		list, more := m.chat.ListArchivedRooms(a.uid, chat.ParseWhere(q.After).ID, clampPage(q.Limit, maxListing, maxListing))
+		list, more := m.chat.ListArchivedRooms(a.uid, chat.ParseWhere(q.After).ID,
+			clampPage(q.Limit, maxListing, maxListing))
 		m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
 		return
 	}
@@ -63,7 +64,8 @@ func (q ListRooms) answer(m *Machine, a asking) {
 
 func (q ListMembers) answer(m *Machine, a asking) {
 	room, members, code := m.chat.RoomMembers(a.uid, q.Room)
-	m.answerListing(a, Listing{Conversations: []chat.Summary{room}, Members: members, OldNames: m.chat.OldNames(room.ID)}, code)
+	m.answerListing(a, Listing{Conversations: []chat.Summary{room}, Members: members,
+		OldNames: m.chat.OldNames(room.ID)}, code)
 }
 
 func (m *Machine) answerListing(a asking, l Listing, code chat.Code) {

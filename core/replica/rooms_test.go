@@ -20,7 +20,8 @@ func inRoom(t *testing.T, alter func(*chat.Settings)) (a *alone, ada, bob *perso
 	ada = a.signup(1, "ada")
 	bob = a.signup(2, "bob")
 	a.call(replica.Call{Query: replica.Require{Level: chat.Rooms}})
-	a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true}, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"})
+	a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"})
 	return a, ada, bob
 }
 
@@ -69,14 +70,19 @@ func toOps(body string) chat.Send { return chat.Send{To: "#ops", Body: body} }
 func TestPrivateRoomShowsOnlyTheMembership(t *testing.T) {
 	a, ada, bob := inRoom(t, nil)
 	id := a.apply(ada, toOps("during")).Conversation
-	for _, q := range []replica.History{{With: "#OPS", Limit: 1}, {With: "#ops", Latest: true}, {Conversation: id, Before: 9}} {
+	for _, q := range []replica.History{
+		{With: "#OPS", Limit: 1}, {With: "#ops", Latest: true}, {Conversation: id, Before: 9},
+	} {
 		a.wantBodies(a.ask(bob, q).Thread.Messages, "during")
 	}
-	a.apply(ada, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, toOps("after"), chat.Edit{In: ops, Seq: 2, Body: "secret"})
-	for _, q := range []replica.Query{replica.History{With: "#ops"}, replica.ListMembers{Room: ops}, replica.ListConversations{Only: chat.Where{ID: id}}} {
+	a.apply(ada, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, toOps("after"),
+		chat.Edit{In: ops, Seq: 2, Body: "secret"})
+	for _, q := range []replica.Query{replica.History{With: "#ops"}, replica.ListMembers{Room: ops},
+		replica.ListConversations{Only: chat.Where{ID: id}}} {
 		a.want(a.ask(bob, q), session.Rejected, string(chat.NoSuchRoom))
 	}
-	if late := a.ask(bob, replica.History{Conversation: id}).Thread; late.Room != "" || late.Last != 0 || len(late.Messages) > 0 {
+	if late := a.ask(bob, replica.History{Conversation: id}).Thread; late.Room != "" || late.Last != 0 ||
+		len(late.Messages) > 0 {
 		t.Errorf("a late catch-up shows %+v", late)
 	}
 	a.apply(ada, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}, toOps("again"))
@@ -94,8 +100,12 @@ func TestEditKeepsItsPlaceAmongCommands(t *testing.T) {
 	a.wait(5 * time.Second)
 	a.held = new([]replica.Fetch)
 	a.replies = nil
-	for i, cmd := range []chat.Command{chat.Edit{In: ops, Seq: 2, Body: "zero"}, chat.Unsend{In: ops, Seq: 3}, toOps("last")} {
-		a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: uint64(i), Device: ada.dev, Token: ada.tok, DSeq: ada.next + uint64(i), Command: cmd}}})
+	for i, cmd := range []chat.Command{
+		chat.Edit{In: ops, Seq: 2, Body: "zero"}, chat.Unsend{In: ops, Seq: 3}, toOps("last"),
+	} {
+		a.step(replica.Calls{List: []replica.Call{
+			{Conn: 2, ID: uint64(i), Device: ada.dev, Token: ada.tok, DSeq: ada.next + uint64(i), Command: cmd},
+		}})
 	}
 	a.apply(bob, toOps("meanwhile"))
 	a.answerHeld()
@@ -113,7 +123,9 @@ func TestHistoryIsReadAgainAfterAnEdit(t *testing.T) {
 	a.wait(5 * time.Second)
 	held := new([]replica.Fetch)
 	a.held = held
-	a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: replica.History{With: "ada"}}}})
+	a.step(replica.Calls{
+		List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: replica.History{With: "ada"}}},
+	})
 	a.held = nil
 	a.apply(ada, chat.Send{To: "bob", Body: "second"}, chat.Edit{In: chat.Where{Name: "bob"}, Seq: 1, Body: "new"})
 	a.held = held
@@ -146,7 +158,8 @@ func TestOlderDevicesGetRoomsAsMessages(t *testing.T) {
 	a.step(replica.Attach{Conn: 9, Sub: 1, Device: bob.dev, Token: bob.tok})
 	a.apply(ada, toOps("hi"), chat.Send{To: "bob", Body: "direct"}, chat.Unsend{In: chat.Where{Name: "bob"}, Seq: 1})
 	const upgrade = " [upgrade parley to use rooms and edits]"
-	a.wantBodies(a.pushedMessages(), "you are a member now"+upgrade+"|ada: hi"+upgrade+"|direct|ada took back a message"+upgrade)
+	a.wantBodies(a.pushedMessages(),
+		"you are a member now"+upgrade+"|ada: hi"+upgrade+"|direct|ada took back a message"+upgrade)
 	for i, p := range a.pushes {
 		if p.Event.Kind != chat.MessageEvent || p.Event.N != uint64(i+1) {
 			t.Errorf("push %d: %+v", i+1, p.Event)
@@ -197,7 +210,9 @@ func TestRoomCommandsAreRateLimited(t *testing.T) {
 		s.SendPerSec = 1
 		s.SendBurst = 2
 	})
-	for _, cmd := range []chat.Command{toOps("x"), chat.Edit{In: ops}, chat.Unsend{In: ops}, chat.ChangeRoom{Op: chat.SetTopic, Room: ops}} {
+	for _, cmd := range []chat.Command{
+		toOps("x"), chat.Edit{In: ops}, chat.Unsend{In: ops}, chat.ChangeRoom{Op: chat.SetTopic, Room: ops},
+	} {
 		a.want(a.do(ada, cmd), session.NotApplied, string(replica.Rate))
 	}
 	for range 4 * (2 + 2) { // for the burst, and for her two rooms
@@ -219,8 +234,8 @@ func TestReadingRaisesNoLevel(t *testing.T) {
 	}
 }
 
-// To a device that knows no rooms, its account's messages and edits are its own: else a program that answers each message
-// would answer itself for ever.
+// To a device that knows no rooms, its account's messages and edits are its own: else a program that answers each
+// message would answer itself for ever.
 func TestOlderDevicesKnowTheirOwnMessages(t *testing.T) {
 	a, ada, bob := inRoom(t, nil)
 	a.step(replica.Attach{Conn: 9, Sub: 1, Device: bob.dev, Token: bob.tok})
@@ -277,9 +292,12 @@ func TestHistoryShowsNoEditFromAfterRemoval(t *testing.T) {
 		a.wait(5 * time.Second)
 		held := new([]replica.Fetch)
 		a.held = held
-		a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: replica.History{Conversation: id, Limit: 1}}}})
+		a.step(replica.Calls{List: []replica.Call{
+			{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: replica.History{Conversation: id, Limit: 1}},
+		}})
 		a.held = nil
-		a.apply(ada, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, chat.Edit{In: ops, Seq: 2, Body: "secret"},
+		a.apply(ada, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"},
+			chat.Edit{In: ops, Seq: 2, Body: "secret"},
 			chat.ChangeRoom{Op: then, Room: ops, User: "bob"})
 		a.held = held
 		a.replies = nil
@@ -294,7 +312,9 @@ func TestLostEditIsNoticed(t *testing.T) {
 	a.apply(ada, toOps("old"), chat.Edit{In: ops, Seq: 2, Body: "new"})
 	a.wait(5 * time.Second)
 	a.held = new([]replica.Fetch)
-	a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: replica.History{With: "#ops"}}}})
+	a.step(replica.Calls{
+		List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: replica.History{With: "#ops"}}},
+	})
 	out := replica.Output{Fetches: *a.held}
 	for a.held = nil; len(out.Fetches) > 0; {
 		in := a.perform(&replica.Output{Fetches: out.Fetches})[0].(replica.Fetched)

@@ -176,8 +176,9 @@ func (s *scheduler) fire(m *Machine, uid chat.UID, date int64, room *flightRoom)
 	}
 }
 
-// pace says whether an account may send its next scheduled message now. Those go at send-rate, so scheduling makes no flood
-// possible. They have a bucket of their own, so they and what the account writes meanwhile do not keep each other waiting.
+// pace says whether an account may send its next scheduled message now. Those go at send-rate, so scheduling makes no
+// flood possible. They have a bucket of their own, so they and what the account writes meanwhile do not keep each other
+// waiting.
 func (s *scheduler) pace(m *Machine, uid chat.UID, pause time.Duration) bool {
 	set := m.chat.Settings()
 	if set.SendPerSec == 0 {
@@ -257,7 +258,8 @@ type ScheduledStatus struct {
 func (s *scheduler) status(m *Machine) ScheduledStatus {
 	l := m.chat.Schedules()
 	t := l.Totals()
-	status := ScheduledStatus{Waiting: t.Waiting, Failed: t.Failed, Held: t.Held, Unconfirmed: l.AwaitsConfirmation(m.cfg.Fork)}
+	status := ScheduledStatus{Waiting: t.Waiting, Failed: t.Failed, Held: t.Held,
+		Unconfirmed: l.AwaitsConfirmation(m.cfg.Fork)}
 	if t.Waiting > 0 && m.leads() {
 		status.OverdueMs = max(m.date-l.FirstDue(), 0)
 	}

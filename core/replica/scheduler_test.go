@@ -42,7 +42,8 @@ func (c *scheduling) readClock(at int, q *replica.ClockQuery) replica.ClockRead 
 	c.reads++
 	read := replica.ClockRead{Date: c.date(c.ahead[at])}
 	if slices.Contains(q.Zones, "Summer") {
-		spans := []replica.ZoneSpan{{From: q.Around - replica.ZonesBeforeMs}, {From: newYear + 12*3600_000, Seconds: 3600}}
+		spans := []replica.ZoneSpan{{From: q.Around - replica.ZonesBeforeMs},
+			{From: newYear + 12*3600_000, Seconds: 3600}}
 		read.Offsets = []replica.ZoneOffset{{Zone: "Summer", Rules: &replica.ZoneRules{Spans: spans}}}
 	}
 	return read
@@ -72,7 +73,9 @@ func (c *scheduling) do(who int, cmd chat.Command) chat.Result {
 
 func (c *scheduling) sendIn(d time.Duration, who int, to string) chat.ScheduledID {
 	c.t.Helper()
-	return chat.ScheduledID(c.do(who, chat.Schedule{Kind: chat.ScheduledMessage, Due: c.date(d), To: to, Body: "hi"}).Seq)
+	return chat.ScheduledID(
+		c.do(who, chat.Schedule{Kind: chat.ScheduledMessage, Due: c.date(d), To: to, Body: "hi"}).Seq,
+	)
 }
 
 // wantMessages demands that the leader has so many messages in a conversation of u0.
@@ -149,7 +152,8 @@ func TestScheduledRepliesGetTheirEvidence(t *testing.T) {
 	c := newScheduling(t, 2)
 	c.do(0, chat.Send{To: "u1", Body: "root"})
 	c.pass(2 * time.Second) // so the root is read from the store
-	reply := chat.Schedule{Kind: chat.ScheduledMessage, Due: c.date(time.Second), To: "u1", ReplyTo: 1, Placement: chat.InThread}
+	reply := chat.Schedule{Kind: chat.ScheduledMessage, Due: c.date(time.Second), To: "u1", ReplyTo: 1,
+		Placement: chat.InThread}
 	var id uint64
 	for i := range 4 {
 		reply.Body = fmt.Sprint(i)
@@ -171,7 +175,8 @@ func TestScheduledRepliesGetTheirEvidence(t *testing.T) {
 	}
 }
 
-// The leader works out the next time in the reminder's zone, and makes up for an outage once. An unknown zone is refused.
+// The leader works out the next time in the reminder's zone, and makes up for an outage once. An unknown
+// zone is refused.
 func TestLeaderRepeatsInTheZone(t *testing.T) {
 	c := newScheduling(t, 1)
 	daily := chat.Schedule{Kind: chat.Reminder, Due: c.date(time.Second), Body: "tea"}
@@ -250,7 +255,8 @@ func TestBotSchedules(t *testing.T) {
 	c := newScheduling(t, 1)
 	hash := chat.InviteHash{7}
 	c.shellAsks(c.leader, replica.Operate{Command: chat.CreateBot{Name: "robo", Hash: hash}})
-	post := replica.Post{Hash: hash, Command: chat.Schedule{Kind: chat.ScheduledMessage, Due: c.date(time.Second), To: "u0", Body: "hi"}}
+	post := replica.Post{Hash: hash,
+		Command: chat.Schedule{Kind: chat.ScheduledMessage, Due: c.date(time.Second), To: "u0", Body: "hi"}}
 	ask := func(at int, call replica.Call) replica.Reply {
 		call.Conn = 99
 		call.Date = c.date(0)
@@ -259,7 +265,8 @@ func TestBotSchedules(t *testing.T) {
 	}
 	first := ask(c.other(1), replica.Call{Query: post})
 	again := ask(c.other(2), replica.Call{Query: post})
-	list := ask(c.other(1), replica.Call{Bot: true, Token: [32]byte(hash), Query: replica.ListScheduled{}}).Scheduled.List
+	list := ask(c.other(1),
+		replica.Call{Bot: true, Token: [32]byte(hash), Query: replica.ListScheduled{}}).Scheduled.List
 	if len(list) != 1 || first.Result.Seq != uint64(list[0].ID) || again.Result.Seq != first.Result.Seq {
 		t.Fatalf("the answers are %+v and %+v, and the list is %+v", first.Result, again.Result, list)
 	}

@@ -11,11 +11,11 @@ import (
 	"parley/core/session"
 )
 
-// A search has two steps. The shell's index names entries (Match, Matched); then their messages are fetched as for a History.
-// The index is not trusted: texts, authors, dates and rights come from the replicated state.
+// A search has two steps. The shell's index names entries (Match, Matched); then their messages are fetched as for a
+// History. The index is not trusted: texts, authors, dates and rights come from the replicated state.
 
-// Search asks for the messages that hold all of some words, among those that the device's account may read. Words may be empty
-// if In or a filter is set. A server never looks for filters in Words: client.ParseSearch does that.
+// Search asks for the messages that hold all of some words, among those that the device's account may read. Words may
+// be empty if In or a filter is set. A server never looks for filters in Words: client.ParseSearch does that.
 type Search struct {
 	Words  string // "two words" is a phrase, dep* a prefix
 	In     string // see chat.ParseWhere; empty: everywhere
@@ -33,12 +33,13 @@ type Search struct {
 	With      Traits // a message has all of these …
 	Without   Traits // … and none of these
 
-	// NotFrom and NotIn leave out authors and conversations. Each has up to 16 names as From and In take them, one on each line.
+	// NotFrom and NotIn leave out authors and conversations. Each has up to 16 names as From and In take
+	// them, one on each line.
 	NotFrom, NotIn string
 
-	// Aliases names what else may stand for a part of Words. Each line has that word, a space, and the part: with "nq Nora", Nora
-	// also finds @nq, which clients show as Nora Quist. It has at most 1,024 bytes, and the first 32 lines count.
-	// Servers up to version 0.5 ignore it.
+	// Aliases names what else may stand for a part of Words. Each line has that word, a space, and the part: with "nq
+	// Nora", Nora also finds @nq, which clients show as Nora Quist. It has at most 1,024 bytes, and the first 32 lines
+	// count. Servers up to version 0.5 ignore it.
 	Aliases string
 }
 
@@ -75,7 +76,8 @@ const (
 	// BadSearch means that the search terms or filters are invalid. `Reply.Why` contains the reason.
 	// Rejected: correct the query. See `parley search --help` for the syntax.
 	BadSearch chat.Code = "E_BAD_SEARCH"
-	// NoSearch means that this server runs with `--no-search` or its index is unusable. `Reply.Why` contains the reason.
+	// NoSearch means that this server runs with `--no-search` or its index is unusable. `Reply.Why`
+	// contains the reason.
 	// Rejected: try another server, or ask an operator.
 	NoSearch chat.Code = "E_NO_SEARCH"
 )
@@ -175,8 +177,8 @@ type Matched struct {
 
 func (Matched) isInput() {}
 
-// maxMatches is how many may be out, each of another person. They take none of the store's turns, so a slow index delays no
-// other read.
+// maxMatches is how many may be out, each of another person. They take none of the store's turns, so a slow index
+// delays no other read.
 const maxMatches = 16
 
 func (q Search) limit() int { return clampPage(q.Limit, 20, 100) }
@@ -188,7 +190,8 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	if q.From != "" {
 		authors := m.chat.AuthorsMeant(uid, q.From)
 		if len(authors) == 0 {
-			m.reply(c, Reply{Class: session.Rejected, Code: string(BadSearch), Why: "from: names nobody who has or had an account", Pos: r.Pos}, out)
+			m.reply(c, Reply{Class: session.Rejected, Code: string(BadSearch),
+				Why: "from: names nobody who has or had an account", Pos: r.Pos}, out)
 			return
 		}
 		f.filter.Author = authors[0]
@@ -198,7 +201,8 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 		m.reply(c, Reply{Class: session.Rejected, Code: string(code), Why: why, Pos: r.Pos}, out)
 		return
 	}
-	match := Match{Words: q.Words, Before: uint64(m.applied) + 1, Limit: q.limit() + 1, Through: m.applied, Filter: f.filter, Namesakes: f.namesakes}
+	match := Match{Words: q.Words, Before: uint64(m.applied) + 1, Limit: q.limit() + 1, Through: m.applied,
+		Filter: f.filter, Namesakes: f.namesakes}
 	match.Forgiving = q.Forgiving
 	match.Aliases = q.Aliases
 	match.NotFrom = f.excluded.authors

@@ -9,8 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// While the index does not answer, an account's second search is turned away, and its other calls go on. When it names others'
-// messages, entries that are none, or a text that was edited since, they are left out.
+// While the index does not answer, an account's second search is turned away, and its other calls go on. When it names
+// others' messages, entries that are none, or a text that was edited since, they are left out.
 func TestSearchDoesNotRelyOnTheIndex(t *testing.T) {
 	a := start(t, nil)
 	ada := device(1)
@@ -35,7 +35,9 @@ func TestSearchDoesNotRelyOnTheIndex(t *testing.T) {
 	if r := a.call(search); r.Code != string(replica.Busy) {
 		t.Errorf("a second search: %q", r.Code)
 	}
-	if r := a.call(replica.Call{Device: ada.dev, Token: ada.tok, Query: replica.History{With: "bob"}}); len(r.Thread.Messages) != 2 {
+	if r := a.call(
+		replica.Call{Device: ada.dev, Token: ada.tok, Query: replica.History{With: "bob"}},
+	); len(r.Thread.Messages) != 2 {
 		t.Errorf("history: %+v", r.Thread)
 	}
 	a.do(bob, chat.Edit{In: chat.Where{Name: "ada"}, Seq: 2, Body: "other"})
@@ -45,7 +47,8 @@ func TestSearchDoesNotRelyOnTheIndex(t *testing.T) {
 	}
 }
 
-// The index is asked with a search's filters, and what it names against them is left out. An author is the last account of a name.
+// The index is asked with a search's filters, and what it names against them is left out. An author is
+// the last account of a name.
 func TestSearchFilters(t *testing.T) {
 	a := start(t, nil)
 	ada := device(1)
@@ -57,7 +60,8 @@ func TestSearchFilters(t *testing.T) {
 	a.do(bob, chat.Signup{Name: "bob", Token: chat.Token(bob.tok)})
 	a.do(bob, chat.Send{To: "bob", Body: "secret"})
 	say := func(date int64, p *person, to, body string) {
-		a.step(replica.Calls{List: []replica.Call{{Conn: 3, Device: p.dev, Token: p.tok, DSeq: p.next, Through: p.next - 1, Date: date, Command: chat.Send{To: to, Body: body}}}})
+		a.step(replica.Calls{List: []replica.Call{{Conn: 3, Device: p.dev, Token: p.tok, DSeq: p.next,
+			Through: p.next - 1, Date: date, Command: chat.Send{To: to, Body: body}}}})
 		a.wait(time.Second)
 		p.next++
 	}
@@ -67,7 +71,9 @@ func TestSearchFilters(t *testing.T) {
 	finds := func(q replica.Search, want string) {
 		t.Helper()
 		var out replica.Output
-		a.m.Step(a.now, replica.Calls{List: []replica.Call{{Conn: 2, Device: ada.dev, Token: ada.tok, Stale: true, Query: q}}}, &out)
+		a.m.Step(a.now,
+			replica.Calls{List: []replica.Call{{Conn: 2, Device: ada.dev, Token: ada.tok, Stale: true, Query: q}}},
+			&out)
 		for _, in := range a.perform(&out) {
 			a.step(in)
 		}

@@ -6,9 +6,9 @@ import (
 	"parley/core/chat"
 )
 
-// shares keep one account from using up a server's time. Taking turns is not enough for that: an account that always has
-// work waiting keeps processors and disks busy, and then every step of another's request waits for them. So, while others use
-// the cluster, an account that has had Config.Share percent of the time waits. Alone it may have all of it.
+// shares keep one account from using up a server's time. Taking turns is not enough for that: an account that always
+// has work waiting keeps processors and disks busy, and then every step of another's request waits for them. So, while
+// others use the cluster, an account that has had Config.Share percent of the time waits. Alone it may have all of it.
 type shares struct {
 	full   map[usage]time.Duration // when the bucket will be full again; looked up only
 	active [2]lastRequest          // the last two accounts that asked for something, the latest first
@@ -121,8 +121,8 @@ func (m *Machine) resumeShares() {
 	}
 }
 
-// share takes those commands out of a batch that can be proposed now. The others wait until less of the same person is in
-// the log: else everybody's next message would wait until all of that is on the disks.
+// share takes those commands out of a batch that can be proposed now. The others wait until less of the same person is
+// in the log: else everybody's next message would wait until all of that is on the disks.
 func (m *Machine) share(batch []waiting) (now, later []waiting) {
 	t := &m.turns
 	n := 0
@@ -130,7 +130,8 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 		k := key{batch[i].call.Conn, batch[i].call.ID}
 		if c, ok := t.tickets[k]; ok && !c.logged {
 			p := &t.people[c.place]
-			if p.behind = p.behind || (p.logged > 0 && p.logged+c.bytes > loggedEach) || m.overShare(p, writing); p.behind {
+			if p.behind = p.behind || (p.logged > 0 && p.logged+c.bytes > loggedEach) ||
+				m.overShare(p, writing); p.behind {
 				later = append(later, batch[i])
 				continue
 			}
@@ -146,7 +147,8 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 	}
 	for i := range batch[:n] { // only now: commands that go together need one sync of the disk
 		if c, ok := t.tickets[key{batch[i].call.Conn, batch[i].call.ID}]; ok {
-			m.charge(&t.people[c.place], writing, costOfRequest+time.Duration(c.bytes+len(batch[i].evidence.Activity))*costOfWriting)
+			m.charge(&t.people[c.place], writing,
+				costOfRequest+time.Duration(c.bytes+len(batch[i].evidence.Activity))*costOfWriting)
 		}
 	}
 	clear(batch[n:])
@@ -156,7 +158,8 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 // passwordsEach is how many passwords of one person may wait to be hashed: half of the shell's queue.
 const passwordsEach = 8
 
-// mayHash counts a call's password in, unless its person has had enough of them. Right passwords cost as much time as wrong ones.
+// mayHash counts a call's password in, unless its person has had enough of them. Right passwords cost as
+// much time as wrong ones.
 func (m *Machine) mayHash(c *Call) bool {
 	k := key{c.Conn, c.ID}
 	ticket, ok := m.turns.tickets[k]

@@ -9,7 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// sharing is greedy's server with shares of a tenth, and a store that answers at once. Nobody has been active for a while.
+// sharing is greedy's server with shares of a tenth, and a store that answers at once. Nobody has been
+// active for a while.
 func sharing(t *testing.T) (a *alone, ada, bob *person) {
 	a, ada, bob = greedy(t, 1<<30)
 	_ = a.store.Close()
@@ -65,8 +66,9 @@ func TestSendsKeepToTheirShare(t *testing.T) {
 	for range 100 {
 		var calls []replica.Call
 		for i := range uint64(20) {
-			calls = append(calls, replica.Call{Conn: 7, ID: ada.next + i, Device: ada.dev, Token: ada.tok, DSeq: ada.next + i,
-				Through: ada.next - 1, Command: chat.Send{To: "ada", Body: strings.Repeat("x", 1000)}})
+			calls = append(calls,
+				replica.Call{Conn: 7, ID: ada.next + i, Device: ada.dev, Token: ada.tok, DSeq: ada.next + i,
+					Through: ada.next - 1, Command: chat.Send{To: "ada", Body: strings.Repeat("x", 1000)}})
 		}
 		ada.next += 20
 		a.step(replica.Calls{List: calls})
@@ -91,7 +93,8 @@ func TestPasswordsOfOneAddressLeaveRoom(t *testing.T) {
 	a.open()
 	login := func(n byte, origin string) {
 		p := device(n)
-		a.step(replica.Calls{List: []replica.Call{{Conn: 1, ID: uint64(n), Device: p.dev, Token: p.tok, DSeq: 1, Secret: true,
+		a.step(replica.Calls{List: []replica.Call{{Conn: 1, ID: uint64(n), Device: p.dev, Token: p.tok,
+			DSeq: 1, Secret: true,
 			Origin: origin, Command: chat.Login{Name: "p" + string('a'+rune(n)), Token: chat.Token(p.tok)}}}})
 	}
 	for n := range byte(20) {

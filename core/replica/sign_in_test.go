@@ -10,8 +10,8 @@ import (
 	"parley/core/session"
 )
 
-// With hide-names, an unknown name costs a check of the password, gets the very reply of a wrong one, and leaves no entry.
-// The operator hears of both, but not what was typed as the unknown name.
+// With hide-names, an unknown name costs a check of the password, gets the very reply of a wrong one, and leaves no
+// entry. The operator hears of both, but not what was typed as the unknown name.
 func TestHiddenNames(t *testing.T) {
 	a := start(t, func(s *chat.Settings) {
 		s.OpenAuth = false
@@ -22,16 +22,19 @@ func TestHiddenNames(t *testing.T) {
 	var replies []replica.Reply
 	for i, c := range [][2]string{{"ADA", "ada"}, {"nobody", ""}} {
 		p := device(byte(10 + i))
-		a.step(replica.Calls{List: []replica.Call{{Conn: 9, ID: 1, Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "there",
+		a.step(replica.Calls{List: []replica.Call{{Conn: 9, ID: 1, Device: p.dev, Token: p.tok, DSeq: 1,
+			Secret: true, Origin: "there",
 			Command: chat.Login{Name: c[0], Token: chat.Token(p.tok)}}}})
 		var out replica.Output
 		a.m.Step(a.now, replica.Verified{ID: a.unseen[i].ID}, &out)
-		if want := (replica.Note{Kind: replica.WrongGuess, Name: c[1], Origin: "there"}); !slices.Contains(out.Notes, want) || out.Save != nil {
+		if want := (replica.Note{Kind: replica.WrongGuess, Name: c[1], Origin: "there"}); !slices.Contains(out.Notes,
+			want) || out.Save != nil {
 			t.Errorf("%s: notes %+v, save %v", c[0], out.Notes, out.Save)
 		}
 		replies = append(replies, out.Replies...)
 	}
-	if len(replies) != 2 || !reflect.DeepEqual(replies[0], replies[1]) || replies[0].Code != string(replica.BadPassword) {
+	if len(replies) != 2 || !reflect.DeepEqual(replies[0], replies[1]) ||
+		replies[0].Code != string(replica.BadPassword) {
 		t.Errorf("the replies are %+v", replies)
 	}
 }
@@ -47,7 +50,8 @@ func TestHiddenNameAtMaxLogins(t *testing.T) {
 	a.slow = true
 	login := func(n byte, right bool) replica.Reply {
 		p := device(n)
-		a.step(replica.Calls{List: []replica.Call{{Conn: 9, ID: uint64(n), Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "there",
+		a.step(replica.Calls{List: []replica.Call{{Conn: 9, ID: uint64(n), Device: p.dev, Token: p.tok, DSeq: 1,
+			Secret: true, Origin: "there",
 			Command: chat.Login{Name: "bob", Token: chat.Token(p.tok), Takeover: true}}}})
 		a.step(replica.Verified{ID: a.unseen[len(a.unseen)-1].ID, OK: right})
 		return a.replies[len(a.replies)-1]

@@ -10,8 +10,8 @@ import (
 )
 
 // Sound makes of the sound rows of a damaged store rows that load, in the order of the Catalogue, and lists what is
-// missing. Applied is the index that they belong to; messages up to there that are gone are taken from the log, if it still has
-// them. Settings are for a store that has lost its own.
+// missing. Applied is the index that they belong to; messages up to there that are gone are taken from the log, if it
+// still has them. Settings are for a store that has lost its own.
 func Sound(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raft.Index) ([]row.Row, []chat.Lost) {
 	left := chat.Remains{Settings: settings, Said: map[uint64]chat.Said{}, Applied: uint64(applied)}
 	var sessions []row.Row
@@ -38,9 +38,9 @@ func Sound(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raf
 	return append(sound, sessions...), lost
 }
 
-// Behind gives the entries behind an index, with a chain that goes on from another. Where one is missing, a command that does
-// nothing takes its place, under the number that its device goes on from: else all that device said later would be refused.
-// Gone are the indexes of those.
+// Behind gives the entries behind an index, with a chain that goes on from another. Where one is missing, a command
+// that does nothing takes its place, under the number that its device goes on from: else all that device said later
+// would be refused. Gone are the indexes of those.
 func Behind(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry, gone []raft.Index) {
 	tail := salvagedLog{from: from.Index, lastDSeq: lastDSeqs(rows)}
 	before := from

@@ -35,7 +35,8 @@ func (m *Machine) usesReserve() bool {
 	return m.needsReserve() && m.room.free+m.room.released >= m.cfg.HardSpace/reserveFloor
 }
 
-// askForBallast has the shell release some ballast, if little room is left for cmd. Whoever gave cmd repeats it if it is refused.
+// askForBallast has the shell release some ballast, if little room is left for cmd. Whoever gave cmd
+// repeats it if it is refused.
 func (m *Machine) askForBallast(cmd chat.Command, out *Output) {
 	r := &m.room
 	if !m.needsReserve() || r.ballast == 0 || r.asked {
@@ -50,8 +51,8 @@ func (m *Machine) askForBallast(cmd chat.Command, out *Output) {
 	}
 }
 
-// hasBallastFor gives the commands of mere members only the first part of the ballast. Each page sends a Void when it connects,
-// so a few reloads would otherwise leave nothing for the operator, or for a start.
+// hasBallastFor gives the commands of mere members only the first part of the ballast. Each page sends a Void when it
+// connects, so a few reloads would otherwise leave nothing for the operator, or for a start.
 func (r *room) hasBallastFor(cmd chat.Info) bool {
 	return !cmd.Background && (cmd.From != chat.FromAccounts || r.released == 0)
 }

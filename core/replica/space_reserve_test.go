@@ -10,7 +10,8 @@ import (
 	"parley/core/session"
 )
 
-// The only voter erases on a full disk. It asks for ballast only for that, and refuses an operator at once when all is spent.
+// The only voter erases on a full disk. It asks for ballast only for that, and refuses an operator at
+// once when all is spent.
 func TestErasingInTheReserve(t *testing.T) {
 	a, people := inTeam(t, "ada")
 	a.useReserve = true
@@ -63,7 +64,8 @@ func TestMembersLeaveBallastForTheOperator(t *testing.T) {
 	}
 }
 
-// The server records a bot's rejected call with an operator's command. That command gets no ballast, unlike a real operator's.
+// The server records a bot's rejected call with an operator's command. That command gets no ballast,
+// unlike a real operator's.
 func TestRejectedBotsGetNoBallast(t *testing.T) {
 	a, people := inTeam(t, "ada")
 	a.useReserve = true

@@ -22,8 +22,8 @@ import (
 // negligible compared with the default limit of ten days. Other reads do not depend on this limit, because they need a
 // read index. Feeds close soon after the leader is lost (see feedsEndAt).
 
-// noteContact counts a message that raft has just taken. Knowing a leader is not enough: a process that was paused still does.
-// A leader without a majority steps down within an election timeout, so one answer counts for the majority.
+// noteContact counts a message that raft has just taken. Knowing a leader is not enough: a process that was paused
+// still does. A leader without a majority steps down within an election timeout, so one answer counts for the majority.
 func (m *Machine) noteContact(now time.Duration, msg *raft.Message) {
 	answered := m.leads() && msg.Kind == raft.AppendReply
 	led := msg.From == m.role.Leader && !m.raft.Starved() // without room for entries, the rows grow old all the same
@@ -59,7 +59,8 @@ func inDays(d time.Duration) string {
 // readStale answers a query from what is here, unless that may be too old.
 func (m *Machine) readStale(now time.Duration, c *Call, out *Output) {
 	if why := m.TooStale(now); why != "" {
-		m.reply(c, Reply{Class: session.NotApplied, Code: string(Unavailable), Pos: m.pos(m.applied), Why: m.cfg.Raft.ID.String() + ": " + why}, out)
+		m.reply(c, Reply{Class: session.NotApplied, Code: string(Unavailable), Pos: m.pos(m.applied),
+			Why: m.cfg.Raft.ID.String() + ": " + why}, out)
 		return
 	}
 	m.await(c)

@@ -23,7 +23,8 @@ func (c *trio) staleRead(at int, p *crowd) string {
 	return c.replies[0].Why
 }
 
-// Stale reads work during an outage, end at the limit, and work again with the majority. An idle cluster stays in contact.
+// Stale reads work during an outage, end at the limit, and work again with the majority. An idle cluster
+// stays in contact.
 func TestStaleReadsEndWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, 0, func(cfg *replica.Config) { cfg.StaleFor = 5 * time.Second })
@@ -42,7 +43,9 @@ func TestStaleReadsEndWithoutAMajority(t *testing.T) {
 		c.loses = func(*replica.PeerMessage) bool { return step.cut }
 		c.pass(step.pass)
 		for i := range c.machines {
-			if why := c.staleRead(i, people); strings.Contains(why, "majority of the servers for more than 5s") != step.refused {
+			if why := c.staleRead(i, people); strings.Contains(
+				why, "majority of the servers for more than 5s",
+			) != step.refused {
 				t.Errorf("%s: n%d says %q", step.name, i+1, why)
 			}
 		}

@@ -43,8 +43,8 @@ func (m *Machine) watchSave(now time.Duration, save *Save) {
 	}
 }
 
-// watchDisk comes before each input. If a Step is later than the replica has asked for, the process has stood still, as that of
-// a paused virtual machine does. Its disk had no chance to answer then, so that time does not count.
+// watchDisk comes before each input. If a Step is later than the replica has asked for, the process has stood still, as
+// that of a paused virtual machine does. Its disk had no chance to answer then, so that time does not count.
 func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
 	w := &m.watch
 	if w.limit == 0 {

@@ -10,7 +10,8 @@ import (
 	"parley/core/session"
 )
 
-// withStalledSave returns the only voter, whose disk has just been given a save that it does not answer, and a person with a feed.
+// withStalledSave returns the only voter, whose disk has just been given a save that it does not answer,
+// and a person with a feed.
 func withStalledSave(t *testing.T) (*alone, *person) {
 	a := start(t, nil)
 	a.stallAfter = replica.SaveLimit
@@ -37,7 +38,8 @@ func (a *alone) wantStalled(want bool) {
 	a.t.Helper()
 	s := a.m.Status()
 	if stalled := s.Stalled != 0; stalled != want || (s.Raft.Role.Leader == 0) != want {
-		a.t.Fatalf("at %v it is stalled for %v with the leader %v, want a stall: %t", a.now, s.Stalled, s.Raft.Role.Leader, want)
+		a.t.Fatalf("at %v it is stalled for %v with the leader %v, want a stall: %t",
+			a.now, s.Stalled, s.Raft.Role.Leader, want)
 	}
 }
 
@@ -53,7 +55,8 @@ func TestStalledDiskIsWaitedFor(t *testing.T) {
 	}
 	a.wait(time.Hour)
 	a.wantStalled(true)
-	a.want(a.call(replica.Call{Device: ann.dev, Token: ann.tok, Query: replica.Barrier{}, Stale: true}), session.NotApplied, string(replica.Unavailable))
+	a.want(a.call(replica.Call{Device: ann.dev, Token: ann.tok, Query: replica.Barrier{}, Stale: true}),
+		session.NotApplied, string(replica.Unavailable))
 
 	a.slowRows = false
 	saved, err := a.store.Save(*a.unsaved)

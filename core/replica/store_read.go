@@ -26,7 +26,8 @@ import (
 //
 // Validation and use happen within one Step, so no entry can be applied between them.
 
-// A reader is whoever waits for rows: a query or a feed, the notifier, the sweeper, the expirer, or a command that needs evidence.
+// A reader is whoever waits for rows: a query or a feed, the notifier, the sweeper, the expirer, or a command that
+// needs evidence.
 type reader interface {
 	// pending is where it keeps the result of startRead.
 	pending() *storeRead
@@ -34,8 +35,8 @@ type reader interface {
 	needs() need
 	// take goes on with rows that are valid.
 	take(m *Machine, v view, out *Output)
-	// overtaken is called in place of take. The reader begins anew, with what is left to read. If after is not 0, that is
-	// of no use before the store has this entry.
+	// overtaken is called in place of take. The reader begins anew, with what is left to read. If after is not 0, that
+	// is of no use before the store has this entry.
 	overtaken(m *Machine, after raft.Index)
 }
 
@@ -85,7 +86,8 @@ func (m *Machine) startRead(ranges []row.Range, out *Output) storeRead {
 // fetched takes the store's answer.
 func (m *Machine) fetched(in Fetched, out *Output) {
 	r := m.readerOf(in.ID)
-	if r == nil || in.Rows.Index > m.applied { // the latter is from a snapshot that the store has installed. It says so next
+	// the latter is from a snapshot that the store has installed. It says so next
+	if r == nil || in.Rows.Index > m.applied {
 		return
 	}
 	if _, hasTurn := r.(*fetch); hasTurn {
@@ -95,7 +97,8 @@ func (m *Machine) fetched(in Fetched, out *Output) {
 	}
 	read := *r.pending()
 	if in.Rows.Index < read.at || len(in.Rows.Sets) != len(read.ranges) {
-		invariant(false, "fetch %d asked for %d sets at %d, got %d at %d", read.id, len(read.ranges), read.at, len(in.Rows.Sets), in.Rows.Index)
+		invariant(false, "fetch %d asked for %d sets at %d, got %d at %d",
+			read.id, len(read.ranges), read.at, len(in.Rows.Sets), in.Rows.Index)
 	}
 	r.pending().id = 0
 	if read.asStored {
@@ -132,8 +135,8 @@ func (n need) isLost(s *chat.State) bool {
 	return n.from != 0 && n.from <= s.ErasedThrough(n.conversation)
 }
 
-// restartReads gives up all reads when a snapshot has replaced the rows. Queries get a new turn. The other readers are served by
-// duties, which ask again when they find no read under way.
+// restartReads gives up all reads when a snapshot has replaced the rows. Queries get a new turn. The other readers are
+// served by duties, which ask again when they find no read under way.
 func (m *Machine) restartReads() {
 	m.fetches.restart(m)
 	for r := range m.readers {
@@ -173,8 +176,8 @@ func (v view) meets(m *Machine, n need) (after raft.Index, ok bool) {
 	return after, after == 0
 }
 
-// next takes the first count ranges out of a view, and validates them by themselves. It is for a read of unrelated messages, of
-// which one may be overtaken while the others are good.
+// next takes the first count ranges out of a view, and validates them by themselves. It is for a read of unrelated
+// messages, of which one may be overtaken while the others are good.
 func (v *view) next(m *Machine, count int, n need) (first view, ok bool) {
 	first = view{v.ranges[:count], Rows{v.rows.Index, v.rows.Sets[:count]}, v.overlay}
 	v.ranges = v.ranges[count:]
@@ -198,8 +201,8 @@ func (v view) currentOf(i int) []row.Row {
 	return v.overlay.merge(v.ranges[i], v.rows.Index, v.rows.Sets[i])
 }
 
-// stored gives the rows of the i-th range as the store had them, and allStored those of all ranges. That saves a search of the
-// overlay. It is right only for columns that never change, or if the changes are read too.
+// stored gives the rows of the i-th range as the store had them, and allStored those of all ranges. That saves a search
+// of the overlay. It is right only for columns that never change, or if the changes are read too.
 func (v view) stored(i int) []row.Row { return v.rows.Sets[i] }
 func (v view) allStored() []row.Row   { return slices.Concat(v.rows.Sets...) }
 

@@ -54,7 +54,8 @@ func TestSweepOvertakesTheNotifier(t *testing.T) {
 	a.wantNotified("first")
 }
 
-// A store may answer from a snapshot before it reports the install. What such an answer lacks is no damage, and nobody gets it.
+// A store may answer from a snapshot before it reports the install. What such an answer lacks is no
+// damage, and nobody gets it.
 func TestAnswerFromALaterSnapshotIsIgnored(t *testing.T) {
 	a, _, _, _, read := notifierReads(t)
 	answer := a.perform(read)[0].(replica.Fetched)

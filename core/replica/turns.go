@@ -142,7 +142,8 @@ func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bo
 	case p.open >= min(cfg.OpenCalls, openShare*cfg.OpenCalls-t.open):
 		why = fmt.Sprintf("%d of this account's requests wait for an answer, of %d in all (--requests)", p.open, t.open)
 	case p.open > 0 && p.said+bytes > min(saidInAll/shareOfOne, saidInAll-t.said):
-		why = fmt.Sprintf("%d bytes of this account's messages wait to be stored, of %d in all (--answers)", p.said, t.said)
+		why = fmt.Sprintf("%d bytes of this account's messages wait to be stored, of %d in all (--answers)",
+			p.said, t.said)
 	default:
 		p.open++
 		p.said += bytes
@@ -228,7 +229,8 @@ const (
 	noRoom           // there is no memory for the answer
 )
 
-// judge says whether a read of so many messages and bytes may begin. One that is larger than what is allowed goes alone.
+// judge says whether a read of so many messages and bytes may begin. One that is larger than what is
+// allowed goes alone.
 func (t *turns) judge(i, messages, bytes int, cfg *Config) standing {
 	p := &t.people[i]
 	switch {
@@ -258,8 +260,8 @@ func (m *Machine) who(c *Call) who {
 	return who{origin: c.Origin}
 }
 
-// takeTurns reads for people in turn, until enough is done for one Step. Whoever comes behind one that waits for memory has
-// a turn if that needs none: what has begun must end, as it holds some.
+// takeTurns reads for people in turn, until enough is done for one Step. Whoever comes behind one that waits for memory
+// has a turn if that needs none: what has begun must end, as it holds some.
 func (m *Machine) takeTurns(now time.Duration, out *Output) {
 	t := &m.turns
 	short := false
@@ -329,8 +331,8 @@ func (m *Machine) turnDeadline() time.Duration {
 	return d
 }
 
-// takeBy is how long a client has to take an answer: for ever, unless somebody waits for the memory. Other devices of the
-// same account wait longer: the link may be slow.
+// takeBy is how long a client has to take an answer: for ever, unless somebody waits for the memory. Other devices of
+// the same account wait longer: the link may be slow.
 func (m *Machine) takeBy(u *untaken) time.Duration {
 	t := &m.turns
 	p := &t.people[u.place]
@@ -345,13 +347,14 @@ func (m *Machine) takeBy(u *untaken) time.Duration {
 	return never
 }
 
-// cutIdle ends a connection that takes no answers while somebody waits for the memory: of those who had time, the one of
-// who holds most.
+// cutIdle ends a connection that takes no answers while somebody waits for the memory: of those who had time, the one
+// of who holds most.
 func (m *Machine) cutIdle(now time.Duration, out *Output) {
 	t := &m.turns
 	worst := -1
 	for i := range t.untaken {
-		if u := &t.untaken[i]; m.takeBy(u) <= now && (worst < 0 || t.people[u.place].owed > t.people[t.untaken[worst].place].owed) {
+		if u := &t.untaken[i]; m.takeBy(u) <= now &&
+			(worst < 0 || t.people[u.place].owed > t.people[t.untaken[worst].place].owed) {
 			worst = i
 		}
 	}

@@ -30,7 +30,8 @@ func greedy(t *testing.T, answers int) (a *alone, ada, bob *person) {
 
 // history asks for a page under an id.
 func (a *alone) history(p *person, conn replica.Conn, id uint64, with string, limit int) replica.Call {
-	return replica.Call{Conn: conn, ID: id, Device: p.dev, Token: p.tok, Query: replica.History{With: with, Latest: true, Limit: limit}}
+	return replica.Call{Conn: conn, ID: id, Device: p.dev, Token: p.tok,
+		Query: replica.History{With: with, Latest: true, Limit: limit}}
 }
 
 // serve has the store answer what it was asked first.
@@ -82,8 +83,8 @@ func TestReadsAreServedInTurn(t *testing.T) {
 	}
 }
 
-// Clients that take no answers hold what the server allows, and no more. When others wait for that memory, and the clients
-// have had time, one of them loses its connection, and the others go on.
+// Clients that take no answers hold what the server allows, and no more. When others wait for that memory, and the
+// clients have had time, one of them loses its connection, and the others go on.
 func TestAnswersThatNobodyTakes(t *testing.T) {
 	tier.Slow(t)
 	const most = 4 << 20
@@ -196,7 +197,8 @@ func TestSendsGoInTurn(t *testing.T) {
 		before++
 	}
 	if len(c.replies) != 101 || before > 16 {
-		t.Errorf("%d replies, of which %d to the one who sends much come before that to the other", len(c.replies), before)
+		t.Errorf("%d replies, of which %d to the one who sends much come before that to the other",
+			len(c.replies), before)
 	}
 }
 
@@ -226,7 +228,8 @@ func TestManyFeedsOfOneAccount(t *testing.T) {
 	a, ada, bob := greedy(t, 0)
 	var out replica.Output
 	for sub := range uint64(20_000) {
-		a.m.Step(a.now, replica.Attach{Conn: replica.Conn(100 + sub%10), Sub: sub, Device: ada.dev, Token: ada.tok}, &out)
+		a.m.Step(a.now, replica.Attach{Conn: replica.Conn(100 + sub%10), Sub: sub, Device: ada.dev, Token: ada.tok},
+			&out)
 	}
 	if len(out.Attached) != 1024 || len(out.Closings) != 20_000-1024 || out.Closings[0].Why != replica.Resume {
 		t.Errorf("%d feeds are open and %d are not", len(out.Attached), len(out.Closings))

@@ -7,8 +7,9 @@ import (
 	"parley/core/session"
 )
 
-// Typing says that the device's account is writing in a conversation, or in the thread of its message Root. Any server takes it, answers
-// at once, and passes it on to the others. It never enters the log, so it may be lost. A client repeats it every TypingEvery.
+// Typing says that the device's account is writing in a conversation, or in the thread of its message Root. Any server
+// takes it, answers at once, and passes it on to the others. It never enters the log, so it may be lost. A client
+// repeats it every TypingEvery.
 type Typing struct {
 	In   chat.Where
 	Root uint64

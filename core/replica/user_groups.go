@@ -6,8 +6,9 @@ import (
 	"parley/core/chat"
 )
 
-// ListUserGroups asks for a page of the user groups that the account sees and whose names come after After, in order. If Only is
-// set, it asks for the group of that name, and gets an empty list if there is none. Push.UserGroupsChanged says when to ask again.
+// ListUserGroups asks for a page of the user groups that the account sees and whose names come after After, in order.
+// If Only is set, it asks for the group of that name, and gets an empty list if there is none. Push.UserGroupsChanged
+// says when to ask again.
 type ListUserGroups struct {
 	After string
 	Only  string
@@ -73,7 +74,8 @@ func pushUserGroups(m *Machine, out *Output) {
 	}
 	for i := range m.feeds.subs {
 		if s := &m.feeds.subs[i]; s.live && s.level >= chat.Everyday {
-			out.Pushes = append(out.Pushes, Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), UserGroupsChanged: true})
+			out.Pushes = append(out.Pushes,
+				Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), UserGroupsChanged: true})
 		}
 	}
 }

@@ -44,7 +44,8 @@ func TestRestoredOutboxOfClosedDevice(t *testing.T) {
 	r := newRig(t, ClientRecovered{NextDSeq: 5, Through: 4}, nil)
 	r.do(quick(1, "a"))
 	r.do(r.answer(5, Rejected, string(SeqReused)))
-	r.want(r.answer(probeNumber, NotApplied, string(NoSession)), "done 1: 5 notapplied E_NO_SESSION; halted E_NO_SESSION, 0 kept")
+	r.want(r.answer(probeNumber, NotApplied, string(NoSession)),
+		"done 1: 5 notapplied E_NO_SESSION; halted E_NO_SESSION, 0 kept")
 }
 
 // A Void for a number that nobody has goes out beside a full window: what has left before cannot be called back.

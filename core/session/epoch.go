@@ -32,8 +32,8 @@ import (
 // without renumbering them, and the outbox stays in the old history. Servers of a superseded epoch (see Supersedes) are
 // skipped as if they were down.
 
-// An Anchor names an entry of the log that a device has seen, with a check of the log up to there. Servers make and judge checks;
-// to a device they are opaque. The zero value names nothing.
+// An Anchor names an entry of the log that a device has seen, with a check of the log up to there. Servers make and
+// judge checks; to a device they are opaque. The zero value names nothing.
 type Anchor struct{ Index, Check uint64 }
 
 // History is what a device knows of the history that it follows, beside its position.
@@ -56,7 +56,8 @@ const (
 // History gives what the client knows of the history that it follows.
 func (c *Client) History() History { return c.history }
 
-// Shown gives the position and the anchor that requests show. Without a check, an anchor still finds a log that is too short.
+// Shown gives the position and the anchor that requests show. Without a check, an anchor still finds a
+// log that is too short.
 func (c *Client) Shown() (Pos, Anchor) {
 	switch {
 	case c.crossing != notCrossing:
@@ -67,11 +68,13 @@ func (c *Client) Shown() (Pos, Anchor) {
 	return c.pos, c.history.Anchor
 }
 
-// FeedPos gives the position with which a feed attaches. After a rollback it gives the old one until the crossing is saved, so a
-// cluster with a shorter log refuses the feed. Otherwise a crash could bring the old position back, and the feed would repeat events.
+// FeedPos gives the position with which a feed attaches. After a rollback it gives the old one until the crossing is
+// saved, so a cluster with a shorter log refuses the feed. Otherwise a crash could bring the old position back, and the
+// feed would repeat events.
 func (c *Client) FeedPos() Pos {
 	switch lost := c.outbox.lost; {
-	case c.crossing == noDevice && c.foreign.Epoch == c.pos.Epoch: // no Save will come: let the cluster say that it lacks the device
+	case c.crossing == noDevice && c.foreign.Epoch == c.pos.Epoch:
+		// no Save will come: let the cluster say that it lacks the device
 		return c.foreign
 	case lost.Epoch == c.pos.Epoch && lost.After(c.pos):
 		return lost
@@ -79,9 +82,10 @@ func (c *Client) FeedPos() Pos {
 	return c.pos
 }
 
-// bypassedAnchor reports whether a reply may be of another history than the anchor. A connection leads to one history, and a server
-// judges the anchor that an attempt shows. But nobody has compared the replies of two servers to attempts that were under way
-// together. If a rollback lay between them and the client took both, it would keep one anchor, and might never learn of the loss.
+// bypassedAnchor reports whether a reply may be of another history than the anchor. A connection leads to one history,
+// and a server judges the anchor that an attempt shows. But nobody has compared the replies of two servers to attempts
+// that were under way together. If a rollback lay between them and the client took both, it would keep one anchor, and
+// might never learn of the loss.
 func (c *Client) bypassedAnchor(from int, r Reply) bool {
 	return r.Check != 0 && from != c.anchorServer && r.ID <= c.anchorAttempt
 }
@@ -104,7 +108,8 @@ func (c *Client) saw(from int, r Reply) {
 	case r.Code == otherHistory, c.crossing != notCrossing && r.Pos.After(c.foreign):
 		c.foreign = r.Pos
 	case c.crossing != notCrossing:
-	case c.pos.Epoch != 0 && r.Pos.Epoch != c.pos.Epoch: // only Resume leads there. Servers say E_BUSY before they compare epochs
+	case c.pos.Epoch != 0 && r.Pos.Epoch != c.pos.Epoch:
+		// only Resume leads there. Servers say E_BUSY before they compare epochs
 	default:
 		if r.Pos.Epoch > c.pos.Epoch {
 			c.enter(r.Pos)
@@ -136,9 +141,9 @@ func (c *Client) inFuture(epoch uint64) bool {
 	return c.cfg.Date != 0 && epoch > uint64(c.cfg.Date+(c.now-c.born+clockSlack).Milliseconds())
 }
 
-// Supersedes tells whether the cluster of epoch a has taken the place of that of epoch b. An epoch is the date of a restore, so the
-// higher one wins. But a server's clock may be wrong, so a device leaves an epoch that lay in its future for any other restore, and
-// does not return.
+// Supersedes tells whether the cluster of epoch a has taken the place of that of epoch b. An epoch is the date of a
+// restore, so the higher one wins. But a server's clock may be wrong, so a device leaves an epoch that lay in its
+// future for any other restore, and does not return.
 func (c *Client) Supersedes(a, b uint64) bool {
 	h := &c.history
 	isFalse := func(e uint64) bool {
@@ -152,7 +157,8 @@ func (c *Client) Supersedes(a, b uint64) bool {
 	return a > b || (isFalse(b) && !isFalse(a))
 }
 
-// otherHistory takes in a reply from another history, or to an attempt of another history. It reports whether r was one.
+// otherHistory takes in a reply from another history, or to an attempt of another history. It reports
+// whether r was one.
 func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	shown, _ := c.Shown()
 	late := r.ID <= c.parted
@@ -167,7 +173,8 @@ func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	if wentBack && !c.cfg.FollowRestore && r.DSeq == 0 { // a command stops the client when it is turned away
 		c.halt(otherHistory, out)
 	}
-	if !late && !c.cfg.FollowRestore && (!wentBack || c.crossing != probing) { // after Resume it may find a second rollback
+	// after Resume it may find a second rollback
+	if !late && !c.cfg.FollowRestore && (!wentBack || c.crossing != probing) {
 		return false
 	}
 	if i := c.find(r.DSeq); i >= 0 && r.Code == otherHistory {
@@ -191,7 +198,8 @@ func (c *Client) part(pos Pos) {
 	c.foreign = pos
 	c.behind = 0
 	c.parted = c.route.attempt
-	c.asks = append(slices.DeleteFunc(c.asks, func(a ask) bool { return a.probe }), ask{probe: true, due: true, deadline: Never})
+	c.asks = append(slices.DeleteFunc(c.asks, func(a ask) bool { return a.probe }),
+		ask{probe: true, due: true, deadline: Never})
 }
 
 // cross takes in the cluster's answer to the probe.
@@ -234,8 +242,8 @@ func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 }
 
 // renumber moves the numbers that the cluster has not decided to free and those behind it. What was answered in the
-// old history is dropped: it is lost. After a rollback, a repeat of such a command may still be on its way, with an anchor that
-// holds. So a Void takes its number. Only the first MaxAhead numbers can have such repeats.
+// old history is dropped: it is lost. After a rollback, a repeat of such a command may still be on its way, with an
+// anchor that holds. So a Void takes its number. Only the first MaxAhead numbers can have such repeats.
 func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 	safe := free // the first number that no such repeat can take
 	if rollback {
@@ -276,12 +284,14 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 	c.voidUpTo(safe, true)
 }
 
-// keepNumber gives Voids the numbers before n, if the new history may still take an attempt of n. That is one of the same epoch
-// which left before any lost number was answered, so its anchor may hold. It is at most a window ahead. Of attempts that are not
-// listed, such as those before a restart, only that distance is known.
+// keepNumber gives Voids the numbers before n, if the new history may still take an attempt of n. That is one of the
+// same epoch which left before any lost number was answered, so its anchor may hold. It is at most a window ahead. Of
+// attempts that are not listed, such as those before a restart, only that distance is known.
 func (c *Client) keepNumber(n *number, free uint64, rollback bool) (kept bool) {
 	unlisted := rollback && n.maybe && n.DSeq < free+MaxAhead
-	if !unlisted && !slices.ContainsFunc(n.open, func(a attempt) bool { return a.pos.Epoch == c.pos.Epoch && a.floor < free }) {
+	if !unlisted && !slices.ContainsFunc(n.open, func(a attempt) bool {
+		return a.pos.Epoch == c.pos.Epoch && a.floor < free
+	}) {
 		return false
 	}
 	c.voidUpTo(n.DSeq, n.persist)
@@ -297,7 +307,8 @@ func (c *Client) voidUpTo(end uint64, persist bool) {
 
 // newVoid makes a Void for a number that another command may have taken.
 func (c *Client) newVoid(dseq uint64, persist bool) number {
-	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: persist, dirty: persist, maybe: true}
+	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: persist,
+		dirty: persist, maybe: true}
 }
 
 // outdate says that a command is given up, once the outbox no longer has it. It says so also if nobody waits.

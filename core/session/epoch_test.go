@@ -15,7 +15,8 @@ type clusterBackup struct {
 	fenced bool
 }
 
-// backUpOrRestore takes a backup of the cluster, or begins a new epoch with the last one. One server may stay in the old epoch.
+// backUpOrRestore takes a backup of the cluster, or begins a new epoch with the last one. One server may
+// stay in the old epoch.
 func (w *world) backUpOrRestore() {
 	b := &w.clusterBackup
 	if b.table == nil || w.rng.IntN(2) == 0 {
@@ -40,7 +41,8 @@ func (w *world) tookBack(o *Outcome) bool {
 	})
 }
 
-// Across restores of the cluster each command takes effect once, in order, unless a restore takes it back after its answer.
+// Across restores of the cluster each command takes effect once, in order, unless a restore takes it back
+// after its answer.
 func TestExactlyOnceAcrossRestores(t *testing.T) {
 	crossed := 0
 	for seed := range *seedsFlag / 6 {
@@ -68,20 +70,25 @@ func TestExactlyOnceAcrossRestores(t *testing.T) {
 	}
 }
 
-// A cluster that does not know the device leaves the outbox in its epoch: the client may have reached the wrong cluster.
+// A cluster that does not know the device leaves the outbox in its epoch: the client may have reached the
+// wrong cluster.
 func TestUnrelatedClusterDoesNotMoveTheOutbox(t *testing.T) {
-	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4}, func(c *ClientConfig) { c.FollowRestore = true })
+	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4}, func(c *ClientConfig) {
+		c.FollowRestore = true
+	})
 	there := func(r *Reply) { r.Pos = Pos{2, 30} }
 	r.do(quick(1, "a"))
 	r.want(r.answer(5, NotApplied, otherHistory, there), "send s0 4611686018427387904:void")
 	r.want(r.answer(probeNumber, NotApplied, string(NoSession), there), "send s0 5:a")
-	r.want(r.answer(5, NotApplied, string(NoSession), there), "done 1: 5 notapplied E_NO_SESSION; halted E_NO_SESSION, 0 kept")
+	r.want(r.answer(5, NotApplied, string(NoSession), there),
+		"done 1: 5 notapplied E_NO_SESSION; halted E_NO_SESSION, 0 kept")
 	if r.c.Pos() != (Pos{1, 500}) {
 		t.Errorf("the position is %v", r.c.Pos())
 	}
 }
 
-// The later of two restores wins, also if the clock of the earlier one was a year ahead. Nothing leads back to a cluster that was left.
+// The later of two restores wins, also if the clock of the earlier one was a year ahead. Nothing leads back to a
+// cluster that was left.
 func TestLaterRestoreWins(t *testing.T) {
 	const (
 		now  = 1_800_000_000_000
@@ -100,7 +107,8 @@ func TestLaterRestoreWins(t *testing.T) {
 		{"a restore after one in the future", now + year, now, History{}, true},
 		{"a restore after one that was in the future then", now - hour, now - 2*hour, History{FalseEpoch: true}, true},
 		{"the first cluster", now + year, 1, History{FalseEpoch: true}, false},
-		{"the cluster before the one in the future", now + year, now - hour, History{Left: now - hour, FalseEpoch: true}, false},
+		{"the cluster before the one in the future", now + year, now - hour,
+			History{Left: now - hour, FalseEpoch: true}, false},
 		{"the one in the future, once it is left", now, now + year, History{Left: now + year}, false},
 		{"an earlier one, on a device whose clock is behind", now + year, now + year - hour, History{}, false},
 	} {
@@ -124,11 +132,12 @@ func TestLaterRestoreWins(t *testing.T) {
 	}
 }
 
-// A cluster that refuses the anchor, or misses a number that it has answered, went back in time. The client voids the lost
-// numbers, and takes no late answer of the lost history.
+// A cluster that refuses the anchor, or misses a number that it has answered, went back in time. The client voids the
+// lost numbers, and takes no late answer of the lost history.
 func TestClientCrossesARollback(t *testing.T) {
 	for _, code := range []string{otherHistory, string(SeqGap)} {
-		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, History: History{Anchor: Anchor{500, 7}}},
+		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4,
+			History: History{Anchor: Anchor{500, 7}}},
 			func(c *ClientConfig) { c.FollowRestore = true })
 		there := func(r *Reply) {
 			r.Pos = Pos{1, 600}
@@ -142,7 +151,8 @@ func TestClientCrossesARollback(t *testing.T) {
 		lines := r.c.Outbox()
 		h := r.c.History()
 		void := r.c.cfg.Void
-		want := []Line{{DSeq: 3, Void: true, Command: void}, {DSeq: 4, Void: true, Command: void}, {DSeq: 5, Command: []byte("a")}}
+		want := []Line{{DSeq: 3, Void: true, Command: void}, {DSeq: 4, Void: true, Command: void},
+			{DSeq: 5, Command: []byte("a")}}
 		if !reflect.DeepEqual(lines, want) || h != (History{Crossings: 1}) || r.c.Pos() != (Pos{1, 600}) {
 			t.Errorf("after %s: outbox %v, %+v at %v", code, lines, h, r.c.Pos())
 		}
@@ -158,7 +168,9 @@ func TestFeedsWaitUntilTheCrossingIsSaved(t *testing.T) {
 		r.Expected = 5
 	}
 	for code, want := range map[Code][]Pos{SeqGap: {lost, lost, present}, NoSession: {lost, present, present}} {
-		r := newRig(t, ClientRecovered{Pos: lost, NextDSeq: 5, Through: 4}, func(c *ClientConfig) { c.FollowRestore = true })
+		r := newRig(t, ClientRecovered{Pos: lost, NextDSeq: 5, Through: 4}, func(c *ClientConfig) {
+			c.FollowRestore = true
+		})
 		var got []Pos
 		step := func(in ClientInput) {
 			r.do(in)
@@ -174,8 +186,8 @@ func TestFeedsWaitUntilTheCrossingIsSaved(t *testing.T) {
 	}
 }
 
-// A command that is bound to its history leaves the outbox with the Save that crosses, and that is told after the Save. Those behind it
-// go on. After a rollback an earlier attempt may still run, so a Void takes its number.
+// A command that is bound to its history leaves the outbox with the Save that crosses, and that is told after the Save.
+// Those behind it go on. After a rollback an earlier attempt may still run, so a Void takes its number.
 func TestBoundCommandDoesNotCross(t *testing.T) {
 	for _, c := range []struct {
 		there        Pos
@@ -183,11 +195,14 @@ func TestBoundCommandDoesNotCross(t *testing.T) {
 		save, stored string
 	}{
 		{Pos{2, 30}, 4, "save -5 -6 +4:b", "done 0: 5 notapplied E_OUTDATED; send s0 4:b"},
-		{Pos{1, 400}, 4, "save -5 -6 +4:void +5:void +6:b", "done 0: 5 unknown E_OUTDATED; send s0 4:void; send s0 5:void; send s0 6:b"},
-		{Pos{2, 30}, 6, "save -6 +6:b", "send s0 6:b"}, // it was decided before the histories parted, and is asked after
+		{Pos{1, 400}, 4, "save -5 -6 +4:void +5:void +6:b",
+			"done 0: 5 unknown E_OUTDATED; send s0 4:void; send s0 5:void; send s0 6:b"},
+		// it was decided before the histories parted, and is asked after
+		{Pos{2, 30}, 6, "save -6 +6:b", "send s0 6:b"},
 	} {
 		lines := []Line{{DSeq: 5, Command: []byte("bound")}, {DSeq: 6, Command: []byte("b")}}
-		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 7, Through: 4, Lines: lines}, func(cfg *ClientConfig) {
+		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 7, Through: 4,
+			Lines: lines}, func(cfg *ClientConfig) {
 			cfg.FollowRestore = true
 			cfg.BoundToHistory = func(command []byte) bool { return string(command) == "bound" }
 		})
@@ -198,14 +213,16 @@ func TestBoundCommandDoesNotCross(t *testing.T) {
 		r.do(Tick{})
 		r.do(r.answer(5, NotApplied, otherHistory, there))
 		got := r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
-		if !strings.HasPrefix(got, c.save+";") || strings.Contains(got, "done") || strings.Contains(got, "5:bound") != (c.free > 5) {
+		if !strings.HasPrefix(got, c.save+";") || strings.Contains(got, "done") ||
+			strings.Contains(got, "5:bound") != (c.free > 5) {
 			t.Errorf("at %v with %d free: %s", c.there, c.free, got)
 		}
 		r.stored(c.stored)
 	}
 }
 
-// A server says E_BUSY before it compares epochs. A client without FollowRestore does not take that for leave to go on there.
+// A server says E_BUSY before it compares epochs. A client without FollowRestore does not take that for
+// leave to go on there.
 func TestBusyRestoredClusterDoesNotMoveTheClient(t *testing.T) {
 	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4}, func(*ClientConfig) {})
 	r.do(quick(1, "a"))
@@ -215,9 +232,11 @@ func TestBusyRestoredClusterDoesNotMoveTheClient(t *testing.T) {
 	}
 }
 
-// The cluster goes back once more before a client without FollowRestore is resumed. The client still finds its free number.
+// The cluster goes back once more before a client without FollowRestore is resumed. The client still
+// finds its free number.
 func TestResumeAfterTwoRollbacks(t *testing.T) {
-	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, History: History{Anchor: Anchor{500, 7}}}, func(*ClientConfig) {})
+	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, History: History{Anchor: Anchor{500, 7}}},
+		func(*ClientConfig) {})
 	at := func(index uint64) func(*Reply) {
 		return func(r *Reply) {
 			r.Pos = Pos{1, index}
@@ -276,10 +295,11 @@ func TestCommandsBeforeALoginKeepToTheWindow(t *testing.T) {
 	}
 }
 
-// An attempt that left before the device saw anything lost may still run after the crossing. So its command keeps its number, and
-// Voids take the numbers before it. Under a lower number it could run twice.
+// An attempt that left before the device saw anything lost may still run after the crossing. So its command keeps its
+// number, and Voids take the numbers before it. Under a lower number it could run twice.
 func TestCommandOnItsWayKeepsItsNumberAcrossARollback(t *testing.T) {
-	rec := ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true, History: History{Anchor: Anchor{500, 7}}}
+	rec := ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true,
+		History: History{Anchor: Anchor{500, 7}}}
 	r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
 	there := func(r *Reply) {
 		r.Pos = Pos{1, 505}
@@ -301,10 +321,11 @@ func TestCommandOnItsWayKeepsItsNumberAcrossARollback(t *testing.T) {
 	}
 }
 
-// The lost history answers a command whose repeat is on its way to the new one. That may still take the number. If "b" had it
-// too, it would be refused, and "c" would run before it.
+// The lost history answers a command whose repeat is on its way to the new one. That may still take the number. If "b"
+// had it too, it would be refused, and "c" would run before it.
 func TestAnsweredNumberIsNotGivenAgainAfterARollback(t *testing.T) {
-	rec := ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true, History: History{Anchor: Anchor{500, 7}}}
+	rec := ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true,
+		History: History{Anchor: Anchor{500, 7}}}
 	r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
 	there := func(r *Reply) {
 		r.Pos = Pos{1, 505}
@@ -349,8 +370,9 @@ func TestLostNumbersAreVoidedAfterARestart(t *testing.T) {
 
 // After a restart the client does not know which attempts are still on their way.
 func TestRecoveredCommandKeepsItsNumberAcrossARollback(t *testing.T) {
-	rec := ClientRecovered{Pos: Pos{1, 510}, NextDSeq: 7, Through: 5, Current: true, History: History{Anchor: Anchor{510, 9}},
-		Lines: []Line{{DSeq: 6, Command: []byte("b")}}}
+	rec := ClientRecovered{Pos: Pos{1, 510}, NextDSeq: 7, Through: 5, Current: true,
+		History: History{Anchor: Anchor{510, 9}},
+		Lines:   []Line{{DSeq: 6, Command: []byte("b")}}}
 	r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
 	there := func(r *Reply) {
 		r.Pos = Pos{1, 505}
@@ -368,7 +390,8 @@ func TestRecoveredCommandKeepsItsNumberAcrossARollback(t *testing.T) {
 
 // A late answer settles a number that was parked. Resume does not send it again.
 func TestResumeLeavesSettledNumbers(t *testing.T) {
-	r := newRig(t, ClientRecovered{NextDSeq: 6, Through: 4, Lines: []Line{{DSeq: 5, Command: []byte("a")}}}, func(*ClientConfig) {})
+	r := newRig(t, ClientRecovered{NextDSeq: 6, Through: 4, Lines: []Line{{DSeq: 5, Command: []byte("a")}}},
+		func(*ClientConfig) {})
 	r.do(Tick{})
 	late := r.answer(5, Applied, "")
 	r.do(r.answer(5, NotApplied, string(NoSession)))
@@ -379,7 +402,8 @@ func TestResumeLeavesSettledNumbers(t *testing.T) {
 	}
 }
 
-// A restored cluster refuses a command and a read. If the second refusal comes after Resume, it is no news of a rollback.
+// A restored cluster refuses a command and a read. If the second refusal comes after Resume, it is no
+// news of a rollback.
 func TestLateRefusalAfterResume(t *testing.T) {
 	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4}, func(*ClientConfig) {})
 	restored := func(r *Reply) { r.Pos = Pos{2, 30} }
@@ -399,8 +423,8 @@ func TestLateRefusalAfterResume(t *testing.T) {
 	}
 }
 
-// Two servers answer attempts that were under way together, and a rollback may lie between them. The client takes the first reply.
-// Whatever the other server says, the client keeps its anchor, and asks again with it.
+// Two servers answer attempts that were under way together, and a rollback may lie between them. The client takes the
+// first reply. Whatever the other server says, the client keeps its anchor, and asks again with it.
 func TestRepliesOfTwoServersDoNotMixHistories(t *testing.T) {
 	at := func(index, check uint64) func(*Reply) {
 		return func(r *Reply) {
@@ -419,7 +443,8 @@ func TestRepliesOfTwoServersDoNotMixHistories(t *testing.T) {
 		{6, NotApplied, string(SeqGap), "send s1 6:b"},
 		{0, Applied, "", "send s1 0:?"},
 	} {
-		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true, History: History{Anchor: Anchor{500, 7}}}, nil)
+		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true,
+			History: History{Anchor: Anchor{500, 7}}}, nil)
 		r.do(quick(1, "a"))
 		r.do(quick(2, "b"))
 		r.do(Ask{ID: 3, Query: []byte("?")})

@@ -37,8 +37,8 @@ func TestPatience(t *testing.T) {
 	}
 }
 
-// What the cluster is too old for does not hold up what was said after it, even if nobody knows what became of an earlier attempt:
-// a Void finds out.
+// What the cluster is too old for does not hold up what was said after it, even if nobody knows what became of an
+// earlier attempt: a Void finds out.
 func TestTooOldForACommand(t *testing.T) {
 	r := newRig(t, ClientRecovered{}, nil)
 	r.want(quick(1, "a"), "send s0 1:a")

@@ -11,8 +11,8 @@ import "time"
 // The timeout only determines when the client retries. A retry carries the same command number, so the session table
 // applies the command at most once however early or late the retry is sent.
 
-// slowness is how much longer than ClientConfig.Silence an attempt waits for one server. Each server has its own, so a frozen
-// server does not delay failover from the others. Without ClientConfig.Adaptive it stays zero.
+// slowness is how much longer than ClientConfig.Silence an attempt waits for one server. Each server has its own, so a
+// frozen server does not delay failover from the others. Without ClientConfig.Adaptive it stays zero.
 type slowness struct {
 	doublings int
 	until     time.Duration // later attempts get the usual timeout again

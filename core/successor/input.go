@@ -15,7 +15,8 @@ type Proof struct {
 	Of, By string  // the ids of the cluster that it says to replace, and of its own
 	Signer raft.ID // the server of whose data it was made
 
-	// InPlace is how far the signer's store had come when its own directory was recovered. Nil: it was made of a backup or a copy.
+	// InPlace is how far the signer's store had come when its own directory was recovered. Nil: it was
+	// made of a backup or a copy.
 	InPlace *replica.Kept
 
 	Member   bool         // the signer is one, with the key that has signed
@@ -85,5 +86,6 @@ type Output struct {
 	Dismiss bool   // add the proof's By to Config.Dismissed, durably and before any answer
 	Objects bool   // the answer to Asked
 	Poll    uint64 // after Shown, unless 0: ask all other members about the proof, and give a Polled with this number
-	Stop    bool   // after Polled: store the proof, end the server, never start it again, and show the proof to the other members
+	// after Polled: store the proof, end the server, never start it again, and show the proof to the other members
+	Stop bool
 }

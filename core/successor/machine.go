@@ -36,16 +36,18 @@ import (
 // agreeing, because the old members are usually gone. Old servers that cannot reach the successor keep running, and so
 // does an old cluster that still has a leader when a successor from a backup appears.
 
-// CallEvery is how often a successor must call an old server that does not answer, so that the check at its start meets a call.
+// CallEvery is how often a successor must call an old server that does not answer, so that the check at
+// its start meets a call.
 const CallEvery = awaitCall / 3
 
 const (
-	// At its start a server waits so long for the call of a successor, if a member is missing and no other has waited already …
+	// At its start a server waits so long for the call of a successor, if a member is missing and no
+	// other has waited already …
 	awaitCall = time.Second
 	// … and at most so long for an address that does not answer.
 	checkWithin = 2 * time.Second
-	// On a slow network, both waits grow to callRoundTrips round trips, up to longestCall. A call takes three, and a successor
-	// may first have to finish a failed call.
+	// On a slow network, both waits grow to callRoundTrips round trips, up to longestCall. A call takes three, and a
+	// successor may first have to finish a failed call.
 	callRoundTrips = 5
 	longestCall    = 6 * time.Second
 
@@ -174,14 +176,15 @@ func (m *Machine) checkIsOver(waited time.Duration) bool {
 
 // wouldStop judges a proof. One that is not dismissed is judged anew when it comes again.
 //
-// A member that was recovered in its own directory has left the cluster, so its word counts from anywhere. Anybody can try out a
-// backup or a copy. That counts only if it has taken a member's address, and the old cluster does not run.
+// A member that was recovered in its own directory has left the cluster, so its word counts from anywhere. Anybody can
+// try out a backup or a copy. That counts only if it has taken a member's address, and the old cluster does not run.
 func (m *Machine) wouldStop(now time.Duration, p Proof, out *Output) bool {
 	switch {
 	case p.Of != m.cfg.Cluster || !p.Member || slices.Contains(m.cfg.Dismissed, p.By):
 	case p.InPlace != nil && p.Signer == m.cfg.Self: // of a clone of this server's disk
 		m.dismiss(p, out)
-	case p.InPlace != nil && p.InPlace.Forgot(m.cfg.Self, &p.Seen, nil) == "": // else the signer has lived on, and it was a clone
+	case p.InPlace != nil && p.InPlace.Forgot(m.cfg.Self, &p.Seen, nil) == "":
+		// else the signer has lived on, and it was a clone
 		return true
 	case !p.AtMember:
 	case m.hasLeader:
@@ -207,7 +210,8 @@ func (m *Machine) beginPoll(p Proof, out *Output) {
 	out.Poll = next.id
 }
 
-// endPoll takes silence for consent. Any answer of a member that is said to be recovered is an objection, whatever its version.
+// endPoll takes silence for consent. Any answer of a member that is said to be recovered is an objection,
+// whatever its version.
 func (m *Machine) endPoll(in Polled, out *Output) {
 	i := slices.IndexFunc(m.polls, func(p poll) bool { return p.id == in.Poll })
 	if i < 0 {

@@ -12,7 +12,8 @@ func step(m *Machine, now time.Duration, in Input) (out Output) {
 	return out
 }
 
-// A recovery stops the old cluster from anywhere. A backup, a copy or a clone does so only in the place of a cluster that is down.
+// A recovery stops the old cluster from anywhere. A backup, a copy or a clone does so only in the place of a cluster
+// that is down.
 func TestWhichProofsStopAServer(t *testing.T) {
 	recovered := &replica.Kept{Boot: 2, Last: 9}
 	recovered.Hard.Term = 5
@@ -59,7 +60,8 @@ func TestWhichProofsStopAServer(t *testing.T) {
 		for _, in := range c.leaders {
 			step(m, 0, in)
 		}
-		p := Proof{Of: "old", By: "new", Signer: 3, InPlace: c.at, Member: true, Seen: replica.Seen{Boot: 2, Term: 5, In: 5, Acked: 9}}
+		p := Proof{Of: "old", By: "new", Signer: 3, InPlace: c.at, Member: true,
+			Seen: replica.Seen{Boot: 2, Term: 5, In: 5, Acked: 9}}
 		c.alter(&p)
 		if got := step(m, time.Second, Shown(p)); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
@@ -67,7 +69,8 @@ func TestWhichProofsStopAServer(t *testing.T) {
 	}
 }
 
-// A server waits for the polls that began during its check, and not for later ones: those could follow each other for ever.
+// A server waits for the polls that began during its check, and not for later ones: those could follow
+// each other for ever.
 func TestStartWaitsForItsPolls(t *testing.T) {
 	m := New(Config{Self: 1})
 	tick := Tick{Peers: 2, Known: true}

@@ -30,8 +30,9 @@ import (
 // are not events have no numbers and are not replayed. After a reconnection, the client tells the reader to fetch that
 // state again.
 
-// attachTimeout is how long a server may take to grant a feed before another is asked. The shell leaves a silent server much sooner
-// (see Move), so this may be long enough for any line. It doubles after as many timeouts as there are servers, until a feed is granted.
+// attachTimeout is how long a server may take to grant a feed before another is asked. The shell leaves a silent server
+// much sooner (see Move), so this may be long enough for any line. It doubles after as many timeouts as there are
+// servers, until a feed is granted.
 const (
 	attachTimeout      = 10 * time.Second
 	maxAttachDoublings = 2
@@ -88,8 +89,9 @@ func (m *Machine) attach(f *watched, out *Output) {
 	if !m.cfg.FollowRestore || f.pos.Epoch == 0 || (f.pos.Epoch == m.pos.Epoch && f.pos.Index < m.pos.Index) {
 		f.pos = m.pos
 	}
-	a := replica.Attach{Conn: replica.Conn(f.Server), Sub: f.Sub, After: f.reader.Cursor, Pos: f.pos, Anchor: m.shownAnchor(f),
-		Rooms: f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level, Live: f.from.Live}
+	a := replica.Attach{Conn: replica.Conn(f.Server), Sub: f.Sub, After: f.reader.Cursor, Pos: f.pos,
+		Anchor: m.shownAnchor(f),
+		Rooms:  f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level, Live: f.from.Live}
 	if f.lacksCursor() {
 		a.FromCursor = true
 		a.After = 0
@@ -133,7 +135,8 @@ func (f *watched) resumed(a *replica.Attached, out *Output) {
 		f.note(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, Read: &chat.Summary{}}}, out)
 	}
 	if f.from.Live {
-		f.note(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, NotifyChanged: true, Erased: true, UserGroupsChanged: true}}, out)
+		f.note(Note{Kind: Delivered,
+			Push: replica.Push{Pos: a.Pos, NotifyChanged: true, Erased: true, UserGroupsChanged: true}}, out)
 	}
 }
 
@@ -177,7 +180,9 @@ func (f *watched) ack(in Ack, out *Output) {
 		return
 	}
 	for _, mark := range in.Marks {
-		if i := slices.IndexFunc(f.marks, func(had chat.Mark) bool { return had.Conversation == mark.Conversation }); i >= 0 {
+		if i := slices.IndexFunc(f.marks, func(had chat.Mark) bool {
+			return had.Conversation == mark.Conversation
+		}); i >= 0 {
 			f.marks[i].Seq = max(f.marks[i].Seq, mark.Seq)
 		} else {
 			f.marks = append(f.marks, mark)
@@ -195,7 +200,8 @@ func (f *watched) ack(in Ack, out *Output) {
 
 // sendAck says all that is stored, so it may replace an acknowledgement that has not left yet.
 func (f *watched) sendAck(now bool, out *Output) {
-	out.Acks = append(out.Acks, replica.Ack{Conn: replica.Conn(f.Server), Sub: f.Sub, N: f.acked, Marks: slices.Clone(f.marks), Now: now})
+	out.Acks = append(out.Acks,
+		replica.Ack{Conn: replica.Conn(f.Server), Sub: f.Sub, N: f.acked, Marks: slices.Clone(f.marks), Now: now})
 }
 
 func (m *Machine) closing(f *watched, c replica.Closing, out *Output) {

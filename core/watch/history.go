@@ -32,8 +32,8 @@ func (m *Machine) Crossings() uint64 { return m.crossings }
 // LastFed is the anchor for a reader that brings a cursor without one.
 func (m *Machine) LastFed() session.Anchor { return m.lastFed }
 
-// AfterRollback gives what LastFed becomes when the outbox follows a rollback. Without a check it could pass for an anchor of the
-// new history, so it becomes one that is in no log.
+// AfterRollback gives what LastFed becomes when the outbox follows a rollback. Without a check it could pass for an
+// anchor of the new history, so it becomes one that is in no log.
 func AfterRollback(lastFed session.Anchor) session.Anchor {
 	if lastFed.Check == 0 {
 		return session.Anchor{Index: 1 << 62}
@@ -106,8 +106,8 @@ func (m *Machine) cross(f *watched, pos replica.Pos, out *Output) {
 	m.tryNextServer(f, "restored", out)
 }
 
-// wentBack takes in that the cluster lacks what a feed has shown. A feed that has a cursor ends, because the numbers of its events
-// have been given to others.
+// wentBack takes in that the cluster lacks what a feed has shown. A feed that has a cursor ends, because the numbers of
+// its events have been given to others.
 func (m *Machine) wentBack(f *watched, c *replica.Closing, out *Output) {
 	pos := m.cfg.Session().FeedPos()
 	m.pos.Index = min(m.pos.Index, raft.Index(pos.Index)) // the rest came from feeds

@@ -24,7 +24,8 @@ type From struct {
 
 // What a reader does.
 type (
-	// Start begins a feed, and asks Server for it first. The shell chooses its name, which no other running feed may have.
+	// Start begins a feed, and asks Server for it first. The shell chooses its name, which no other
+	// running feed may have.
 	Start struct {
 		Feed   uint64
 		From   From

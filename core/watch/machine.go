@@ -20,7 +20,8 @@ type Config struct {
 	FollowRestore bool           // as in session.ClientConfig
 	LastFed       session.Anchor // what Machine.LastFed gave in the device's last life
 
-	// Session gives the device's present machine for commands, which knows the history that the device follows. It is only read.
+	// Session gives the device's present machine for commands, which knows the history that the device
+	// follows. It is only read.
 	Session func() *session.Client
 
 	// Backwards has feeds try the servers in falling order. Half of all devices do, so that the feeds of a server that
@@ -86,7 +87,8 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 			m.attach(f, out)
 		}
 	case Saw:
-		if in.Code != string(replica.WrongEpoch) || in.Pos.Epoch != m.pos.Epoch { // else it is of a history that went back
+		// else it is of a history that went back
+		if in.Code != string(replica.WrongEpoch) || in.Pos.Epoch != m.pos.Epoch {
 			m.saw(in.Pos)
 		}
 	case Saved:

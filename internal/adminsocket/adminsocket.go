@@ -19,7 +19,8 @@ const Name = "admin.sock"
 // maxSocketPath is what fits into a socket's address everywhere.
 const maxSocketPath = 100
 
-// withSocketPath calls use with a short path to the socket in dir. The socket itself is always in dir, whose rights guard it.
+// withSocketPath calls use with a short path to the socket in dir. The socket itself is always in dir,
+// whose rights guard it.
 func withSocketPath(dir string, use func(path string) error) error {
 	if path := filepath.Join(dir, Name); len(path) <= maxSocketPath {
 		return use(path)
@@ -91,7 +92,8 @@ func Listen(ctx context.Context, dir string) (net.Listener, error) {
 	return l, nil
 }
 
-// IsOpen reports whether a server holds the socket in dir, even a frozen one. The end of ctx does not change the answer.
+// IsOpen reports whether a server holds the socket in dir, even a frozen one. The end of ctx does not
+// change the answer.
 func IsOpen(ctx context.Context, dir string) bool {
 	probe, err := Dial(context.WithoutCancel(ctx), dir)
 	if err == nil {

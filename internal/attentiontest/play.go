@@ -90,7 +90,8 @@ func Play[P Person](
 				w.happen(word)
 			}
 			ada := start(t, w)
-			actions := map[string]func(){"open": ada.Open, "thread": ada.OpenThread, "key": ada.PressKey, "away": ada.WalkAway}
+			actions := map[string]func(){"open": ada.Open, "thread": ada.OpenThread, "key": ada.PressKey,
+				"away": ada.WalkAway}
 			for word := range strings.FieldsSeq(after) {
 				if act := actions[word]; act != nil {
 					act()
@@ -186,7 +187,8 @@ func (w *World) happen(word string) uint64 {
 	case "own":
 		return w.write(w.Ada, chat.Send{To: w.Name, Body: "hello"})
 	case "remind":
-		set := w.must(w.Ada, chat.Schedule{Kind: chat.Reminder, Due: time.Now().Add(time.Hour).UnixMilli(), Body: "hello"})
+		set := w.must(w.Ada,
+			chat.Schedule{Kind: chat.Reminder, Due: time.Now().Add(time.Hour).UnixMilli(), Body: "hello"})
 		return w.note(w.must(w.Ada, chat.ManageScheduled{ID: chat.ScheduledID(set.Seq), Op: chat.SendScheduledNow}))
 	case "unsend":
 		w.must(w.bob, chat.Unsend{In: chat.Where{ID: w.Conversation}, Seq: seq})

@@ -19,7 +19,8 @@ type Disk interface {
 	// Sync makes a file durable, or the names in a directory.
 	Sync(path string) error
 	Size(path string) (int64, error)
-	// Space returns how many bytes may still be written, and the size of the disk. An error means that they are unknown.
+	// Space returns how many bytes may still be written, and the size of the disk. An error means that
+	// they are unknown.
 	Space(dir string) (free, total int64, err error)
 	// Names lists a directory, sorted.
 	Names(dir string) ([]string, error)

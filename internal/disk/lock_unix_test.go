@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// A store can be opened again as soon as it is closed, also while a child process that has just begun still has its lock open.
+// A store can be opened again as soon as it is closed, also while a child process that has just begun
+// still has its lock open.
 func TestClosedLockIsFree(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "LOCK")
 	held, ok, err := System{}.Lock(path)

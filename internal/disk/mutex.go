@@ -4,16 +4,17 @@ import "sync"
 
 // Mutex is the lock for everything that is held across a disk operation. Its zero value is unlocked.
 //
-// It replaces sync.Mutex because of testing/synctest, where time moves only while all goroutines are durably blocked. A wait
-// for a sync.Cond counts as that, and a wait for a sync.Mutex does not. So one waiter would stop the clock for good while
-// the holder sleeps on a stalled disk.
+// It replaces sync.Mutex because of testing/synctest, where time moves only while all goroutines are durably blocked. A
+// wait for a sync.Cond counts as that, and a wait for a sync.Mutex does not. So one waiter would stop the clock for
+// good while the holder sleeps on a stalled disk.
 //
 // Waiters get the lock in the order in which they came. Else the steps of a purge could keep a Save out.
 type Mutex struct {
-	mu      sync.Mutex // guards the rest
-	turn    sync.Cond  // signals that serving has grown
-	next    uint64     // the ticket of whoever comes next
-	serving uint64     // the ticket of the holder. Invariant: serving ≤ next, and they are equal while nobody holds the lock.
+	mu   sync.Mutex // guards the rest
+	turn sync.Cond  // signals that serving has grown
+	next uint64     // the ticket of whoever comes next
+	// the ticket of the holder. Invariant: serving ≤ next, and they are equal while nobody holds the lock.
+	serving uint64
 }
 
 // Lock waits for its turn.

@@ -9,8 +9,10 @@ import (
 )
 
 var namesOfFiles = map[string]string{
-	"partyparrot.gif": "partyparrot", "Party Parrot.v2.GIF": "party_parrot_v2", "logo.png.jpeg": "logo", "+1-ish.webp": "+1-ish",
-	"cafe\u0301 (1).png": "café_1", "了解.png": "了解", "README": "readme", "notes.txt": "notes", "a__b_.apng": "a__b_", "???.png": "",
+	"partyparrot.gif": "partyparrot", "Party Parrot.v2.GIF": "party_parrot_v2", "logo.png.jpeg": "logo",
+	"+1-ish.webp":        "+1-ish",
+	"cafe\u0301 (1).png": "café_1", "了解.png": "了解", "README": "readme", "notes.txt": "notes",
+	"a__b_.apng": "a__b_", "???.png": "",
 	":Tada:.png": "tada", "Ünï, <b>.gif": "ünï_b", "(aux).png": "aux", "(-_-).png": "-_-",
 }
 
@@ -44,7 +46,8 @@ func FuzzNamesAreEmojiInTexts(f *testing.F) {
 			return
 		}
 		code := ":" + name + ":"
-		if spans := markup.Parse(code)[0].Spans; len(spans) != 1 || spans[0].Kind != markup.Emoji || spans[0].Text != code {
+		if spans := markup.Parse(code)[0].Spans; len(spans) != 1 || spans[0].Kind != markup.Emoji ||
+			spans[0].Text != code {
 			t.Errorf("%q is read as %+v", code, spans)
 		}
 	})

@@ -16,7 +16,8 @@ func Warning(webURL string, s chat.Settings) string {
 	case !isPublic(webURL):
 		return ""
 	case s.OpenAuth:
-		return "anyone who can reach " + webURL + " can sign in to any account without a password, because the cluster was " +
+		return "anyone who can reach " + webURL +
+			" can sign in to any account without a password, because the cluster was " +
 			"created with --auth open. Use this cluster only for testing"
 	case s.InviteOnly || s.ClosedRegistration || s.RequireProvider:
 		return ""

@@ -39,7 +39,8 @@ type Config struct {
 	Cluster         string // the cluster to found, in the shell's encoding; a new one in each life
 }
 
-// State is what a founder keeps on its volume, until that holds a server. The shell saves the first one, which has only Volume.
+// State is what a founder keeps on its volume, until that holds a server. The shell saves the first one,
+// which has only Volume.
 type State struct {
 	Volume   Volume
 	Promised Volume              // the first founder's volume, once this one has promised

@@ -39,7 +39,8 @@ const (
 	Harmless = "Acme One"
 )
 
-const xmpWithLocation = `<x:xmpmeta><rdf:RDF><rdf:Description exif:GPSLatitude="` + Place + `" tiff:Model="` + Harmless + `">` +
+const xmpWithLocation = `<x:xmpmeta><rdf:RDF><rdf:Description exif:GPSLatitude="` + Place + `" tiff:Model="` +
+	Harmless + `">` +
 	`<photoshop:City>` + Place + `</photoshop:City></rdf:Description></rdf:RDF></x:xmpmeta>`
 
 func bytesOf(order binary.ByteOrder, parts ...any) (b []byte) {
@@ -60,7 +61,8 @@ func exifWithLocation(order binary.ByteOrder) []byte {
 	}
 	mark := map[binary.ByteOrder]string{binary.LittleEndian: "II", binary.BigEndian: "MM"}[order]
 	return bytesOf(order, mark, uint16(42), uint32(8),
-		uint16(3), entry{0x110, 2, 9, 68}, []uint16{0x112, 3}, uint32(1), []uint16{6, 0}, entry{0x8825, 4, 1, 50}, uint32(0),
+		uint16(3), entry{0x110, 2, 9, 68}, []uint16{0x112, 3}, uint32(1), []uint16{6, 0},
+		entry{0x8825, 4, 1, 50}, uint32(0),
 		uint16(1), entry{2, 5, 3, 78}, uint32(0), Harmless+"\x00\x00", Place+Place+Place)
 }
 
@@ -116,5 +118,6 @@ func pngWithLocation() []byte {
 	}
 	const header = 33
 	return slices.Concat(plain.Bytes()[:header], chunk("eXIf"+string(exifWithLocation(binary.LittleEndian))),
-		chunk("iTXtXML:com.adobe.xmp\x00\x00\x00\x00\x00"+xmpWithLocation), chunk("tEXtexif:GPSLatitude\x00"+Place), plain.Bytes()[header:])
+		chunk("iTXtXML:com.adobe.xmp\x00\x00\x00\x00\x00"+xmpWithLocation), chunk("tEXtexif:GPSLatitude\x00"+Place),
+		plain.Bytes()[header:])
 }

@@ -22,7 +22,8 @@ type Host struct {
 	Disk    disk.Disk    // of a server's store
 	Date    func() int64 // Unix milliseconds
 
-	// SharesProcess says that other machines run in this process. A server then starts no trace, which would record them all.
+	// SharesProcess says that other machines run in this process. A server then starts no trace, which
+	// would record them all.
 	SharesProcess bool
 }
 
@@ -31,8 +32,8 @@ type Network interface {
 	// Lookup returns the addresses of a name.
 	Lookup(ctx context.Context, name string) ([]netip.Addr, error)
 
-	// Dial connects to "tcp" at IP:PORT, or to "unix" at a path. Unless ackWithin is 0, the attempt or the connection ends when
-	// the other machine has acknowledged nothing for that long.
+	// Dial connects to "tcp" at IP:PORT, or to "unix" at a path. Unless ackWithin is 0, the attempt or the connection
+	// ends when the other machine has acknowledged nothing for that long.
 	Dial(ctx context.Context, network, address string, ackWithin time.Duration) (net.Conn, error)
 
 	// RouteTo returns the IP address from which this machine reaches HOST:PORT. It sends nothing there.
@@ -61,7 +62,8 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	return new(net.ListenConfig).Listen(ctx, "tcp", address)
 }
 
-// RouteToFirst returns the IP address from which the context's host reaches the first of the addresses that has a route.
+// RouteToFirst returns the IP address from which the context's host reaches the first of the addresses
+// that has a route.
 func RouteToFirst(ctx context.Context, addresses []string) (local string, err error) {
 	for _, address := range addresses {
 		local, err = routeTo(ctx, address)
@@ -94,8 +96,8 @@ func (h Host) Store() disk.Disk {
 
 // TCP is an optional interface for the connections of a Network. Servers use it to adapt to slow links.
 type TCP interface {
-	// TCPState returns the recent round-trip time including queueing and jitter, the lowest round-trip time, and the number of
-	// bytes that were written but not acknowledged yet. Unknown values are 0.
+	// TCPState returns the recent round-trip time including queueing and jitter, the lowest round-trip time, and the
+	// number of bytes that were written but not acknowledged yet. Unknown values are 0.
 	TCPState() (rtt, minRTT time.Duration, unacked int)
 
 	// SetAckTimeout replaces the ackWithin that was passed to Dial.

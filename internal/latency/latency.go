@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Set has the histograms of one server. The zero value is empty and ready. It may outlive the server, and go to its next start.
+// Set has the histograms of one server. The zero value is empty and ready. It may outlive the server, and
+// go to its next start.
 type Set struct {
 	Sends      [outcomes]Histogram // by Outcome
 	Saves      Histogram

@@ -28,10 +28,12 @@ func engines(p page) []engine {
 	install := p.command("sudo install")
 	lowPorts := p.command("--sysctl")
 	return []engine{
-		{name: "docker", program: "docker", prepare: []string{enableDocker}, installToken: install, tokenFolder: "/etc/parley"},
+		{name: "docker", program: "docker", prepare: []string{enableDocker}, installToken: install,
+			tokenFolder: "/etc/parley"},
 		{name: "podman", program: "sudo podman", prepare: []string{p.command("sudo systemctl enable podman-restart")},
 			runFlags: lowPorts, installToken: install, tokenFolder: "/etc/parley"},
-		{name: "rootless", program: "podman", runFlags: lowPorts, installToken: p.command("podman unshare"), tokenFolder: "~/parley",
+		{name: "rootless", program: "podman", runFlags: lowPorts, installToken: p.command("podman unshare"),
+			tokenFolder: "~/parley",
 			prepare: []string{p.command("sudo tee"), p.command("sysctl --load"),
 				p.command("systemctl --user"), p.command("enable-linger")}},
 	}
@@ -46,7 +48,8 @@ func (e engine) adapt(command string) string {
 	).Replace(fillIn(command))
 }
 
-// With each engine, a container with published ports founds a cluster and returns after a reboot. Another one joins in its place.
+// With each engine, a container with published ports founds a cluster and returns after a reboot. Another
+// one joins in its place.
 func TestPublishedPorts(t *testing.T) {
 	tier.Nightly(t, "containers")
 	for _, e := range engines(manual(t, containersPage)) {
@@ -84,7 +87,8 @@ func (e engine) followManual(t *testing.T) {
 	check(t, c.finish())
 }
 
-// Docker Compose runs the newest release's three servers. They keep a message through an upgrade, a reboot, and a replacement.
+// Docker Compose runs the newest release's three servers. They keep a message through an upgrade, a
+// reboot, and a replacement.
 func TestComposeUnderDocker(t *testing.T) {
 	tier.Nightly(t, "compose")
 	m := boot(t, hardware{memoryMiB: 1536, cpus: 1, ownClock: true})

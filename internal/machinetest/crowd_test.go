@@ -27,8 +27,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// crowd is three people who send messages and files to #general, and read their feeds. They are on the host, so their record of what
-// was acknowledged survives whatever happens to the machine.
+// crowd is three people who send messages and files to #general, and read their feeds. They are on the host, so their
+// record of what was acknowledged survives whatever happens to the machine.
 type crowd struct {
 	t        *testing.T
 	ctx      context.Context // ends with the first failure, which is its cause
@@ -86,7 +86,8 @@ func startCrowd(t *testing.T, in trust.Invitation) *crowd {
 }
 
 func (c *crowd) signUp(name string, in trust.Invitation) (err error) {
-	config := client.Config{Servers: in.Servers, Keys: trust.NewKeyring(in.ClusterKeys(), nil), Record: c.recorder.Observe}
+	config := client.Config{Servers: in.Servers, Keys: trust.NewKeyring(in.ClusterKeys(), nil),
+		Record: c.recorder.Observe}
 	rand.Read(config.Device[:])
 	rand.Read(config.Secret[:])
 	p := &person{crowd: c, name: name}
@@ -138,8 +139,8 @@ func (c *crowd) until(what string, fact func() bool) error {
 	return context.Cause(c.ctx)
 }
 
-// progress has people send as fast as they can, until each has had more texts and files acknowledged, and has got events.
-// When it returns, their next requests are under way.
+// progress has people send as fast as they can, until each has had more texts and files acknowledged, and has got
+// events. When it returns, their next requests are under way.
 func (c *crowd) progress() error {
 	c.hurrying.Store(true)
 	defer c.hurrying.Store(false)
@@ -148,7 +149,9 @@ func (c *crowd) progress() error {
 		texts := p.texts.Load() + 5
 		files := p.files.Load() + 1
 		event := p.event.Load() + 5
-		facts = append(facts, func() bool { return p.texts.Load() >= texts && p.files.Load() >= files && p.event.Load() >= event })
+		facts = append(facts, func() bool {
+			return p.texts.Load() >= texts && p.files.Load() >= files && p.event.Load() >= event
+		})
 	}
 	for i, fact := range facts {
 		if err := c.until("answers and events for "+c.people[i].name, fact); err != nil {
@@ -195,7 +198,8 @@ func (p *person) send(m message, count *atomic.Int64) error {
 
 func (p *person) sendText() error { return p.send(message{}, &p.texts) }
 
-// sendFile uploads a file and names it in a message. A few files are larger than the MiB that a server writes in one step.
+// sendFile uploads a file and names it in a message. A few files are larger than the MiB that a server
+// writes in one step.
 func (p *person) sendFile() (err error) {
 	size := 1 + random.N(1<<random.N(17))
 	if random.N(50) == 0 {
@@ -203,7 +207,8 @@ func (p *person) sendFile() (err error) {
 	}
 	m := message{content: make([]byte, size)}
 	rand.Read(m.content)
-	upload := client.Upload{Name: "file.bin", Size: int64(size), Content: bytes.NewReader(m.content), Key: random.Uint64() | 1}
+	upload := client.Upload{Name: "file.bin", Size: int64(size), Content: bytes.NewReader(m.content),
+		Key: random.Uint64() | 1}
 	for p.ctx.Err() == nil {
 		if m.file, err = p.client.Upload(p.ctx, upload); !isUndecided(err) {
 			break
@@ -228,7 +233,8 @@ func (p *person) readFeed() error {
 	}
 }
 
-// finish ends the sending. It fails unless all that was acknowledged is there, and the judge and Porcupine pass the history.
+// finish ends the sending. It fails unless all that was acknowledged is there, and the judge and
+// Porcupine pass the history.
 func (c *crowd) finish() error {
 	c.finishing.Store(true)
 	c.hurrying.Store(true)

@@ -22,7 +22,8 @@ const (
 	onlyJobs    = " --show-only templates/hooks.yaml"
 )
 
-// renders checks the output of a script, in which one space stands for all white space. A text after "!" must be absent.
+// renders checks the output of a script, in which one space stands for all white space. A text after "!"
+// must be absent.
 func (w workplace) renders(script string, texts ...string) {
 	w.t.Helper()
 	out := strings.Join(strings.Fields(w.run(script)), " ")
@@ -44,16 +45,21 @@ func TestRenderedChart(t *testing.T) {
 	}
 	const servers = `matchLabels: app.kubernetes.io/name: parley-chat app.kubernetes.io/instance: "parley"`
 	w.renders(render+allValues,
-		"replicas: 5", ",parley-4.parley-servers.default.svc:2056 - --advertise", "maxUnavailable: 1 selector: "+servers,
+		"replicas: 5", ",parley-4.parley-servers.default.svc:2056 - --advertise",
+		"maxUnavailable: 1 selector: "+servers,
 		"podSelector: "+servers+` policyTypes: [Ingress] ingress: - ports: [{port: 2058}] `+
 			`from: [{"podSelector":{"matchLabels":{"app":"proxy"}}}]`,
 		"--web-proxy=10.1.0.0/16 ", "--client-secret-file=/run/client/secret", "mountPath: /run/client ",
 		"name: company-ca secret: items: - key: ca.crt path: roots.pem secretName: ca", "type: NodePort",
-		"type: LoadBalancer", "pod-name: parley-4 ports: - name: parley port: 443", "parley-4.parley-servers.default.svc:2056=e:443")
+		"type: LoadBalancer", "pod-name: parley-4 ports: - name: parley port: 443",
+		"parley-4.parley-servers.default.svc:2056=e:443")
 	w.renders(render+"-f "+w.example("outgoingProxy"),
-		"HTTPS_PROXY value: http://proxy.example.com:3128", "NO_PROXY value: .svc,.cluster.local,.corp.example.com", "!SSL_CERT_FILE")
-	w.renders(render+"--set podMonitor.enabled=true,podMonitor.labels.release=watch", "kind: PodMonitor", "release: watch spec:")
-	w.renders(render+"--set service.annotations.a=page,service.headlessAnnotations.a=names,commonAnnotations.b=all,commonLabels.c=it",
+		"HTTPS_PROXY value: http://proxy.example.com:3128", "NO_PROXY value: .svc,.cluster.local,.corp.example.com",
+		"!SSL_CERT_FILE")
+	w.renders(render+"--set podMonitor.enabled=true,podMonitor.labels.release=watch", "kind: PodMonitor",
+		"release: watch spec:")
+	w.renders(render+
+		"--set service.annotations.a=page,service.headlessAnnotations.a=names,commonAnnotations.b=all,commonLabels.c=it",
 		"c: it annotations: a: page b: all spec: selector:", "a: names b: all spec: clusterIP:", "b: all helm.sh/hook:")
 	const image = "--set extraArgs={--log=json},image=registry.example.com/parley-chat"
 	digest := "@sha256:" + strings.Repeat("0", 64)
@@ -68,10 +74,13 @@ func TestRenderedChart(t *testing.T) {
 func TestChartHooks(t *testing.T) {
 	tier.Nightly(t, "kubernetes")
 	w := newWorkplace(t)
-	w.renders(render+onlyJobs, "helm.sh/hook: pre-rollback,pre-upgrade", "--may-be-new=true", "--of=parley-2.", "!--insist", "!--help")
+	w.renders(render+onlyJobs, "helm.sh/hook: pre-rollback,pre-upgrade",
+		"--may-be-new=true", "--of=parley-2.", "!--insist", "!--help")
 	w.renders(render+allValues+onlyJobs, "--of=parley-4.", "found - --help - --log=json", "!remove-servers-first")
 	w.renders(render+"--set replicas=1", "!--can-stop", "found - --help - --hold-file")
-	w.renders(render+`--set 'podPatch.metadata.annotations.container\.apparmor\.security\.beta\.kubernetes\.io/parleyd=mine'`+onlyJobs,
+	w.renders(render+
+		`--set 'podPatch.metadata.annotations.container\.apparmor\.security\.beta\.kubernetes\.io/parleyd=mine'`+
+		onlyJobs,
 		"kubernetes.io/check: mine", "!kubernetes.io/parleyd", "component: check")
 	insisting := render + "--set insist=true" + onlyJobs
 	w.renders(insisting+" | sed -n '/would-lose-majority/,/^---/p'", "hook: pre-upgrade ", "--insist")
@@ -83,8 +92,10 @@ func TestChartPatchesPods(t *testing.T) {
 	tier.Nightly(t, "kubernetes")
 	w := newWorkplace(t)
 	example := render + "--set outgoingProxy.url=http://proxy -f " + w.example("priorityClassName")
-	inBoth := []string{"example.com/owner: it", "priorityClassName: important", "runAsNonRoot: true", "!65532", "!$patch"}
-	w.renders(example+onlyServers, append(inBoth, "name: HTTPS_PROXY valueFrom: secretKeyRef:", "!http://proxy", "name: PARLEYD_DATA")...)
+	inBoth := []string{"example.com/owner: it", "priorityClassName: important", "runAsNonRoot: true",
+		"!65532", "!$patch"}
+	w.renders(example+onlyServers, append(inBoth, "name: HTTPS_PROXY valueFrom: secretKeyRef:",
+		"!http://proxy", "name: PARLEYD_DATA")...)
 	w.renders(example+onlyJobs, append(inBoth, "!HTTPS_PROXY")...)
 
 	patched := render + "-f " + w.write(`
@@ -109,10 +120,13 @@ jobPatch:
   spec: {containers: [{name: check, resources: {limits: {memory: 1Gi}}}]}`)
 	inBoth = []string{"runAsUser: 1000680000", "!fsGroup:", "automountServiceAccountToken: true", "nodeAffinity:",
 		"imagePullPolicy: Always", "securityContext: readOnlyRootFilesystem: false terminationMessagePolicy"}
-	w.renders(patched+onlyServers, append(inBoth, `mesh: "on"`, "podAntiAffinity:", `containers: - name: "parleyd"`, `name: "sidecar"`,
-		"name: before", "!PARLEYD_RELEASE", "hostPort: 2057 name: metrics", "mountPath: /var/lib/parley", "mountPath: /more",
+	w.renders(patched+onlyServers, append(inBoth, `mesh: "on"`, "podAntiAffinity:", `containers: - name: "parleyd"`,
+		`name: "sidecar"`,
+		"name: before", "!PARLEYD_RELEASE", "hostPort: 2057 name: metrics", "mountPath: /var/lib/parley",
+		"mountPath: /more",
 		"volumes: - hostPath: path: /large name: tmp -", "- emptyDir: {} name: more")...)
-	w.renders(patched+onlyJobs, append(inBoth, `mesh: "off"`, `cpu: "1" memory: 1Gi`, "!image: tools", "!volumes:", "!podAntiAffinity")...)
+	w.renders(patched+onlyJobs, append(inBoth, `mesh: "off"`, `cpu: "1" memory: 1Gi`,
+		"!image: tools", "!volumes:", "!podAntiAffinity")...)
 }
 
 // A parent chart can turn the chart on and off, name its objects, and remove a field.
@@ -124,7 +138,8 @@ func TestChartAsSubchart(t *testing.T) {
 			{name: parley-chat, version: ">=0.0.0-0", alias: chat, condition: chat.enabled}]}' >tools/Chart.yaml
 		echo '{global: {team: it}, chat: {enabled: true, host: chat.example.com, image: parley-chat, fullnameOverride: talk,
 			podPatch: {spec: {securityContext: {runAsUser: {$patch: delete}}}}}}' >tools/values.yaml`)
-	w.renders("helm template office tools", "serviceName: talk-servers", "--of=talk-2.talk-servers.", "!runAsUser", `!name: "office`)
+	w.renders("helm template office tools", "serviceName: talk-servers", "--of=talk-2.talk-servers.",
+		"!runAsUser", `!name: "office`)
 	w.renders("helm template office tools --set chat.enabled=false", "!kind:")
 	w.renders("helm template parley parley-chat-*.tgz --set enabled=false", "!kind:")
 }
@@ -203,8 +218,10 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		w.refuses(render+"--set '"+c[0]+"'", c[1])
 	}
 	for _, good := range []string{
-		"host=10.1.1.1,ingress.enabled=false", "ingress.trustedRanges={0.0.0.0/0,::1,2001:DB8:0:0:0:0:0:1/128}", "storage.size=1.5Ti",
-		"terminals.addresses={[2001:db8::1]:65535,t.example.com.:1,10.0.0.1:443}", "outgoingProxy.url=socks5://ada:p@ss@[::1]/",
+		"host=10.1.1.1,ingress.enabled=false", "ingress.trustedRanges={0.0.0.0/0,::1,2001:DB8:0:0:0:0:0:1/128}",
+		"storage.size=1.5Ti",
+		"terminals.addresses={[2001:db8::1]:65535,t.example.com.:1,10.0.0.1:443}",
+		"outgoingProxy.url=socks5://ada:p@ss@[::1]/",
 		"resources.limits.cpu=0.5,resources.limits.memory=1073741824,resources.requests.cpu=null", "resources=null",
 		"imagePullSecrets[0].name=registry", "image=Registry.example.com:5000/parley:RC1@sha256:0a",
 	} {

@@ -12,7 +12,8 @@ import (
 	"parley/internal/tier"
 )
 
-// The tests in this file have a real control plane, and nodes that are only objects. Pods are scheduled there, and never start or end.
+// The tests in this file have a real control plane, and nodes that are only objects. Pods are scheduled there, and
+// never start or end.
 
 // The chart does what the manual says on many nodes.
 func TestChartOnControlPlane(t *testing.T) {
@@ -23,7 +24,8 @@ func TestChartOnControlPlane(t *testing.T) {
 	w.run(`kubectl create -f - <<<'{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "disks"},
 		"provisioner": "example.test/disks", "allowVolumeExpansion": true}'`)
 
-	// A node's name begins with its zone, or with u if it has none. Those with a star are nearly full, and lack the image.
+	// A node's name begins with its zone, or with u if it has none. Those with a star are nearly full,
+	// and lack the image.
 	for _, c := range []struct{ name, nodes, values, want string }{
 		{"three-zones", "a1 a2 a3 b1 b2 c1", "", "abc"},
 		{"one-busy-zone", "a1 a2 b1 b2 c1* c2*", "", "abc"},
@@ -46,7 +48,8 @@ func TestChartOnControlPlane(t *testing.T) {
 		})
 	}
 	for name, try := range map[string]func(nodes){
-		"demanded-zones": nodes.demandZones, "from-0-5": nodes.upgradeOldChart, "dead-node": nodes.loseNode, "enlarge": nodes.enlarge,
+		"demanded-zones": nodes.demandZones, "from-0-5": nodes.upgradeOldChart, "dead-node": nodes.loseNode,
+		"enlarge":          nodes.enlarge,
 		"refused-rollback": nodes.upgradeAfterRefusedRollback,
 	} {
 		t.Run(name, func(t *testing.T) { try(newNodes(workplace{t, w.dir}, name, "a1 a2 a3 b1")) })
@@ -97,7 +100,8 @@ status: {capacity: {cpu: 16, memory: 64Gi, pods: 100}, conditions: [{type: Ready
 			name, n.namespace, zone, images))
 	}
 	n.create(objects)
-	n.await(`taints=$(kubectl get nodes -o jsonpath='{.items[*].spec.taints}'); [ -z "$taints" ]`) // a new node is not ready
+	// a new node is not ready
+	n.await(`taints=$(kubectl get nodes -o jsonpath='{.items[*].spec.taints}'); [ -z "$taints" ]`)
 }
 
 // addVolumes makes a volume for each pod, in a zone. With "" it can be anywhere.
@@ -124,7 +128,8 @@ spec:
 
 // helm begins a command with today's chart. No hook could run.
 func (n nodes) helm(verb string) string {
-	return "helm " + verb + " parley parley-chat-*.tgz --no-hooks --set host=chat.example.com,image=localhost/parley-chat:test" +
+	return "helm " + verb +
+		" parley parley-chat-*.tgz --no-hooks --set host=chat.example.com,image=localhost/parley-chat:test" +
 		",storage.className=disks,nodeSelector.for=" + n.namespace + " "
 }
 
@@ -186,7 +191,8 @@ func (n nodes) loseNode() {
 	}
 
 	node := n.run("kubectl get pod parley-1 -o jsonpath={.spec.nodeName}")
-	n.run(`kubectl patch node ` + node + ` --subresource=status -p '{"status": {"conditions": [{"type": "Ready", "status": "False"}]}}'`)
+	n.run(`kubectl patch node ` + node +
+		` --subresource=status -p '{"status": {"conditions": [{"type": "Ready", "status": "False"}]}}'`)
 	n.run(strings.Replace(n.manual.command("out-of-service"), "NODE", node, 1))
 	n.await(`node=$(kubectl get pod parley-1 -o jsonpath={.spec.nodeName}); [[ $node && $node != ` + node + ` ]]`)
 	n.run("kubectl delete node " + node)

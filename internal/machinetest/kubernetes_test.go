@@ -35,7 +35,8 @@ type chartRun struct {
 // The chart founds one cluster, which keeps all that it acknowledges while its pods and volumes come and go.
 func TestChartOnKubernetes(t *testing.T) {
 	tier.Nightly(t, "kubernetes")
-	r := &chartRun{workplace: newWorkplace(t), manual: manual(t, "operating/kubernetes.md"), parley: program(t, "parley")}
+	r := &chartRun{workplace: newWorkplace(t), manual: manual(t, "operating/kubernetes.md"),
+		parley: program(t, "parley")}
 	r.step("start Kubernetes", func() { r.node = r.startKubernetes() })
 	r.step("install, and join from outside", r.install)
 	clusters := watchClusters(t)
@@ -118,7 +119,8 @@ func watchClusters(t *testing.T) (end func() map[string]int) {
 }
 
 func (r *chartRun) install() {
-	r.refuses("kubectl wait --for=create serviceaccount/default; kubectl run plain --image=none --dry-run=server", "restricted")
+	r.refuses("kubectl wait --for=create serviceaccount/default; kubectl run plain --image=none --dry-run=server",
+		"restricted")
 	r.run(render + allValues + " | kubectl create --dry-run=server --warnings-as-errors -f -")
 	r.follow("create secret generic parley-founding")
 	r.follow("helm install parley", "exec parley-0 -- parleyd invite --admin")
@@ -153,14 +155,19 @@ func (r *chartRun) deleteLeader() {
 	r.awaitReady(pod)
 }
 
-// restartAll changes the group of the volumes, so that the kubelet applies fsGroup to all files, as some drivers always do.
+// restartAll changes the group of the volumes, so that the kubelet applies fsGroup to all files, as some
+// drivers always do.
 func (r *chartRun) restartAll() {
-	r.node.run("chgrp 0 /srv/volumes/*; for d in /srv/volumes/*/server; do install -m 600 /dev/null $d/../witness; done")
+	r.node.run(
+		"chgrp 0 /srv/volumes/*; for d in /srv/volumes/*/server; do install -m 600 /dev/null $d/../witness; done",
+	)
 	// If they were only deleted, the first could be back before the last has stopped.
 	r.run(`kubectl scale statefulset/parley --replicas=0; kubectl wait --for=delete pods --all --timeout=5m
 		kubectl scale statefulset/parley --replicas=3`)
 	r.awaitReady("parley-0", "parley-1", "parley-2")
-	for file, mode := range map[string]string{"witness": "660", "server": "700", "server/node.json": "600", "server/key.pem": "600"} {
+	for file, mode := range map[string]string{
+		"witness": "660", "server": "700", "server/node.json": "600", "server/key.pem": "600",
+	} {
 		if got := r.node.run("stat -c %a /srv/volumes/*/" + file); got != strings.Repeat(mode+"\n", 3) {
 			r.t.Fatalf("%s has the modes %q, want %s", file, got, mode)
 		}
@@ -192,9 +199,13 @@ func (r *chartRun) importSlack() {
 	var export bytes.Buffer
 	archive := zip.NewWriter(&export)
 	check(r.t, archive.AddFS(fstest.MapFS{
-		"users.json":           {Data: []byte(`[{"id": "U1", "name": "grace"}]`)},
-		"channels.json":        {Data: []byte(`[{"id": "C1", "name": "past", "created": 1577836800, "members": ["U1"]}]`)},
-		"past/2020-01-02.json": {Data: []byte(`[{"type": "message", "user": "U1", "text": "from Slack", "ts": "1577966400.000100"}]`)},
+		"users.json": {Data: []byte(`[{"id": "U1", "name": "grace"}]`)},
+		"channels.json": {Data: []byte(
+			`[{"id": "C1", "name": "past", "created": 1577836800, "members": ["U1"]}]`,
+		)},
+		"past/2020-01-02.json": {Data: []byte(
+			`[{"type": "message", "user": "U1", "text": "from Slack", "ts": "1577966400.000100"}]`,
+		)},
 	}))
 	check(r.t, archive.Close())
 	check(r.t, os.WriteFile(filepath.Join(r.dir, "export.zip"), export.Bytes(), 0o600))

@@ -25,7 +25,8 @@ func (r *chartRun) rollOut() {
 	r.follow("generic parley-bucket")
 	r.follow("configmap company-ca")
 	r.run(`printf 'clientSecret: parley-client\nbucketSecret: parley-bucket\n' >>values.yaml`)
-	r.run(fmt.Sprintf("sed 's|http://proxy.example.com:3128|%s|' %s >>values.yaml", r.startProxy(), r.example("outgoingProxy")))
+	r.run(fmt.Sprintf("sed 's|http://proxy.example.com:3128|%s|' %s >>values.yaml",
+		r.startProxy(), r.example("outgoingProxy")))
 	r.follow("helm upgrade")
 	r.follow("rollout status")
 

@@ -20,7 +20,8 @@ import (
 	"parley/internal/tier"
 )
 
-// The machine takes the first address of .ci/isolate. The others stay with the host, which is its gateway and leads nowhere.
+// The machine takes the first address of .ci/isolate. The others stay with the host, which is its gateway
+// and leads nowhere.
 const (
 	guestIP = "10.0.0.1"
 	hostIP  = "10.0.0.9"
@@ -33,13 +34,13 @@ type hardware struct {
 	dataDisks       int  // empty ext4 file systems on /dev/vda, /dev/vdb and so on
 	bare            bool // only sshd runs, without systemd, so the boot is short
 
-	// ownClock makes the machine's time follow its instructions while it is busy. So emulation causes no timeouts among its servers,
-	// and their heartbeats leave time for work. The clock falls behind that of the host.
+	// ownClock makes the machine's time follow its instructions while it is busy. So emulation causes no timeouts among
+	// its servers, and their heartbeats leave time for work. The clock falls behind that of the host.
 	ownClock bool
 }
 
-// cheapToEmulate turns off hardening and fine timers. Each switch between processes empties qemu's caches. With fixed addresses, qemu
-// translates a library once for all processes.
+// cheapToEmulate turns off hardening and fine timers. Each switch between processes empties qemu's caches. With fixed
+// addresses, qemu translates a library once for all processes.
 const cheapToEmulate = "mitigations=off norandmaps init_on_alloc=0 randomize_kstack_offset=0 lsm=capability audit=0 " +
 	"cryptomgr.notests transparent_hugepage=never highres=off preempt=none nowatchdog no_timer_check tsc=reliable"
 
@@ -75,7 +76,8 @@ func boot(t *testing.T, h hardware) *machine {
 	}
 	dir := t.TempDir()
 	system := filepath.Join(dir, "system")
-	host(t, tier.Tool(t, "qemu-img"), "create", "-f", "qcow2", "-F", "raw", "-b", provided(t, "PARLEY_DISK", "disk"), system)
+	host(t, tier.Tool(t, "qemu-img"), "create", "-f", "qcow2", "-F", "raw", "-b",
+		provided(t, "PARLEY_DISK", "disk"), system)
 	m.attach(system, "qcow2", "nvme") // the only one of its kind, so its name is certain
 	for i := range h.dataDisks {
 		disk := filepath.Join(dir, fmt.Sprint("data", i+1))

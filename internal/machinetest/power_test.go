@@ -20,7 +20,8 @@ import (
 
 const powerCuts = 10
 
-// Three servers lose their power at once, ten times, while people send and upload. All that was acknowledged is there afterwards.
+// Three servers lose their power at once, ten times, while people send and upload. All that was
+// acknowledged is there afterwards.
 func TestPowerCuts(t *testing.T) {
 	tier.Nightly(t, "power")
 	check(t, cutPowerOf(t, buildServer(t), powerCuts))
@@ -30,7 +31,8 @@ func TestPowerCuts(t *testing.T) {
 func TestPowerCutsFindMissingSync(t *testing.T) {
 	tier.Nightly(t, "power")
 	for _, bug := range []struct{ name, failure string }{
-		{"unsynced-store", `acknowledged message|E_OTHER_HISTORY|went back in time|was on this disk|from an older copy`},
+		{"unsynced-store",
+			`acknowledged message|E_OTHER_HISTORY|went back in time|was on this disk|from an older copy`},
 		{"unsynced-file", `has lost the bytes of its file|the copy of a file is damaged`},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
@@ -43,7 +45,8 @@ func TestPowerCutsFindMissingSync(t *testing.T) {
 	}
 }
 
-// cutPowerOf returns what a cluster of this program has done wrong after power cuts. Trouble before the first cut ends the test.
+// cutPowerOf returns what a cluster of this program has done wrong after power cuts. Trouble before the
+// first cut ends the test.
 func cutPowerOf(t *testing.T, parleyd string, cuts int) error {
 	m := boot(t, hardware{memoryMiB: 1024, cpus: 1, dataDisks: 3, bare: true, ownClock: true})
 	c := startCrowd(t, foundOnThreeDisks(m, parleyd))
@@ -72,7 +75,8 @@ func cutPowerOf(t *testing.T, parleyd string, cuts int) error {
 	return cmp.Or(err, loggedErrors(m))
 }
 
-// Each server has a file system of its own. In a shared one, its syncs would also commit the names of the others' files.
+// Each server has a file system of its own. In a shared one, its syncs would also commit the names of the
+// others' files.
 const mountThree = `n=0; for disk in /dev/vd[abc]; do mount -t ext4 --mkdir $disk /data$((++n)); done`
 
 // serve returns a command that starts a server. Nothing restarts it, because that would hide a server that fails once.

@@ -21,7 +21,8 @@ type service struct {
 	crowd *crowd
 }
 
-// The .deb works under systemd as the manual says, while people chat: from the newest release's package to a purge and a new server.
+// The .deb works under systemd as the manual says, while people chat: from the newest release's package to a purge and
+// a new server.
 func TestService(t *testing.T) {
 	tier.Nightly(t, "machines")
 	s := &service{site: startSite(t), page: manual(t, "operating/install.md")}
@@ -107,8 +108,11 @@ func (s *service) joinOnNewDisk() {
 func (s *service) stallDisk() {
 	s.run("fsfreeze --freeze /var/lib/parley")
 	check(s.t, s.crowd.progress())
-	s.run(fmt.Sprintf("sleep %.0f; fsfreeze --unfreeze /var/lib/parley", 2*replica.SaveLimit.Seconds())) // the length of the fault
-	s.await("journalctl --boot --unit=parleyd --lines=100 --grep='the disk answers again|the whole process' | grep node=n4")
+	// the length of the fault
+	s.run(fmt.Sprintf("sleep %.0f; fsfreeze --unfreeze /var/lib/parley", 2*replica.SaveLimit.Seconds()))
+	s.await(
+		"journalctl --boot --unit=parleyd --lines=100 --grep='the disk answers again|the whole process' | grep node=n4",
+	)
 	s.checkServes("n4", s.crowd)
 	s.enter("systemctl show parleyd -p NRestarts -p ActiveState", "NRestarts=0", "ActiveState=active")
 }

@@ -32,8 +32,8 @@ const (
 	caFile       = "/etc/test-ca.pem" // in the machine
 )
 
-// site is the machine, and what the manual expects around it: a DNS server, a CA, and the servers n2 and n3 of two other machines.
-// All those run on the host, where they need no emulation.
+// site is the machine, and what the manual expects around it: a DNS server, a CA, and the servers n2 and n3 of two
+// other machines. All those run on the host, where they need no emulation.
 type site struct {
 	*machine
 	peers   []*peer
@@ -47,7 +47,8 @@ type peer struct {
 
 func startSite(t *testing.T) *site {
 	s := &site{machine: boot(t, hardware{memoryMiB: 1024, cpus: 1, dataDisks: 1})}
-	proctest.Start(t, exec.Command(tier.Tool(t, "pebble-challtestsrv"), "-dns01", hostIP+":53", "-management", "127.0.0.1:8055",
+	proctest.Start(t, exec.Command(tier.Tool(t, "pebble-challtestsrv"), "-dns01", hostIP+":53",
+		"-management", "127.0.0.1:8055",
 		"-defaultIPv4=", "-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01="))
 	s.addRecord(domain, guestIP) // the CA validates at the first address
 	s.addRecord("n1."+domain, guestIP)
@@ -156,7 +157,8 @@ func (s *site) awaitStatus(texts ...string) {
 	})
 }
 
-// awaitPage waits until the machine redirects from port 80, and serves the page on port 443 with certificates of the CA.
+// awaitPage waits until the machine redirects from port 80, and serves the page on port 443 with
+// certificates of the CA.
 func (s *site) awaitPage(server string) {
 	s.t.Helper()
 	for _, url := range []string{"https://" + server + "." + domain, "https://" + domain, "http://" + domain} {
@@ -183,7 +185,8 @@ func (s *site) openInvite(printed string) trust.Invitation {
 	return in
 }
 
-// checkServes demands that the machine's server has its page, and that the chat goes on while the majority depends on it.
+// checkServes demands that the machine's server has its page, and that the chat goes on while the
+// majority depends on it.
 func (s *site) checkServes(server string, c *crowd) {
 	s.t.Helper()
 	s.awaitStatus(server)

@@ -19,8 +19,11 @@ const (
 var (
 	// host has no backslash, which browsers read as a slash.
 	host = regexp.MustCompile(`^(?:[^/?#\\@]*@)?(?:\[[\da-fA-F:.]+\]|[\pL\pN][^/?#\\@:\[\]]*)(?::\d*)?(?:[/?#]|$)`)
-	// In these scripts the sentence goes on without a space: Thai to Myanmar, Khmer, and those of China, Japan and Korea.
-	unspacedScript = regexp.MustCompile(`[\x{e00}-\x{109f}\x{1100}-\x{11ff}\x{1780}-\x{17ff}\x{3000}-\x{9fff}\x{ac00}-\x{d7ff}\x{f900}-\x{faff}\x{ff00}-\x{ffef}\x{20000}-\x{3ffff}]`)
+	// In these scripts the sentence goes on without a space: Thai to Myanmar, Khmer, and those of China,
+	// Japan and Korea.
+	unspacedScript = regexp.MustCompile(
+		`[\x{e00}-\x{109f}\x{1100}-\x{11ff}\x{1780}-\x{17ff}\x{3000}-\x{9fff}\x{ac00}-\x{d7ff}\x{f900}-\x{faff}\x{ff00}-\x{ffef}\x{20000}-\x{3ffff}]`,
+	)
 	// They belong to the link where they begin a part of it: /wiki/東京, ?q=東京. No word begins with を.
 	beginsPart = regexp.MustCompile(`(?:[/=#_+:-]|_\(|(?:^|/)www\.)[^を]$`)
 )
@@ -41,7 +44,8 @@ func isLink(url string) bool {
 	return !strings.ContainsFunc(url, ends) && host.MatchString(url[max(scheme(url), len("mailto:")):])
 }
 
-// endsLink is true of all invisible characters, so a link leads where it says. Beyond ASCII, all punctuation and symbols end it.
+// endsLink is true of all invisible characters, so a link leads where it says. Beyond ASCII, all punctuation and
+// symbols end it.
 func endsLink(r rune) bool {
 	if r < utf8.RuneSelf {
 		return r <= ' ' || r == 0x7f || isOneOf(byte(r), "<>\"`")

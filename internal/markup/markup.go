@@ -77,7 +77,9 @@ func parse(text string) *parser {
 }
 
 var (
-	labelled = regexp.MustCompile(`^\[([^\[\]\n]+)\]\(((?:[hH][tT][tT][pP][sS]?://|[mM][aA][iI][lL][tT][oO]:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`)
+	labelled = regexp.MustCompile(
+		`^\[([^\[\]\n]+)\]\(((?:[hH][tT][tT][pP][sS]?://|[mM][aA][iI][lL][tT][oO]:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`,
+	)
 	language = regexp.MustCompile(`^([\w+-]+)\n(?s:.)`)
 )
 
@@ -117,7 +119,8 @@ func continuesAddress(previous, c byte) bool {
 	return c > ' ' && !isOneOf(c, "<>\"`") && (c != '@' || previous < 0x80)
 }
 
-// code reads what begins with backticks. One or two need as many in the same line; three or more need three or more anywhere.
+// code reads what begins with backticks. One or two need as many in the same line; three or more need
+// three or more anywhere.
 func (p *parser) code(at int) int {
 	opening := run(p.text[at:], '`')
 	rest := p.text[at+opening:]

@@ -26,7 +26,8 @@ type reading struct {
 	Mentioned []string // those of texttest.People for whom mentions is true
 }
 
-// pageFunction sets a Go function to one that may call the page's parsers. goja has no modules, so their files become one script.
+// pageFunction sets a Go function to one that may call the page's parsers. goja has no modules, so their
+// files become one script.
 func pageFunction(t testing.TB, target any, source string) {
 	// goja's own matchAll compiles its pattern at each call.
 	script := "String.prototype.matchAll = function (re) { const all = []; for (let m; m = re.exec(this);) all.push(m); return all; };\n"
@@ -70,8 +71,9 @@ var words = strings.Split("*|**|_|~|`|``|```|[|]|(|)|](|http://|HTTPS://a.b/|www
 
 var safeTarget = regexp.MustCompile(`^(?i:https?://|mailto:)[^\x00- \x7f\pC\pZ]+$`)
 
-// The page and the terminal find the same formatting. Both show as a name just what the server counts as a mention, and only
-// safe addresses as links. The seeds are the table of examples, so what the terminal's test proves of it holds for the page too.
+// The page and the terminal find the same formatting. Both show as a name just what the server counts as a mention, and
+// only safe addresses as links. The seeds are the table of examples, so what the terminal's test proves of it holds for
+// the page too.
 func FuzzPageAgrees(f *testing.F) {
 	for _, e := range texttest.All {
 		f.Add(e.Typed, []byte{})
@@ -108,7 +110,8 @@ func FuzzPageAgrees(f *testing.F) {
 			counted := chat.Mentions(text, name)
 			if counted != slices.Contains(shown, name) ||
 				(slices.Contains(texttest.People, name) && counted != slices.Contains(theirs.Mentioned, name)) {
-				t.Errorf("%q: the server's answer for %s is %t; shown are %q, the page marks %q", text, name, counted, shown, theirs.Mentioned)
+				t.Errorf("%q: the server's answer for %s is %t; shown are %q, the page marks %q",
+					text, name, counted, shown, theirs.Mentioned)
 			}
 		}
 	})

@@ -20,7 +20,8 @@ var blockExamples = [][2]string{
 	{"ls | wc\na | b\n---", "ls | wc a | b ---"},
 	{"```\n# a\na|b\n-|-\n```", " code:# a\na|b\n-|- "},
 	{"(first_last+x@mail.a.example), *o'b@a.example*.", "(<first_last+x@mail.a.example>), <o'b@a.example>."},
-	{"git@a.b.example:x icon@2x.png me@ada jörg@a.example `a@a.example`", "git@a.b.example:x icon@2x.png me@ada jörg@a.example a@a.example"},
+	{"git@a.b.example:x icon@2x.png me@ada jörg@a.example `a@a.example`",
+		"git@a.b.example:x icon@2x.png me@ada jörg@a.example a@a.example"},
 	{"a@a.example?bcc=x", "<a@a.example>?bcc=x"},
 }
 
@@ -62,16 +63,25 @@ func FuzzPageBlocks(f *testing.F) {
 
 // pastes are written after what such programs copy. Without want, the plain text stays.
 var pastes = []struct{ name, plain, html, want string }{
-	{"a page", "here and here", `here and <a class=x href="https://a.example/(x)?a=1&amp;b">he<b>re</b></a>`, "here and [here](https://a.example/%28x%29?a=1&b)"},
-	{"an online document", "not now, later", `<meta charset='utf-8'><b style="font-weight:normal;"><p><span style="font-weight:700">not </span>` +
-		`<span style="text-decoration:line-through">now</span>, l<i>at</i>er</p></b>`, "*not* ~now~, later"},
-	{"a word processor", "Café [1]", "<html><style>p{}</style><!--[if x]><xml>y</xml><![endif]--><p>Caf&#233;\n<A\nHREF='https://a.example'>[1]</A><o:p></o:p></p>", "Café [(1)](https://a.example)"},
-	{"lists", "Plan\na\nb\nc", "<h2>Plan</h2>\n<ol start=3><li><p>a</p><ul><li>b</li></ul></li>\n<li>c</li></ol>", "## Plan\n3. a\n    - b\n4. c"},
+	{"a page", "here and here", `here and <a class=x href="https://a.example/(x)?a=1&amp;b">he<b>re</b></a>`,
+		"here and [here](https://a.example/%28x%29?a=1&b)"},
+	{"an online document", "not now, later",
+		`<meta charset='utf-8'><b style="font-weight:normal;"><p><span style="font-weight:700">not </span>` +
+			`<span style="text-decoration:line-through">now</span>, l<i>at</i>er</p></b>`, "*not* ~now~, later"},
+	{"a word processor", "Café [1]",
+		"<html><style>p{}</style><!--[if x]><xml>y</xml><![endif]--><p>Caf&#233;\n<A\nHREF='https://a.example'>[1]</A><o:p></o:p></p>",
+		"Café [(1)](https://a.example)"},
+	{"lists", "Plan\na\nb\nc", "<h2>Plan</h2>\n<ol start=3><li><p>a</p><ul><li>b</li></ul></li>\n<li>c</li></ol>",
+		"## Plan\n3. a\n    - b\n4. c"},
 	{"a quote", "so\nrun x", "<blockquote><p>so</p></blockquote>run <code>x</code>", "> so\nrun `x`"},
-	{"a spreadsheet", "a\tb\n\t1|2\n", "<table>\n<tr>\n<td>a</td>\n<td>b</td></tr><tr><td></td><td><p>1|2</p></td></tr></table>", "| a | b |\n| --- | --- |\n| | 1\\|2 |"},
+	{"a spreadsheet", "a\tb\n\t1|2\n",
+		"<table>\n<tr>\n<td>a</td>\n<td>b</td></tr><tr><td></td><td><p>1|2</p></td></tr></table>",
+		"| a | b |\n| --- | --- |\n| | 1\\|2 |"},
 	{"writing without spaces", "会議は月曜に", "会議は<b>月曜</b>に", "会議は*月曜*に"},
 	{"one cell", "42", "<table><tr><td><b>42</b></td></tr></table>", ""},
-	{"an editor", "# x\n  *y*", `<div style="font-family: Menlo, monospace;white-space: pre;"><div># x</div><div>  *y*</div></div>`, "```\n# x\n  *y*\n```"},
+	{"an editor", "# x\n  *y*",
+		`<div style="font-family: Menlo, monospace;white-space: pre;"><div># x</div><div>  *y*</div></div>`,
+		"```\n# x\n  *y*\n```"},
 	{"an address bar", "https://a.example/", `<a href="https://a.example/">Title</a>`, ""},
 	{"paragraphs", "a\n\nb", "<p>a</p><p>b</p>", ""},
 	{"scripts", "a b", `<a href="javascript:x()">a</a> <script>c</script><img src=x onerror="y>">b`, ""},
@@ -79,9 +89,11 @@ var pastes = []struct{ name, plain, html, want string }{
 	{"a number that only the plain text has", "pay 100 now", `pay <input value=100> <b>now</b>`, ""},
 	{"an emoji", "so good", `so <b>good</b> <img alt=":tada:">`, "so *good* :tada:"},
 	{"a custom emoji in any script", "so good", `so <b>good</b> <img alt=":了解:">`, "so *good* :了解:"},
-	{"a tab in an address", "a b", `a <a href="https://a.example/&#9;@channel">b</a>`, "a [b](https://a.example/%09@channel)"},
+	{"a tab in an address", "a b", `a <a href="https://a.example/&#9;@channel">b</a>`,
+		"a [b](https://a.example/%09@channel)"},
 	{"an empty item", "a b", "<ul><li></li></ul>a <b>b</b>", "a *b*"},
-	{"an unknown entity", "Grüße x", `Gr&uuml;&szlig;e <a href="https://a.example">x</a>`, "Grüße x\nhttps://a.example"},
+	{"an unknown entity", "Grüße x", `Gr&uuml;&szlig;e <a href="https://a.example">x</a>`,
+		"Grüße x\nhttps://a.example"},
 }
 
 // A paste keeps what its plain text would lose.

@@ -21,7 +21,8 @@ var (
 	endsInParticle = regexp.MustCompile(`(?:[啊呀哦喔哟啦呢吧嘛哈嗯ねよ요네]|好的|[你您]好|谢谢|謝謝|니다)$`)
 )
 
-// opens says whether a mark between two texts stands before a word. Those in 2*3, a/*/b, count(*), *.log and "*" do not.
+// opens says whether a mark between two texts stands before a word. Those in 2*3, a/*/b, count(*), *.log
+// and "*" do not.
 func opens(before, mark, after string) bool {
 	outside, inside := neighbours(before, after)
 	quoted := outside == inside && (outside == '"' || outside == '\'')

@@ -69,8 +69,8 @@ func NewDirectory(people []Person) Directory {
 	return d
 }
 
-// WithUserGroups also knows these names, which are in lower case. A user group is meant only by the name that servers read: no
-// display name turns into one. And @Dev is not certain to be the group dev if somebody is called Dev.
+// WithUserGroups also knows these names, which are in lower case. A user group is meant only by the name that servers
+// read: no display name turns into one. And @Dev is not certain to be the group dev if somebody is called Dev.
 func (d Directory) WithUserGroups(names []string) Directory {
 	d.userGroups = names
 	return d
@@ -223,7 +223,8 @@ const (
 
 // unspacedScripts has Hiragana, Katakana, Han, Hangul, and those from Thai to Khmer. It lists ranges as pairs.
 var unspacedScripts = [][]rune{
-	{0x3040, 0x309f}, {0x30a0, 0x30ff, 0xff66, 0xff9f}, {0x3005, 0x3007, 0x3400, 0x9fff, 0xf900, 0xfaff, 0x20000, 0x3ffff},
+	{0x3040, 0x309f}, {0x30a0, 0x30ff, 0xff66, 0xff9f},
+	{0x3005, 0x3007, 0x3400, 0x9fff, 0xf900, 0xfaff, 0x20000, 0x3ffff},
 	{0x1100, 0x11ff, 0xac00, 0xd7ff}, {0xe00, 0x109f, 0x1780, 0x17ff},
 }
 

@@ -87,7 +87,8 @@ type grant struct {
 // Start starts a provider that knows nobody. It panics if it cannot listen.
 func Start() *Provider {
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	p := &Provider{Issuer: "http://" + listener.Addr().String(), people: map[string]Claims{}, grants: map[string]grant{}, requests: map[string]int{}}
+	p := &Provider{Issuer: "http://" + listener.Addr().String(), people: map[string]Claims{},
+		grants: map[string]grant{}, requests: map[string]int{}}
 	p.idTokens = map[string]string{}
 	p.RotateKey()
 	p.server.Handler = http.HandlerFunc(p.serve)
@@ -103,7 +104,8 @@ func (p *Provider) lock() (unlock func()) {
 	return p.mu.Unlock
 }
 
-// Add adds or replaces a person, who has the subject id-NAME and the verified address NAME@example.com unless changes differ.
+// Add adds or replaces a person, who has the subject id-NAME and the verified address NAME@example.com
+// unless changes differ.
 func (p *Provider) Add(name string, changes Claims) {
 	defer p.lock()()
 	p.people[name] = Claims{"sub": "id-" + name, "preferred_username": name, "name": name + " Example",
@@ -148,7 +150,8 @@ func (p *Provider) Requests(path string) int {
 	return p.requests[path]
 }
 
-// Return does what a browser does that is sent to address, and signs in as name. It returns the address that the browser comes back to.
+// Return does what a browser does that is sent to address, and signs in as name. It returns the address that the
+// browser comes back to.
 func (p *Provider) Return(address, name string) *url.URL {
 	defer p.lock()()
 	return p.returnAddress(must(url.Parse(address)).Query(), name)
@@ -159,7 +162,8 @@ func (p *Provider) Code(address, name string) string {
 	return p.Return(address, name).Query().Get("code")
 }
 
-// LogoutToken returns a token for the back channel that ends all sessions of a person. ID tokens name the session sid-NAME.
+// LogoutToken returns a token for the back channel that ends all sessions of a person. ID tokens name the
+// session sid-NAME.
 func (p *Provider) LogoutToken(name string, changes Claims) string {
 	defer p.lock()()
 	return p.sign(p.envelope().with(Claims{"sub": p.people[name]["sub"], "jti": rand.Text(),
@@ -217,12 +221,19 @@ func (p *Provider) Answer(w http.ResponseWriter, r *http.Request) {
 	defer p.lock()()
 	switch r.URL.Path {
 	case DiscoveryPath:
-		reply(w, http.StatusOK, Claims{"issuer": p.Issuer, "authorization_endpoint": p.Issuer + AuthorizePath, "token_endpoint": p.Issuer + TokenPath,
-			"jwks_uri": p.Issuer + KeysPath, "userinfo_endpoint": p.Issuer + UserInfoPath, "id_token_signing_alg_values_supported": []string{"ES256"},
-			"scopes_supported": []string{"openid", "email", "profile", "offline_access"}}.with(p.behavior.Discovery))
+		reply(w, http.StatusOK,
+			Claims{"issuer": p.Issuer, "authorization_endpoint": p.Issuer + AuthorizePath,
+				"token_endpoint": p.Issuer + TokenPath,
+				"jwks_uri":       p.Issuer + KeysPath, "userinfo_endpoint": p.Issuer + UserInfoPath,
+				"id_token_signing_alg_values_supported": []string{"ES256"},
+				"scopes_supported": []string{"openid", "email", "profile",
+					"offline_access"}}.with(p.behavior.Discovery))
 	case KeysPath:
 		point := must(p.key.PublicKey.Bytes())
-		reply(w, http.StatusOK, Claims{"keys": []Claims{{"kty": "EC", "crv": "P-256", "kid": p.keyID, "x": encode(point[1:33]), "y": encode(point[33:])}}})
+		reply(w, http.StatusOK,
+			Claims{"keys": []Claims{
+				{"kty": "EC", "crv": "P-256", "kid": p.keyID, "x": encode(point[1:33]), "y": encode(point[33:])},
+			}})
 	case AuthorizePath:
 		p.authorize(w, r)
 	case TokenPath:
@@ -230,7 +241,8 @@ func (p *Provider) Answer(w http.ResponseWriter, r *http.Request) {
 	case SignOutPath:
 		p.signOut(w, r)
 	case UserInfoPath:
-		if person := p.people[p.grants[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")].name]; person != nil {
+		if person := p.people[p.grants[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")].name]; person !=
+			nil {
 			reply(w, http.StatusOK, person.with(p.behavior.UserInfo))
 			return
 		}
@@ -250,9 +262,11 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, r.Form.Get("redirect_uri")+"?"+answer.Encode(), http.StatusSeeOther)
 		return
 	}
-	io.WriteString(w, `<!doctype html><html lang="en"><title>Test provider</title><link rel="icon" href="data:,"><h1>Who are you?</h1>`)
+	io.WriteString(w,
+		`<!doctype html><html lang="en"><title>Test provider</title><link rel="icon" href="data:,"><h1>Who are you?</h1>`)
 	for _, name := range slices.Sorted(maps.Keys(p.people)) {
-		fmt.Fprintf(w, `<p><a id="as-%s" href="%s">%[1]s</a>`, html.EscapeString(name), html.EscapeString(p.returnAddress(r.Form, name).String()))
+		fmt.Fprintf(w, `<p><a id="as-%s" href="%s">%[1]s</a>`,
+			html.EscapeString(name), html.EscapeString(p.returnAddress(r.Form, name).String()))
 	}
 }
 
@@ -270,7 +284,8 @@ func (p *Provider) signOut(w http.ResponseWriter, r *http.Request) {
 func (p *Provider) returnAddress(request url.Values, name string) *url.URL {
 	query := url.Values{"state": {request.Get("state")}}
 	switch {
-	case request.Get("client_id") != ClientID || request.Get("response_type") != "code" || request.Get("code_challenge_method") != "S256":
+	case request.Get("client_id") != ClientID || request.Get("response_type") != "code" ||
+		request.Get("code_challenge_method") != "S256":
 		query.Set("error", "invalid_request")
 	case p.people[name] == nil:
 		query.Set("error", "access_denied")
@@ -303,13 +318,15 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 		Refuse(http.StatusBadRequest, "invalid_grant", err.Error())(w, r)
 		return
 	}
-	claims := p.envelope().with(Claims{"nonce": g.request.Get("nonce"), "sid": g.session, "auth_time": g.at.Unix()}).with(p.people[g.name])
+	claims := p.envelope().with(Claims{"nonce": g.request.Get("nonce"), "sid": g.session, "auth_time": g.at.Unix()}).
+		with(p.people[g.name])
 	idToken := p.sign(claims.with(p.behavior.IDToken))
 	if g.name == p.signedIn {
 		p.idTokens[idToken] = g.name
 	}
-	reply(w, http.StatusOK, Claims{"token_type": "Bearer", "expires_in": 3600, "access_token": p.issue(g), "refresh_token": p.issue(g),
-		"id_token": idToken}.with(p.behavior.Tokens))
+	reply(w, http.StatusOK,
+		Claims{"token_type": "Bearer", "expires_in": 3600, "access_token": p.issue(g), "refresh_token": p.issue(g),
+			"id_token": idToken}.with(p.behavior.Tokens))
 }
 
 // spend uses up the code or refresh token of a request.
@@ -337,7 +354,8 @@ func (p *Provider) envelope() Claims {
 }
 
 func (p *Provider) sign(claims Claims) string {
-	signed := encode(must(json.Marshal(Claims{"alg": "ES256", "kid": p.keyID}))) + "." + encode(must(json.Marshal(claims)))
+	signed := encode(must(json.Marshal(Claims{"alg": "ES256", "kid": p.keyID}))) + "." +
+		encode(must(json.Marshal(claims)))
 	sum := sha256.Sum256([]byte(signed))
 	r, s, err := ecdsa.Sign(rand.Reader, p.key, sum[:])
 	return signed + "." + encode(append(must(r, err).FillBytes(make([]byte, 32)), s.FillBytes(make([]byte, 32))...))

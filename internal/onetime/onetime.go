@@ -52,14 +52,16 @@ type Enrolment struct {
 
 // New draws a seed and recovery codes. The app lists the seed under the two names.
 func New(issuer, account string) Enrolment {
-	// totp.Generate leaves the & of "R&D" unescaped, and spells out the defaults, with which the QR code would not fit a terminal.
+	// totp.Generate leaves the & of "R&D" unescaped, and spells out the defaults, with which the QR code
+	// would not fit a terminal.
 	escape := func(name string) string {
 		return strings.NewReplacer("+", "%20", "%3A", "%20").Replace(url.QueryEscape(name))
 	}
 	var random [20]byte
 	rand.Read(random[:]) // never fails
 	seed := encoding.EncodeToString(random[:])
-	uri := fmt.Sprintf("otpauth://totp/%s:%s?issuer=%[1]s&secret=%[3]s", escape(cmp.Or(issuer, "Parley")), escape(account), seed)
+	uri := fmt.Sprintf("otpauth://totp/%s:%s?issuer=%[1]s&secret=%[3]s",
+		escape(cmp.Or(issuer, "Parley")), escape(account), seed)
 	return Enrolment{Seed: seed, URI: uri, Recovery: NewRecovery()}
 }
 
@@ -89,7 +91,8 @@ func (e Enrolment) Proof(code string) string {
 	return string(text)
 }
 
-// ParseEnrolment reads a proof, and gives its seed and recovery codes as they are stored. No error has a part of the text.
+// ParseEnrolment reads a proof, and gives its seed and recovery codes as they are stored. No error has a
+// part of the text.
 func ParseEnrolment(proof string) (e Enrolment, f chat.NewFactor, _ error) {
 	if json.Unmarshal([]byte(proof), &e) != nil {
 		return e, f, errors.New("the new factor is not the expected JSON")
@@ -104,7 +107,8 @@ func ParseEnrolment(proof string) (e Enrolment, f chat.NewFactor, _ error) {
 	for i, code := range e.Recovery {
 		hash, ok := HashRecovery(code)
 		if !ok || i == chat.RecoveryCodes || strings.Contains(f.Recovery, hash) {
-			return e, chat.NewFactor{}, fmt.Errorf("want %d different recovery codes of %d characters", chat.RecoveryCodes, recoveryLen)
+			return e, chat.NewFactor{}, fmt.Errorf("want %d different recovery codes of %d characters",
+				chat.RecoveryCodes, recoveryLen)
 		}
 		f.Recovery += hash
 	}
@@ -130,8 +134,8 @@ func WayOf(typed string) chat.Way {
 	return chat.ByRecoveryCode
 }
 
-// Step finds the time step of a code: the present one, or one beside it. If two have the same code it gives the later, so that the
-// code cannot count twice. The seed is as it is stored.
+// Step finds the time step of a code: the present one, or one beside it. If two have the same code it gives the later,
+// so that the code cannot count twice. The seed is as it is stored.
 func Step(seed, typed string, now time.Time) (step uint64, ok bool) {
 	present := uint64(max(now.Unix()/stepSec, 1))
 	for _, step := range [...]uint64{present + 1, present, present - 1} {

@@ -11,7 +11,9 @@ import (
 
 // The codes of RFC 6238, appendix B, count in their own step and the two beside it, however they are spaced.
 func TestStepsOfTheRFC(t *testing.T) {
-	for at, code := range map[int64]string{1111111109: "081804", 1234567890: "005 924\r\n", 2000000000: "\ufeff279\u00a0037", 20000000000: "３５３１３０"} {
+	for at, code := range map[int64]string{
+		1111111109: "081804", 1234567890: "005 924\r\n", 2000000000: "\ufeff279\u00a0037", 20000000000: "３５３１３０",
+	} {
 		for skew := int64(-2); skew <= 2; skew++ {
 			step, ok := Step("12345678901234567890", code, time.Unix(at+30*skew, 0))
 			if ok != (skew*skew <= 1) || (ok && step != uint64(at/30)) || WayOf(code) != chat.ByCode {
@@ -27,7 +29,8 @@ func TestStepsOfTheRFC(t *testing.T) {
 // A recovery code is the same in any case and spacing, and with the digits that look like its letters.
 func TestRecoveryCodeAsTyped(t *testing.T) {
 	want, _ := HashRecovery("ABIO-2345-67ZZ-QRST")
-	for typed, same := range map[string]bool{"abio234567zzqrst": true, " A810 2345–67ZZ QRST\n": true, "ABIO-2345-67ZZ-QRSU": false, "ABIO": false, "": false} {
+	for typed, same := range map[string]bool{"abio234567zzqrst": true, " A810 2345–67ZZ QRST\n": true,
+		"ABIO-2345-67ZZ-QRSU": false, "ABIO": false, "": false} {
 		if got, ok := HashRecovery(typed); (ok && got == want) != same || WayOf(typed) != chat.ByRecoveryCode {
 			t.Errorf("%q: %x, %v", typed, got, ok)
 		}
@@ -51,7 +54,8 @@ func FuzzParseEnrolment(f *testing.F) {
 	f.Fuzz(func(t *testing.T, proof string) {
 		e, factor, err := ParseEnrolment(proof)
 		for _, code := range e.Recovery {
-			if hash, _ := HashRecovery(code); err == nil && (strings.Count(factor.Recovery, hash) != 1 || len(e.Recovery) > chat.RecoveryCodes) {
+			if hash, _ := HashRecovery(code); err == nil &&
+				(strings.Count(factor.Recovery, hash) != 1 || len(e.Recovery) > chat.RecoveryCodes) {
 				t.Fatalf("accepted %q", e.Recovery)
 			}
 		}

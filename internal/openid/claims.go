@@ -102,12 +102,13 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 	return person, nil
 }
 
-// recentSec is how long before its ID token a person may have signed in at the provider, if that is to be a fresh proof.
+// recentSec is how long before its ID token a person may have signed in at the provider, if that is to be
+// a fresh proof.
 const recentSec = 600
 
-// isOldSession compares two times of the provider's own clock. A browser can take max_age out of the address, so a missing auth_time
-// counts as old if the provider offers that claim. Other providers are trusted, or their people could never give a fresh proof.
-// So is Google, which cannot be asked for a new sign-in.
+// isOldSession compares two times of the provider's own clock. A browser can take max_age out of the address, so a
+// missing auth_time counts as old if the provider offers that claim. Other providers are trusted, or their people could
+// never give a fresh proof. So is Google, which cannot be asked for a new sign-in.
 func (c *Client) isOldSession(d *discovery, idToken claimSet) bool {
 	signedIn := idToken.number("auth_time")
 	canTell := c.vendor != google && (signedIn != 0 || slices.Contains(d.Claims, "auth_time"))
@@ -138,7 +139,8 @@ func withUserInfo(ctx context.Context, d *discovery, accessToken string, ofToken
 	if all.text("sub") == "" || (ofToken != nil && all.text("sub") != ofToken.text("sub")) {
 		return nil, errors.New("the subject of UserInfo is not that of the ID token")
 	}
-	if ofToken["email"] == nil || (ofToken["email_verified"] == nil && all["email_verified"] != nil) { // these two count only together
+	// these two count only together
+	if ofToken["email"] == nil || (ofToken["email_verified"] == nil && all["email_verified"] != nil) {
 		delete(ofToken, "email")
 		delete(ofToken, "email_verified")
 	}
@@ -167,7 +169,8 @@ func (c *Client) personOf(all claimSet) Person {
 	case len(c.provider.Groups) == 0 || p.Groups != nil:
 	case all.find("_claim_names."+c.groupsClaim()) != nil || (c.groupsClaim() == "groups" && all.isTrue("hasgroups")):
 		p.GroupsOmitted = true
-		p.Doubts = append(p.Doubts, "the provider has left the groups out, as Entra does above 200: use application roles, with --groups-claim roles")
+		p.Doubts = append(p.Doubts,
+			"the provider has left the groups out, as Entra does above 200: use application roles, with --groups-claim roles")
 	default:
 		p.Doubts = append(p.Doubts, fmt.Sprintf("the claim %s names no group", c.groupsClaim()))
 	}
@@ -189,7 +192,8 @@ func (c *Client) addressOf(all claimSet) (address, domain, doubt string) {
 		return "", "", "the address is not verified: the claim " + verified + " is missing or false"
 	case c.vendor != google:
 		return address, domain, ""
-	case all.text("hd") == "" && domain != "gmail.com": // a private account keeps a company's address after its owner has left
+	case all.text("hd") == "" && domain != "gmail.com":
+		// a private account keeps a company's address after its owner has left
 		return "", "", "the address is that of a private Google account: the claim hd is missing"
 	}
 	return address, all.text("hd"), ""

@@ -56,7 +56,8 @@ const (
 
 // New returns a Client. It sends nothing until it is used.
 func New(p chat.Provider) *Client {
-	c := &Client{provider: p, options: OptionsOf(p), vendor: vendorOf(p.Issuer), transport: newTransport(p.Issuer), discovering: make(chan struct{}, 1)}
+	c := &Client{provider: p, options: OptionsOf(p), vendor: vendorOf(p.Issuer), transport: newTransport(p.Issuer),
+		discovering: make(chan struct{}, 1)}
 	c.http = &http.Client{Transport: c.transport, Timeout: answerWithin}
 	return c
 }
@@ -98,7 +99,8 @@ func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
 	}
 	p, err := oidc.NewProvider(oidc.ClientContext(ctx, c.http), c.provider.Issuer)
 	if other, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-		return nil, fmt.Errorf("its issuer is %q, not %q: they must be equal, even in a slash at the end", other.Discovered, other.Provided)
+		return nil, fmt.Errorf("its issuer is %q, not %q: they must be equal, even in a slash at the end",
+			other.Discovered, other.Provided)
 	} else if err != nil {
 		return nil, err
 	}
@@ -111,16 +113,22 @@ func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
 			return nil, fmt.Errorf("it names the endpoint %q, want https://…", address)
 		}
 	}
-	if len(d.Algorithms) > 0 && !slices.ContainsFunc(d.Algorithms, func(a string) bool { return a != "none" && !strings.HasPrefix(a, "HS") }) {
-		return nil, fmt.Errorf("it signs only with %s, which has no public key: choose a signing key at the provider", strings.Join(d.Algorithms, ", "))
+	if len(d.Algorithms) > 0 && !slices.ContainsFunc(d.Algorithms, func(a string) bool {
+		return a != "none" && !strings.HasPrefix(a, "HS")
+	}) {
+		return nil, fmt.Errorf("it signs only with %s, which has no public key: choose a signing key at the provider",
+			strings.Join(d.Algorithms, ", "))
 	}
 	keys := &http.Client{Transport: &pacedTransport{next: c.transport}, Timeout: answerWithin}
-	d.verifier = p.VerifierContext(oidc.ClientContext(context.Background(), keys), &oidc.Config{ClientID: c.provider.ClientID, SkipExpiryCheck: true}) // see checkTimes
+	// see checkTimes
+	d.verifier = p.VerifierContext(oidc.ClientContext(context.Background(), keys),
+		&oidc.Config{ClientID: c.provider.ClientID, SkipExpiryCheck: true})
 	return d, nil
 }
 
 func (c *Client) config(d *discovery) *oauth2.Config {
-	return &oauth2.Config{ClientID: c.provider.ClientID, Endpoint: d.provider.Endpoint(), RedirectURL: c.options.Page + ReturnPath, Scopes: c.scopes(d)}
+	return &oauth2.Config{ClientID: c.provider.ClientID, Endpoint: d.provider.Endpoint(),
+		RedirectURL: c.options.Page + ReturnPath, Scopes: c.scopes(d)}
 }
 
 func (c *Client) scopes(d *discovery) []string {
@@ -137,8 +145,8 @@ func (c *Client) scopes(d *discovery) []string {
 	return scopes
 }
 
-// Address returns where a browser goes to sign in. challenge is that of its PKCE verifier. With fresh, the provider is asked to
-// have the person sign in again, even if it knows the browser.
+// Address returns where a browser goes to sign in. challenge is that of its PKCE verifier. With fresh, the provider is
+// asked to have the person sign in again, even if it knows the browser.
 func (c *Client) Address(ctx context.Context, state, challenge string, fresh bool) (string, error) {
 	d, err := c.discover(ctx)
 	if err != nil {
@@ -147,7 +155,8 @@ func (c *Client) Address(ctx context.Context, state, challenge string, fresh boo
 	config := c.config(d)
 	params := boundTo(challenge)
 	var prompt []string
-	if fresh && c.vendor != google { // max_age obliges a provider to send auth_time (OpenID Connect Core, section 3.1.2.1)
+	// max_age obliges a provider to send auth_time (OpenID Connect Core, section 3.1.2.1)
+	if fresh && c.vendor != google {
 		params = append(params, oauth2.SetAuthURLParam("max_age", fmt.Sprint(recentSec/2)))
 		prompt = []string{"login"}
 	}
@@ -174,7 +183,8 @@ func boundTo(challenge string) []oauth2.AuthCodeOption {
 		oauth2.SetAuthURLParam("code_challenge", challenge), oauth2.SetAuthURLParam("code_challenge_method", "S256")}
 }
 
-// nonceOf binds an ID token to the holder of the verifier, even at a provider that ignores PKCE. No server has to remember it.
+// nonceOf binds an ID token to the holder of the verifier, even at a provider that ignores PKCE. No
+// server has to remember it.
 func nonceOf(challenge string) string {
 	sum := sha256.Sum256([]byte("parley nonce " + challenge))
 	return base64.RawURLEncoding.EncodeToString(sum[:])

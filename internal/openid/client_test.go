@@ -48,7 +48,8 @@ func start(t testing.TB, issuer string, o Options) fixture {
 	t.Cleanup(mock.Close)
 	mock.Add("ada", claims{"groups": []string{"staff"}})
 	o.Page = "https://chat.test"
-	f := fixture{New(chat.Provider{Issuer: cmp.Or(issuer, mock.Issuer), ClientID: oidctest.ClientID, Groups: []string{"staff"}, Options: o.String(), Version: 7}), mock}
+	f := fixture{New(chat.Provider{Issuer: cmp.Or(issuer, mock.Issuer), ClientID: oidctest.ClientID,
+		Groups: []string{"staff"}, Options: o.String(), Version: 7}), mock}
 	t.Cleanup(f.Close)
 	direct := f.transport.next
 	f.transport.allowsLoopback = true
@@ -68,7 +69,8 @@ func (f fixture) behave(b behavior) {
 	b.Discovery = withDefaults(b.Discovery, claims{"issuer": f.provider.Issuer})
 	b.IDToken = withDefaults(b.IDToken, claims{"iss": f.provider.Issuer})
 	if f.vendor == entra {
-		b.IDToken = withDefaults(b.IDToken, claims{"tid": "our-tenant", "oid": "id-ada", "sub": "for-this-client", "email_verified": nil, "xms_edov": true})
+		b.IDToken = withDefaults(b.IDToken, claims{"tid": "our-tenant", "oid": "id-ada", "sub": "for-this-client",
+			"email_verified": nil, "xms_edov": true})
 	}
 	f.mock.Behave(b)
 }
@@ -112,7 +114,8 @@ func wantError(t *testing.T, err error, code chat.Code, cause string) {
 	if CodeOf(err) != code || !strings.Contains(text, cause) {
 		t.Errorf("got %q, %v; want %q, %s", CodeOf(err), err, code, cause)
 	}
-	if strings.Contains(text, oidctest.SecretPrefix) || strings.ContainsAny(text, "\r\n\x1b") || len(text) > maxError || !utf8.ValidString(text) {
+	if strings.Contains(text, oidctest.SecretPrefix) || strings.ContainsAny(text, "\r\n\x1b") || len(text) > maxError ||
+		!utf8.ValidString(text) {
 		t.Errorf("not fit for a log: %q", text)
 	}
 }
@@ -129,32 +132,52 @@ func TestQuirksOfProviders(t *testing.T) {
 		want, doubt string
 	}{
 		{name: "none", want: whole},
-		{name: "an unverified address, as is Authentik's default", behavior: token(claims{"email_verified": false}), want: noAddress, doubt: "not verified"},
-		{name: "nothing on verification", behavior: behavior{IDToken: claims{"email_verified": nil}, UserInfo: claims{"email_verified": nil}}, want: noAddress, doubt: "not verified"},
+		{name: "an unverified address, as is Authentik's default", behavior: token(claims{"email_verified": false}),
+			want: noAddress, doubt: "not verified"},
+		{name: "nothing on verification", behavior: behavior{IDToken: claims{"email_verified": nil},
+			UserInfo: claims{"email_verified": nil}}, want: noAddress, doubt: "not verified"},
 		{name: "true as a string", behavior: token(claims{"email_verified": "true"}), want: whole},
-		{name: "false as a string", behavior: token(claims{"email_verified": "false"}), want: noAddress, doubt: "not verified"},
-		{name: "UserInfo verifies another address", behavior: token(claims{"email": "boss@example.com", "email_verified": nil}), want: whole},
-		{name: "the token verifies no address", behavior: behavior{IDToken: claims{"email": nil}, UserInfo: claims{"email_verified": nil}}, want: noAddress, doubt: "not verified"},
-		{name: "two domains", behavior: token(claims{"email": "ada@other.test@example.com"}), want: noAddress, doubt: "no address"},
-		{name: "a clock ahead", behavior: token(claims{"iat": in(3 * time.Minute), "nbf": in(3 * time.Minute)}), want: whole},
+		{name: "false as a string", behavior: token(claims{"email_verified": "false"}), want: noAddress,
+			doubt: "not verified"},
+		{name: "UserInfo verifies another address",
+			behavior: token(claims{"email": "boss@example.com", "email_verified": nil}), want: whole},
+		{name: "the token verifies no address", behavior: behavior{IDToken: claims{"email": nil},
+			UserInfo: claims{"email_verified": nil}}, want: noAddress, doubt: "not verified"},
+		{name: "two domains", behavior: token(claims{"email": "ada@other.test@example.com"}), want: noAddress,
+			doubt: "no address"},
+		{name: "a clock ahead", behavior: token(claims{"iat": in(3 * time.Minute), "nbf": in(3 * time.Minute)}),
+			want: whole},
 		{name: "a clock behind", behavior: token(claims{"exp": in(-2 * time.Minute)}), want: whole},
-		{name: "two audiences", behavior: token(claims{"aud": []string{"other", oidctest.ClientID}, "azp": oidctest.ClientID}), want: whole},
+		{name: "two audiences",
+			behavior: token(claims{"aud": []string{"other", oidctest.ClientID}, "azp": oidctest.ClientID}),
+			want:     whole},
 		{name: "one group as a string", behavior: token(claims{"groups": "staff"}), want: whole},
-		{name: "Google's hd", issuer: googleIssuer, behavior: token(claims{"hd": "company.test"}), want: "id-ada ada@example.com company.test [staff] false"},
+		{name: "Google's hd", issuer: googleIssuer, behavior: token(claims{"hd": "company.test"}),
+			want: "id-ada ada@example.com company.test [staff] false"},
 		{name: "Google without hd", issuer: googleIssuer, want: noAddress, doubt: "hd is missing"},
-		{name: "Google's own addresses", issuer: googleIssuer, behavior: token(claims{"email": "ada@gmail.com"}), want: "id-ada ada@gmail.com  [staff] false"},
-		{name: "hd, oid and xms_edov count nowhere else", behavior: token(claims{"hd": "x.test", "oid": "x", "xms_edov": true, "email_verified": false}), want: noAddress},
+		{name: "Google's own addresses", issuer: googleIssuer, behavior: token(claims{"email": "ada@gmail.com"}),
+			want: "id-ada ada@gmail.com  [staff] false"},
+		{name: "hd, oid and xms_edov count nowhere else",
+			behavior: token(claims{"hd": "x.test", "oid": "x", "xms_edov": true, "email_verified": false}),
+			want:     noAddress},
 		{name: "Entra's oid and xms_edov", issuer: entraIssuer, want: whole},
-		{name: "Entra without xms_edov", issuer: entraIssuer, behavior: token(claims{"xms_edov": nil}), want: noAddress, doubt: "xms_edov"},
-		{name: "Entra above 200 groups", issuer: entraIssuer, want: "id-ada ada@example.com example.com [] true", doubt: "application roles",
-			behavior: token(claims{"groups": nil, "_claim_names": claims{"groups": "src1"}, "_claim_sources": claims{"src1": claims{}}})},
-		{name: "Entra's roles", issuer: entraIssuer, groupsClaim: "roles", behavior: token(claims{"groups": nil, "roles": []string{"staff"}}), want: whole},
+		{name: "Entra without xms_edov", issuer: entraIssuer, behavior: token(claims{"xms_edov": nil}),
+			want: noAddress, doubt: "xms_edov"},
+		{name: "Entra above 200 groups", issuer: entraIssuer, want: "id-ada ada@example.com example.com [] true",
+			doubt: "application roles",
+			behavior: token(claims{"groups": nil, "_claim_names": claims{"groups": "src1"},
+				"_claim_sources": claims{"src1": claims{}}})},
+		{name: "Entra's roles", issuer: entraIssuer, groupsClaim: "roles",
+			behavior: token(claims{"groups": nil, "roles": []string{"staff"}}), want: whole},
 		{name: "Authentik's slash", issuer: "https://authentik.test/application/o/parley/", want: whole},
-		{name: "Okta's thin token", behavior: token(claims{"email": nil, "email_verified": nil, "groups": nil}), want: whole},
-		{name: "roles as keys", behavior: token(claims{"groups": claims{"staff": claims{"1": "x.test"}, "admins": false}}), want: whole},
+		{name: "Okta's thin token", behavior: token(claims{"email": nil, "email_verified": nil, "groups": nil}),
+			want: whole},
+		{name: "roles as keys",
+			behavior: token(claims{"groups": claims{"staff": claims{"1": "x.test"}, "admins": false}}), want: whole},
 		{name: "a dot in a name on the path", groupsClaim: "access.chat.test.roles", want: whole,
 			behavior: token(claims{"access": claims{"chat": claims{}, "chat.test": claims{"roles": "staff"}}})},
-		{name: "Keycloak's roles", groupsClaim: "realm_access.roles", behavior: token(claims{"realm_access": claims{"roles": []string{"staff"}}}), want: whole},
+		{name: "Keycloak's roles", groupsClaim: "realm_access.roles",
+			behavior: token(claims{"realm_access": claims{"roles": []string{"staff"}}}), want: whole},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			f := start(t, row.issuer, Options{GroupsClaim: row.groupsClaim})
@@ -192,7 +215,8 @@ func TestQuirksOfTheAddress(t *testing.T) {
 		address, err := f.Address(t.Context(), "a&prompt=none", "challenge", row.fresh)
 		u, _ := url.Parse(address)
 		q := u.Query()
-		if q.Get("scope")+"|"+q.Get("prompt")+"|"+q.Get("access_type")+q.Get("max_age") != row.want || q.Get("state") != "a&prompt=none" || q.Get("redirect_uri") != "https://chat.test/signin" {
+		if q.Get("scope")+"|"+q.Get("prompt")+"|"+q.Get("access_type")+q.Get("max_age") != row.want ||
+			q.Get("state") != "a&prompt=none" || q.Get("redirect_uri") != "https://chat.test/signin" {
 			t.Errorf("%+v: %s, %v", row, address, err)
 		}
 	}
@@ -210,7 +234,8 @@ func TestAuthTime(t *testing.T) {
 		{"ten minutes before, by its own clock", "", token(claims{"iat": 1600, "auth_time": 1000}), false},
 		{"a second earlier", "", token(claims{"iat": 1600, "auth_time": 999}), true},
 		{"offered, but left out", "", behavior{Discovery: offers, IDToken: claims{"auth_time": nil}}, true},
-		{"only in UserInfo", "", behavior{Discovery: offers, IDToken: claims{"auth_time": nil, "email": nil}, UserInfo: claims{"auth_time": in(0)}}, true},
+		{"only in UserInfo", "", behavior{Discovery: offers, IDToken: claims{"auth_time": nil, "email": nil},
+			UserInfo: claims{"auth_time": in(0)}}, true},
 		{"not offered", "", token(claims{"auth_time": nil}), false},
 		{"Google", googleIssuer, token(claims{"auth_time": in(-time.Hour)}), false},
 	} {
@@ -226,7 +251,8 @@ func TestAuthTime(t *testing.T) {
 func echo(w http.ResponseWriter, r *http.Request) {
 	_, secret, _ := r.BasicAuth()
 	body, _ := io.ReadAll(r.Body)
-	oidctest.Refuse(http.StatusBadRequest, "invalid_request", fmt.Sprintf("%s\r\n\x1b%s %s %s", secret, r.Header.Get("Authorization"), body, strings.Repeat("é", 999)))(w, r)
+	oidctest.Refuse(http.StatusBadRequest, "invalid_request",
+		fmt.Sprintf("%s\r\n\x1b%s %s %s", secret, r.Header.Get("Authorization"), body, strings.Repeat("é", 999)))(w, r)
 }
 
 // A bad answer signs nobody in. Its error names the cause, and no secret.
@@ -259,11 +285,16 @@ func TestBadAnswersAreRefused(t *testing.T) {
 		{entraIssuer, token(claims{"oid": nil}), chat.BadProof, "no subject"},
 		{"https://login.microsoftonline.com/common/v2.0", behavior{}, chat.ProviderAway, "your own tenant"},
 		{"http://provider.test", behavior{}, chat.ProviderAway, "must be https"},
-		{"https://authentik.test/o", behavior{Discovery: claims{"issuer": "https://authentik.test/o/"}}, chat.ProviderAway, "slash"},
-		{"", behavior{Discovery: claims{"id_token_signing_alg_values_supported": []string{"HS256"}}}, chat.ProviderAway, "signing key"},
-		{"", behavior{Discovery: claims{"authorization_endpoint": "javascript:void(0)"}}, chat.ProviderAway, "want https"},
-		{"", behavior{Discovery: claims{"token_endpoint": "http://provider.test/token"}}, chat.ProviderAway, "want https"},
-		{"", thin(behavior{Discovery: claims{"userinfo_endpoint": "http://provider.test/userinfo"}}), chat.ProviderAway, "https"},
+		{"https://authentik.test/o", behavior{Discovery: claims{"issuer": "https://authentik.test/o/"}},
+			chat.ProviderAway, "slash"},
+		{"", behavior{Discovery: claims{"id_token_signing_alg_values_supported": []string{"HS256"}}},
+			chat.ProviderAway, "signing key"},
+		{"", behavior{Discovery: claims{"authorization_endpoint": "javascript:void(0)"}},
+			chat.ProviderAway, "want https"},
+		{"", behavior{Discovery: claims{"token_endpoint": "http://provider.test/token"}},
+			chat.ProviderAway, "want https"},
+		{"", thin(behavior{Discovery: claims{"userinfo_endpoint": "http://provider.test/userinfo"}}),
+			chat.ProviderAway, "https"},
 		{"", at(oidctest.DiscoveryPath, http.NotFound), chat.ProviderAway, "status 404"},
 		{"", at(oidctest.DiscoveryPath, oidctest.Endless), chat.ProviderAway, "longer than"},
 		{"", at(oidctest.TokenPath, oidctest.Endless), chat.ProviderAway, "longer than"},
@@ -271,7 +302,8 @@ func TestBadAnswersAreRefused(t *testing.T) {
 		{"", thin(at(oidctest.UserInfoPath, oidctest.Endless)), chat.ProviderAway, "longer than"},
 		{"", thin(at(oidctest.UserInfoPath, echo)), chat.ProviderAway, "status 400"},
 		{"", at(oidctest.TokenPath, echo), chat.ProviderAway, "Basic [hidden] code=[hidden]&code_verifier=[hidden]"},
-		{"", at(oidctest.TokenPath, http.RedirectHandler("/elsewhere", http.StatusTemporaryRedirect).ServeHTTP), chat.ProviderAway, "redirect"},
+		{"", at(oidctest.TokenPath, http.RedirectHandler("/elsewhere", http.StatusTemporaryRedirect).ServeHTTP),
+			chat.ProviderAway, "redirect"},
 		{"", at(oidctest.TokenPath, oidctest.Refuse(401, "invalid_client", "")), chat.ProviderAway, "may have expired"},
 		{"", at(oidctest.TokenPath, oidctest.Refuse(503, "invalid_grant", "")), chat.ProviderAway, "status 503"},
 	} {
@@ -306,7 +338,9 @@ func (f fixture) silentAt(t *testing.T, path string) context.Context {
 
 // A call ends with its context, whichever endpoint is silent.
 func TestSilentProvider(t *testing.T) {
-	for _, path := range []string{oidctest.DiscoveryPath, oidctest.TokenPath, oidctest.KeysPath, oidctest.UserInfoPath} {
+	for _, path := range []string{
+		oidctest.DiscoveryPath, oidctest.TokenPath, oidctest.KeysPath, oidctest.UserInfoPath,
+	} {
 		f := start(t, "", Options{})
 		_, err := f.signIn(f.silentAt(t, path))
 		wantError(t, err, chat.ProviderAway, "no answer in time")
@@ -316,7 +350,8 @@ func TestSilentProvider(t *testing.T) {
 // A provider whose configuration can be read, but which gives no answer to a code, does not pass Check.
 func TestCheckOfSilentProvider(t *testing.T) {
 	f := start(t, "", Options{})
-	wantError(t, f.Check(f.silentAt(t, oidctest.TokenPath), oidctest.ClientSecret), chat.ProviderAway, "no answer in time")
+	wantError(t, f.Check(f.silentAt(t, oidctest.TokenPath), oidctest.ClientSecret), chat.ProviderAway,
+		"no answer in time")
 }
 
 // A used code is refused, and the provider sees it only as often as a browser has sent it.
@@ -359,7 +394,8 @@ func TestClientSecret(t *testing.T) {
 	wantError(t, cmp.Or(err, f.Check(t.Context(), oidctest.ClientSecret)), chat.OK, "")
 }
 
-// A refresh needs no ID token, keeps the next token even if the claims fail, and counts as revoked only after invalid_grant.
+// A refresh needs no ID token, keeps the next token even if the claims fail, and counts as revoked only after
+// invalid_grant.
 func TestRefresh(t *testing.T) {
 	f := start(t, "", Options{})
 	last, _ := f.signIn(t.Context())
@@ -386,12 +422,15 @@ func TestLogoutTokens(t *testing.T) {
 	f := start(t, "", Options{})
 	now := in(0)
 	got, err := f.VerifyLogout(t.Context(), f.mock.LogoutToken("ada", claims{"sid": "s", "iat": now, "jti": "j"}))
-	if want := (Logout{"j", chat.EndProviderSession{Version: 7, Subject: "id-ada", Session: "s", IssuedAt: now}}); got != want {
+	if want := (Logout{"j",
+		chat.EndProviderSession{Version: 7, Subject: "id-ada", Session: "s", IssuedAt: now}}); got != want {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 	for cause, changes := range map[string]claims{
-		"different provider": {"iss": "https://other.test"}, "audience": {"aud": "other"}, "expired": {"exp": in(-time.Hour)},
-		"not valid yet": {"iat": in(time.Hour)}, "event": {"events": nil}, "nonce": {"nonce": "n"}, "'sub'": {"sub": nil},
+		"different provider": {"iss": "https://other.test"}, "audience": {"aud": "other"},
+		"expired":       {"exp": in(-time.Hour)},
+		"not valid yet": {"iat": in(time.Hour)}, "event": {"events": nil}, "nonce": {"nonce": "n"},
+		"'sub'": {"sub": nil},
 	} {
 		_, err := f.VerifyLogout(t.Context(), f.mock.LogoutToken("ada", changes))
 		wantError(t, err, chat.BadProof, cause)
@@ -402,7 +441,8 @@ func TestLogoutTokens(t *testing.T) {
 func TestRefusedClientIsExplained(t *testing.T) {
 	f := start(t, "", Options{})
 	for form, cause := range map[string]string{
-		`"%s"`: "in quotes", `'%s',`: "in quotes", "SECRET=%s": "prefix", `export A_B="%s"`: "prefix", "secret = %s": "prefix",
+		`"%s"`: "in quotes", `'%s',`: "in quotes", "SECRET=%s": "prefix", `export A_B="%s"`: "prefix",
+		"secret = %s":    "prefix",
 		`"secret": "%s"`: "prefix", "%s==": "redirect URI https://chat.test/signin: status 401",
 	} {
 		secret := fmt.Sprintf(form, oidctest.ClientSecret)
@@ -444,8 +484,9 @@ func TestFailedUserInfo(t *testing.T) {
 // A file gives the same secret however it was saved.
 func TestSecretFiles(t *testing.T) {
 	for text, want := range map[string]string{
-		"a~b": "a~b", " a~b\r\n\r\n": "a~b", "\ufeffa~b\n": "a~b", "\xff\xfea\x00~\x00b\x00\r\x00\n\x00": "a~b", "\xfe\xff\x00a\x00~\x00b": "a~b",
-		"\n": "", "id\nsecret": "", `{"web":{}}`: "", "é": "", strings.Repeat("a", 5000): "",
+		"a~b": "a~b", " a~b\r\n\r\n": "a~b", "\ufeffa~b\n": "a~b", "\xff\xfea\x00~\x00b\x00\r\x00\n\x00": "a~b",
+		"\xfe\xff\x00a\x00~\x00b": "a~b",
+		"\n":                      "", "id\nsecret": "", `{"web":{}}`: "", "é": "", strings.Repeat("a", 5000): "",
 	} {
 		if got, err := ParseSecret(strings.NewReader(text)); got != want || (err == nil) != (want != "") {
 			t.Errorf("%.20q gives %q, %v", text, got, err)
@@ -457,7 +498,8 @@ func TestSecretFiles(t *testing.T) {
 func FuzzAnswers(f *testing.F) {
 	paths := []string{oidctest.DiscoveryPath, oidctest.TokenPath, oidctest.KeysPath, oidctest.UserInfoPath}
 	for i := range paths {
-		for _, body := range []string{"null", `{"sub":"id-ada","email":"a@b","groups":[1,"x"]}`, `{"access_token":"a","id_token":"e30.e30.AA"}`, `{"keys":[{"kty":"EC"}],"error":"\n"}`} {
+		for _, body := range []string{"null", `{"sub":"id-ada","email":"a@b","groups":[1,"x"]}`,
+			`{"access_token":"a","id_token":"e30.e30.AA"}`, `{"keys":[{"kty":"EC"}],"error":"\n"}`} {
 			f.Add(uint8(i), body)
 		}
 	}
@@ -485,7 +527,8 @@ func FuzzAnswers(f *testing.F) {
 
 // No text passes as a proof or a logout token. As claims, it gives an address only if that is verified.
 func FuzzTexts(f *testing.F) {
-	for _, text := range []string{"", "e30.e30.AA", Proof{"code", strings.Repeat("v", 43)}.JSON(), `{"email":"a@b","email_verified":[],"a":{"b":[1]},"iat":1e99}`, "https://A:443/"} {
+	for _, text := range []string{"", "e30.e30.AA", Proof{"code", strings.Repeat("v", 43)}.JSON(),
+		`{"email":"a@b","email_verified":[],"a":{"b":[1]},"iat":1e99}`, "https://A:443/"} {
 		f.Add(text)
 	}
 	x := start(f, "", Options{GroupsClaim: "a.b"})

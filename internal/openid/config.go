@@ -128,15 +128,18 @@ func ReadSecret(path string) (string, error) {
 	return ParseSecret(f)
 }
 
-// ParseSecret reads a client secret, however an editor has saved it. Secrets are ASCII (RFC 6749, appendix A.2), so UTF-16
-// differs only by zeros and a byte-order mark.
+// ParseSecret reads a client secret, however an editor has saved it. Secrets are ASCII (RFC 6749, appendix A.2), so
+// UTF-16 differs only by zeros and a byte-order mark.
 func ParseSecret(r io.Reader) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxSecretFile+1))
-	secret := strings.TrimSpace(strings.NewReplacer("\x00", "", "\ufeff", "", "\xff\xfe", "", "\xfe\xff", "").Replace(string(data)))
+	secret := strings.TrimSpace(
+		strings.NewReplacer("\x00", "", "\ufeff", "", "\xff\xfe", "", "\xfe\xff", "").Replace(string(data)),
+	)
 	switch {
 	case err != nil:
 		return "", cmp.Or(errors.Unwrap(err), err)
-	case len(data) > maxSecretFile || strings.HasPrefix(secret, `{"`) || strings.ContainsFunc(secret, func(r rune) bool { return r < ' ' || r > '~' }):
+	case len(data) > maxSecretFile || strings.HasPrefix(secret, `{"`) ||
+		strings.ContainsFunc(secret, func(r rune) bool { return r < ' ' || r > '~' }):
 		return "", errors.New("it must hold only the secret, as one line of ASCII")
 	case secret == "":
 		return "", errors.New("it is empty")

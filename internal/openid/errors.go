@@ -35,17 +35,21 @@ func CodeOf(err error) chat.Code {
 }
 
 func unavailable(doing string, err error) error {
-	return failure{chat.ProviderAway, fmt.Sprintf("%s: %s", doing, strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "no answer in time"))}
+	return failure{chat.ProviderAway, fmt.Sprintf("%s: %s", doing,
+		strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "no answer in time"))}
 }
 
 const maxError = 400 // bytes
 
-// forLog makes an error one short line, without the secrets of its request. Some providers repeat those in their answers.
+// forLog makes an error one short line, without the secrets of its request. Some providers repeat those
+// in their answers.
 func (c *Client) forLog(err error, clientSecret string, others ...string) error {
 	if err == nil {
 		return nil
 	}
-	header := base64.StdEncoding.EncodeToString([]byte(url.QueryEscape(c.provider.ClientID) + ":" + url.QueryEscape(clientSecret)))
+	header := base64.StdEncoding.EncodeToString(
+		[]byte(url.QueryEscape(c.provider.ClientID) + ":" + url.QueryEscape(clientSecret)),
+	)
 	var pairs []string
 	for _, secret := range append([]string{header, clientSecret}, others...) {
 		if secret != "" {

@@ -29,14 +29,16 @@ func FailureOf(err error) chat.TokenFailure {
 	return 0
 }
 
-// expiryWords are descriptions that mean only that the person must sign in again: Entra's codes for a sign-in frequency,
-// an idle token, a second factor and an expired password, and the words of Google, Dex and Keycloak. "Expired or revoked" is none.
+// expiryWords are descriptions that mean only that the person must sign in again: Entra's codes for a sign-in
+// frequency, an idle token, a second factor and an expired password, and the words of Google, Dex and Keycloak.
+// "Expired or revoked" is none.
 var expiryWords = regexp.MustCompile(
 	`(?i)^AADSTS(70043|70008|700082|50072|50074|50076|50078|50079|50055)\b|\b(invalid_rapt|rapt_required)\b|` +
 		`^(refresh token (is |has )?expired|token is not active)\.?$`)
 
-// departureWords are descriptions that say that the person's account is gone: Entra's codes for a disabled and a deleted
-// one, and a sentence such as Keycloak's "User disabled". Words that are missing here only cost administrators a hint.
+// departureWords are descriptions that say that the person's account is gone: Entra's codes for a disabled and a
+// deleted one, and a sentence such as Keycloak's "User disabled". Words that are missing here only cost administrators
+// a hint.
 var departureWords = regexp.MustCompile(
 	`(?i)^AADSTS(50057|50034|500341)\b|(^|[:.] |\()(unknown user|(the |this )?(user account|user|account|person)( is| was| has been)? ` +
 		`(disabled|deactivated|suspended|deleted|removed|not found|does not exist|no longer exists))([.)]|$)`)
@@ -62,7 +64,8 @@ func classify(explained, cause error) error {
 }
 
 func isNoAnswer(status int) bool {
-	return status == http.StatusTooManyRequests || status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout
+	return status == http.StatusTooManyRequests || status == http.StatusRequestTimeout ||
+		status == http.StatusGatewayTimeout
 }
 
 // userInfoStatus matches the text of an error, which is all that go-oidc keeps of the status.
@@ -81,7 +84,8 @@ func classifyClaims(err error) error {
 	return err
 }
 
-// tokenLifeSec is how long the refresh token of an answer lasts, or 0 if the answer does not say. No standard names the field.
+// tokenLifeSec is how long the refresh token of an answer lasts, or 0 if the answer does not say. No
+// standard names the field.
 func tokenLifeSec(tokens *oauth2.Token) uint64 {
 	for _, name := range []string{"refresh_expires_in", "refresh_token_expires_in"} {
 		var seconds float64

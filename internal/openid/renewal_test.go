@@ -21,7 +21,8 @@ func TestFailuresOfARenewal(t *testing.T) {
 		want        chat.TokenFailure
 	}{
 		{400, "invalid_grant", "AADSTS50057: disabled", chat.TokenDisowned},
-		{400, "invalid_grant", "AADSTS500341: The user account has been deleted from the directory.", chat.TokenDisowned},
+		{400, "invalid_grant", "AADSTS500341: The user account has been deleted from the directory.",
+			chat.TokenDisowned},
 		{400, "invalid_grant", "User disabled", chat.TokenDisowned},
 		{400, "invalid_grant", "Account has been deleted", chat.TokenDisowned},
 		{403, "access_denied", "Refresh failed: the user is deactivated.", chat.TokenDisowned},
@@ -49,7 +50,9 @@ func TestFailuresOfARenewal(t *testing.T) {
 		{429, "invalid_grant", "", chat.TokenUnanswered},
 		{504, "", "", chat.TokenUnanswered},
 	} {
-		f.mock.Behave(behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(row.status, row.code, row.words)}})
+		f.mock.Behave(behavior{
+			Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(row.status, row.code, row.words)},
+		})
 		if _, err := f.Refresh(t.Context(), "the-secret", "t0ken"); FailureOf(err) != row.want {
 			t.Errorf("%+v is failure %d: %v", row, FailureOf(err), err)
 		}

@@ -67,8 +67,8 @@ func (c *Client) exchange(ctx context.Context, secret string, proof Proof) (*dis
 	})
 }
 
-// Refresh spends a refresh token, and returns the person's present claims. If the provider accepts the token and the claims
-// then fail, it returns the next refresh token beside the error, because the old one may work no more.
+// Refresh spends a refresh token, and returns the person's present claims. If the provider accepts the token and the
+// claims then fail, it returns the next refresh token beside the error, because the old one may work no more.
 func (c *Client) Refresh(ctx context.Context, secret, token string) (Person, error) {
 	ctx = oidc.ClientContext(ctx, c.http)
 	d, tokens, err := c.askForTokens(ctx, "refresh a token", secret, func(config *oauth2.Config) (*oauth2.Token, error) {
@@ -83,8 +83,8 @@ func (c *Client) Refresh(ctx context.Context, secret, token string) (Person, err
 	return person, c.forLog(classifyClaims(err), secret, tokens.AccessToken, tokens.RefreshToken)
 }
 
-// Check reads the provider's configuration, and tries the client secret with a code that does not exist. A provider that looks
-// at the code first lets a wrong secret pass.
+// Check reads the provider's configuration, and tries the client secret with a code that does not exist. A provider
+// that looks at the code first lets a wrong secret pass.
 func (c *Client) Check(ctx context.Context, secret string) error {
 	proof := NewProof()
 	proof.Code = rand.Text()
@@ -95,11 +95,14 @@ func (c *Client) Check(ctx context.Context, secret string) error {
 	return c.forLog(c.explainClient(err, secret), secret)
 }
 
-var errClientRefused error = failure{chat.ProviderAway, "the provider refuses the client ID or secret, which may have expired"}
+var errClientRefused error = failure{chat.ProviderAway,
+	"the provider refuses the client ID or secret, which may have expired"}
 
-// askForTokens sends the secret in the other of its two forms only if the provider has refused the client. x/oauth2 would do that
-// after any error, and a provider revokes the grant when it sees a code or token twice.
-func (c *Client) askForTokens(ctx context.Context, doing, secret string, ask func(*oauth2.Config) (*oauth2.Token, error)) (*discovery, *oauth2.Token, error) {
+// askForTokens sends the secret in the other of its two forms only if the provider has refused the client. x/oauth2
+// would do that after any error, and a provider revokes the grant when it sees a code or token twice.
+func (c *Client) askForTokens(
+	ctx context.Context, doing, secret string, ask func(*oauth2.Config) (*oauth2.Token, error),
+) (*discovery, *oauth2.Token, error) {
 	d, err := c.discover(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -134,7 +137,8 @@ func explainTokenError(doing string, err error) error {
 	case status >= http.StatusInternalServerError || status == http.StatusTooManyRequests:
 	case refusal.ErrorCode == "invalid_grant":
 		return failure{chat.ProofSpent, doing + ": it is used, expired or revoked: " + said}
-	case refusal.ErrorCode == "invalid_client" || refusal.ErrorCode == "unauthorized_client" || status == http.StatusUnauthorized:
+	case refusal.ErrorCode == "invalid_client" || refusal.ErrorCode == "unauthorized_client" ||
+		status == http.StatusUnauthorized:
 		return fmt.Errorf("%w: %s", errClientRefused, said)
 	}
 	return unavailable(doing, errors.New("the answer has "+said))
@@ -207,5 +211,6 @@ func (c *Client) VerifyLogout(ctx context.Context, text string) (Logout, error) 
 	if err != nil {
 		return Logout{}, c.forLog(fmt.Errorf("check the logout token: %w", explainVerifyError(err)), "", text)
 	}
-	return Logout{token.TokenID, chat.EndProviderSession{Version: c.provider.Version, Subject: c.subjectOf(all), Session: token.SessionID, IssuedAt: token.IssuedAt.Unix()}}, nil
+	return Logout{token.TokenID, chat.EndProviderSession{Version: c.provider.Version, Subject: c.subjectOf(all),
+		Session: token.SessionID, IssuedAt: token.IssuedAt.Unix()}}, nil
 }

@@ -25,7 +25,8 @@ type transport struct {
 }
 
 func newTransport(issuer string) *transport {
-	next := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 32, IdleConnTimeout: 30 * time.Second,
+	next := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 32,
+		IdleConnTimeout:     30 * time.Second,
 		TLSHandshakeTimeout: answerWithin, MaxResponseHeaderBytes: 64 << 10,
 		// HTTP/2 would keep all requests on one connection, even after that has gone silent.
 		Protocols: new(http.Protocols)}
@@ -59,8 +60,8 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// pacedTransport leaves keysEvery between requests. go-oidc fetches the keys again for each token that it cannot verify,
-// one fetch at a time, and anybody can send a logout token.
+// pacedTransport leaves keysEvery between requests. go-oidc fetches the keys again for each token that it cannot
+// verify, one fetch at a time, and anybody can send a logout token.
 type pacedTransport struct {
 	next http.RoundTripper
 	mu   sync.Mutex

@@ -19,7 +19,9 @@ type Gap struct {
 const optionalWithin = 4 * time.Second
 
 // complete adds the claims of UserInfo. ofToken is nil if there was no ID token.
-func (c *Client) complete(ctx context.Context, d *discovery, accessToken string, ofToken claimSet) (claimSet, *Gap, error) {
+func (c *Client) complete(
+	ctx context.Context, d *discovery, accessToken string, ofToken claimSet,
+) (claimSet, *Gap, error) {
 	if d.provider.UserInfoEndpoint() == "" || !c.needsUserInfo(ofToken) {
 		return ofToken, nil, nil
 	}

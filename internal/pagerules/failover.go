@@ -57,7 +57,8 @@ type watch struct {
 }
 
 func newWatch(now, trip time.Duration, last watch) watch {
-	w := watch{since: now, heard: now, asked: now, trip: min(trip, maxTrip), strikes: last.strikes, spread: hiddenReturn}
+	w := watch{since: now, heard: now, asked: now, trip: min(trip, maxTrip), strikes: last.strikes,
+		spread: hiddenReturn}
 	w.crowd = last.crowd
 	w.rushUntil = now + rushFor
 	w.refusedAt = Never

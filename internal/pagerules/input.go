@@ -15,7 +15,8 @@ type (
 	// Tick says that time has passed.
 	Tick struct{}
 
-	// Opened says that the server has accepted the socket. The shell then calls whoami, and after that asks for the feed.
+	// Opened says that the server has accepted the socket. The shell then calls whoami, and after that
+	// asks for the feed.
 	Opened struct{}
 
 	// Closed says that the socket was refused, or has ended without a reason.
@@ -78,13 +79,14 @@ type Request struct {
 
 // Output is what a step asks of the shell, in this order. Step empties it first.
 type Output struct {
-	EndSearch  bool          // give up all open requests
-	EndInquiry bool          // close the inquiry
-	Close      bool          // close the socket, and forget its calls
-	Dial       bool          // open a socket to Page.Server
-	Adopt      bool          // the inquiry is the socket now: go on as after Opened
-	Inquire    bool          // open a second socket to Page.Standby, the inquiry, and ask there for a beat every VisibleBeat
-	Beats      time.Duration // ask for beats at this interval; 0: do not ask
-	Probe      bool
-	Ask        []Request
+	EndSearch  bool // give up all open requests
+	EndInquiry bool // close the inquiry
+	Close      bool // close the socket, and forget its calls
+	Dial       bool // open a socket to Page.Server
+	Adopt      bool // the inquiry is the socket now: go on as after Opened
+	// open a second socket to Page.Standby, the inquiry, and ask there for a beat every VisibleBeat
+	Inquire bool
+	Beats   time.Duration // ask for beats at this interval; 0: do not ask
+	Probe   bool
+	Ask     []Request
 }

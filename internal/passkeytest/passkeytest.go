@@ -43,10 +43,13 @@ var encode = base64.RawURLEncoding.EncodeToString
 // Create answers navigator.credentials.create.
 func (b *Browser) Create(challenge []byte) []byte {
 	point, _ := b.Key.PublicKey.Bytes()
-	key := slices.Concat([]byte("\xa5\x01\x02\x03\x26\x20\x01\x21\x58\x20"), point[1:33], []byte("\x22\x58\x20"), point[33:]) // COSE: ES256, x, y
+	// COSE: ES256, x, y
+	key := slices.Concat([]byte("\xa5\x01\x02\x03\x26\x20\x01\x21\x58\x20"), point[1:33],
+		[]byte("\x22\x58\x20"), point[33:])
 	data := slices.Concat(b.data(attested), make([]byte, 16), []byte{0, byte(len(b.ID))}, b.ID, key)
 	cbor := slices.Concat([]byte("\xa3\x63fmt\x64none\x67attStmt\xa0\x68authData\x58"), []byte{byte(len(data))}, data)
-	return b.answer(object{"clientDataJSON": encode(b.clientData("create", challenge)), "attestationObject": encode(cbor)})
+	return b.answer(object{"clientDataJSON": encode(b.clientData("create", challenge)),
+		"attestationObject": encode(cbor)})
 }
 
 // Get answers navigator.credentials.get.
@@ -55,7 +58,8 @@ func (b *Browser) Get(challenge []byte) []byte {
 	sum := sha256.Sum256(client)
 	sum = sha256.Sum256(append(b.data(0), sum[:]...))
 	signature, _ := ecdsa.SignASN1(rand.Reader, b.Key, sum[:])
-	return b.answer(object{"clientDataJSON": encode(client), "authenticatorData": encode(b.data(0)), "signature": encode(signature)})
+	return b.answer(object{"clientDataJSON": encode(client), "authenticatorData": encode(b.data(0)),
+		"signature": encode(signature)})
 }
 
 func (b *Browser) data(flags byte) []byte {
@@ -69,6 +73,7 @@ func (b *Browser) clientData(ceremony string, challenge []byte) []byte {
 }
 
 func (b *Browser) answer(response object) []byte {
-	text, _ := json.Marshal(object{"id": encode(b.ID), "rawId": encode(b.ID), "type": "public-key", "response": response})
+	text, _ := json.Marshal(object{"id": encode(b.ID), "rawId": encode(b.ID), "type": "public-key",
+		"response": response})
 	return text
 }

@@ -27,7 +27,9 @@ var (
 	quotedCode = regexp.MustCompile("[\"'`](E_[A-Z_]*[A-Z])[\"'`]")
 
 	// explanation is the comment of an error code: its name, what it means, the outcome, and what to do next.
-	explanation = regexp.MustCompile(`(?s)^(\w+) means that (.+\.)\n(Rejected|Not applied|Unknown|Not applied or unknown|Lost): (.+\.)\n$`)
+	explanation = regexp.MustCompile(
+		`(?s)^(\w+) means that (.+\.)\n(Rejected|Not applied|Unknown|Not applied or unknown|Lost): (.+\.)\n$`,
+	)
 )
 
 const explanationForm = "\t// NAME means that WHAT HAS HAPPENED.\n\t// Rejected|Not applied|Unknown|Not applied or unknown|Lost: WHAT TO DO."
@@ -46,7 +48,8 @@ func readErrorCodes(t *testing.T, tree fs.FS) errorCodes {
 		switch top, _, _ := strings.Cut(name, "/"); {
 		case err != nil:
 			return err
-		case e.IsDir() && (e.Name() == "testdata" || e.Name() == "node_modules" || !slices.Contains([]string{".", "cmd", "core", "realnet"}, top)):
+		case e.IsDir() && (e.Name() == "testdata" || e.Name() == "node_modules" ||
+			!slices.Contains([]string{".", "cmd", "core", "realnet"}, top)):
 			return fs.SkipDir
 		case strings.HasSuffix(name, "_test.go") || (path.Ext(name) != ".go" && path.Ext(name) != ".js"):
 			return nil
@@ -96,7 +99,8 @@ func (c *errorCodes) readFile(name, source string) error {
 		if m == nil {
 			continue
 		}
-		// A comment belongs to a constant. For a code that only the page's scripts have, it stands alone and names the code itself.
+		// A comment belongs to a constant. For a code that only the page's scripts have, it stands alone
+		// and names the code itself.
 		code := m[1]
 		goName := ""
 		if k, ok := constants[comment]; ok && k.name == m[1] {
@@ -110,7 +114,8 @@ func (c *errorCodes) readFile(name, source string) error {
 		case c.rows[code] != nil:
 			c.faults = append(c.faults, code+" is explained twice")
 		default:
-			c.rows[code] = []string{strings.TrimSuffix(refpage.Code(code)+"<br>"+goName, "<br>"), capital(m[2]), strings.ToLower(m[3]), capital(m[4])}
+			c.rows[code] = []string{strings.TrimSuffix(refpage.Code(code)+"<br>"+goName, "<br>"), capital(m[2]),
+				strings.ToLower(m[3]), capital(m[4])}
 		}
 	}
 	return nil
@@ -156,7 +161,8 @@ func TestErrorsReference(t *testing.T) {
 	for _, code := range slices.Sorted(maps.Keys(codes.rows)) {
 		rows = append(rows, codes.rows[code])
 	}
-	refpage.Check(t, "docs/reference/errors.md", "go test ./internal/policy -run Reference -rewrite", refpage.Table(rows), *rewrite)
+	refpage.Check(t, "docs/reference/errors.md", "go test ./internal/policy -run Reference -rewrite",
+		refpage.Table(rows), *rewrite)
 }
 
 // A code without a whole explanation is found, be it a constant, a bare string or a script's.

@@ -28,7 +28,8 @@ func TestImports(t *testing.T) {
 				t.Errorf("%s imports %s: %s", r.name, imp, why)
 			}
 		}
-		tests := room{name: r.name, ours: r.ours + " " + r.tests + " " + r.name + " " + anyTest, modules: r.modules + " " + r.tests}
+		tests := room{name: r.name, ours: r.ours + " " + r.tests + " " + r.name + " " + anyTest,
+			modules: r.modules + " " + r.tests}
 		for _, imp := range append(p.TestImports, p.XTestImports...) {
 			if why := tests.refuses(module, imp); why != "" {
 				t.Errorf("a test of %s imports %s: %s", r.name, imp, why)
@@ -98,7 +99,8 @@ func TestImportBansBite(t *testing.T) {
 			imp, _ := strconv.Unquote(spec.Path.Value)
 			want := spec.Comment != nil && strings.HasPrefix(spec.Comment.Text(), "want refused")
 			if got := rooms[i].refuses(module, imp); want != (got != "") {
-				t.Errorf("%s: %s in %s: want refused %v, got %q", fset.Position(spec.Pos()), imp, rooms[i].name, want, got)
+				t.Errorf("%s: %s in %s: want refused %v, got %q",
+					fset.Position(spec.Pos()), imp, rooms[i].name, want, got)
 			}
 		}
 	}

@@ -48,7 +48,8 @@ func readPage(t *testing.T, page string) string {
 // hasAnchor reports whether a heading of the page has this anchor on GitHub.
 func hasAnchor(page, anchor string) bool {
 	text, _ := os.ReadFile(page) // a missing page has no headings
-	return slices.ContainsFunc(heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(string(text), ""), -1), func(m []string) bool {
+	return slices.ContainsFunc(heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(string(text), ""),
+		-1), func(m []string) bool {
 		return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor
 	})
 }
@@ -133,11 +134,12 @@ func TestDocsLinksResolve(t *testing.T) {
 	}
 }
 
-// printedPath is a path that a release prints, and the page and section that answer its reader. If the page has moved, a signpost at
-// the printed path links to it.
+// printedPath is a path that a release prints, and the page and section that answer its reader. If the page has moved,
+// a signpost at the printed path links to it.
 type printedPath struct{ printed, page, anchor string }
 
-// printedPaths are those in the hints, help texts and packaged files of 0.1 to 0.6. To list the paths that a new release prints:
+// printedPaths are those in the hints, help texts and packaged files of 0.1 to 0.6. To list the paths that a new
+// release prints:
 //
 //	git grep -n '[a-z]/.*\.md' COMMIT -- ':!*.md' ':!*_test.go' | grep -v '// '
 var printedPaths = []printedPath{
@@ -169,7 +171,9 @@ var printedPaths = []printedPath{
 
 func (p printedPath) leadsToAnswer() bool {
 	text, _ := os.ReadFile(p.printed) // a missing signpost has no links
-	isLinked := slices.ContainsFunc(linksIn(p.printed, string(text)), func(l link) bool { return filepath.ToSlash(l.path) == p.page })
+	isLinked := slices.ContainsFunc(linksIn(p.printed, string(text)), func(l link) bool {
+		return filepath.ToSlash(l.path) == p.page
+	})
 	return (p.printed == p.page || isLinked) && hasAnchor(p.page, p.anchor)
 }
 
@@ -209,7 +213,8 @@ func TestDocsNameRealTests(t *testing.T) {
 		}
 	}
 	for _, page := range allPages(t) {
-		if page == filepath.Join("sim", "mutants", "results.md") { // generated, with the names that tests had when they ran
+		// generated, with the names that tests had when they ran
+		if page == filepath.Join("sim", "mutants", "results.md") {
 			continue
 		}
 		text, err := os.ReadFile(page)

@@ -24,8 +24,10 @@ func TestMapsNameEveryFile(t *testing.T) {
 			t.Errorf("%s/doc.go %s", dir, fault)
 		}
 	}
-	planted := mapFaults("store_read.go, gone.go and core/raft/read.go.", []string{"doc.go", "read.go", "read_test.go", "store_read.go"})
-	if want := []string{"lacks read.go: add it to its part", "names gone.go, which is not there"}; !slices.Equal(planted, want) {
+	planted := mapFaults("store_read.go, gone.go and core/raft/read.go.",
+		[]string{"doc.go", "read.go", "read_test.go", "store_read.go"})
+	if want := []string{"lacks read.go: add it to its part",
+		"names gone.go, which is not there"}; !slices.Equal(planted, want) {
 		t.Errorf("in a wrong map, found %q, want %q", planted, want)
 	}
 }

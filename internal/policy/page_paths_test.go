@@ -10,8 +10,11 @@ import (
 	"testing"
 )
 
-// pagePath matches the path of a script or style sheet behind "page/", in an import from the page's root, or with one of its folders.
-var pagePath = regexp.MustCompile(`(?:\bpage/|import\('/|importFile\('|\b((?:lib|net|chat|parts)/))([a-z_/]+\.(?:js|css))\b`)
+// pagePath matches the path of a script or style sheet behind "page/", in an import from the page's root, or with one
+// of its folders.
+var pagePath = regexp.MustCompile(
+	`(?:\bpage/|import\('/|importFile\('|\b((?:lib|net|chat|parts)/))([a-z_/]+\.(?:js|css))\b`,
+)
 
 // missingPageFiles lists the paths in a text that lead to no file of the web page.
 func missingPageFiles(text string) (missing []string) {
@@ -20,7 +23,9 @@ func missingPageFiles(text string) (missing []string) {
 			continue
 		}
 		for _, m := range pagePath.FindAllStringSubmatch(line, -1) {
-			if _, err := os.Stat("realnet/web/page/" + m[1] + m[2]); err != nil && m[1]+m[2] != "parts/shared/exports.js" { // the server writes that one
+			// the server writes that one
+			if _, err := os.Stat("realnet/web/page/" + m[1] + m[2]); err != nil &&
+				m[1]+m[2] != "parts/shared/exports.js" {
 				missing = append(missing, m[1]+m[2])
 			}
 		}
@@ -28,7 +33,8 @@ func missingPageFiles(text string) (missing []string) {
 	return missing
 }
 
-// Tests, linters, comments and docs name only files that the page has. Most browser tests run at night, and would notice a move too late.
+// Tests, linters, comments and docs name only files that the page has. Most browser tests run at night, and would
+// notice a move too late.
 func TestNamedPageFilesExist(t *testing.T) {
 	madeUp := []string{"internal/policy/error_codes_test.go", "internal/policy/page_paths_test.go"}
 	kinds := []string{".go", ".md", ".js", ".ts", ".css", ".html", ".json", ".patch"}
@@ -48,7 +54,9 @@ func TestNamedPageFilesExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	planted := missingPageFiles("page/main.js page/outbox.js import('/lib/state.js') import('/state.js') `parts/admin/none.css`")
+	planted := missingPageFiles(
+		"page/main.js page/outbox.js import('/lib/state.js') import('/state.js') `parts/admin/none.css`",
+	)
 	if want := []string{"outbox.js", "state.js", "parts/admin/none.css"}; !slices.Equal(planted, want) {
 		t.Errorf("of the planted paths %q, found %q", want, planted)
 	}

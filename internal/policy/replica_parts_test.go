@@ -143,7 +143,8 @@ func (c replicaCode) faultsOfPart(state, section string, common []string) (fault
 			if isVariable || !slices.Contains(entries, id.Name) {
 				report("%s uses %s, which is no entry point of %s", at.Filename, id.Name, state)
 			}
-		case inside(id.Pos()) && obj == c.field("Machine", id.Name) && id.Name != state && !slices.Contains(common, id.Name):
+		case inside(id.Pos()) && obj == c.field("Machine", id.Name) && id.Name != state &&
+			!slices.Contains(common, id.Name):
 			used[id.Name] = true
 			if !slices.Contains(fields, id.Name) {
 				report("%s uses Machine.%s, which is not listed for %s", at.Filename, id.Name, state)

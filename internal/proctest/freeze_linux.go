@@ -33,8 +33,8 @@ func NewLoopDisk(t *testing.T) LoopDisk {
 // Dir returns the mount point.
 func (d LoopDisk) Dir() string { return d.dir }
 
-// Freeze blocks all writes until thaw is called. A separate process thaws the file system if this process exits, or after
-// 45 s in case this process hangs. The test then fails.
+// Freeze blocks all writes until thaw is called. A separate process thaws the file system if this process exits, or
+// after 45 s in case this process hangs. The test then fails.
 func (d LoopDisk) Freeze() (thaw func()) {
 	d.t.Helper()
 	const script = `trap 'fsfreeze -u "$0"' EXIT; fsfreeze -f "$0" && echo && read -t 45`

@@ -21,7 +21,8 @@ import (
 	"testing"
 )
 
-// Build puts today's build of a main package, such as "cmd/parleyd", into dir, unless it is there. It returns the program's path.
+// Build puts today's build of a main package, such as "cmd/parleyd", into dir, unless it is there. It returns the
+// program's path.
 func Build(t testing.TB, dir, pkg string) string {
 	t.Helper()
 	program := filepath.Join(dir, path.Base(pkg))
@@ -50,8 +51,8 @@ func root(t testing.TB) string {
 	return dir
 }
 
-// findRoot also reads each directory of the sources. go test keeps a result until something changes that the test itself has read,
-// and does not see what the compiler reads.
+// findRoot also reads each directory of the sources. go test keeps a result until something changes that the test
+// itself has read, and does not see what the compiler reads.
 var findRoot = sync.OnceValues(func() (string, error) {
 	goMod, err := exec.Command("go", "env", "GOMOD").Output()
 	if err != nil {

@@ -18,7 +18,8 @@ import (
 	"parley/internal/tier"
 )
 
-// Release is a version whose users have two promises: programs written against it go on working, and data stored by it opens whole.
+// Release is a version whose users have two promises: programs written against it go on working, and data
+// stored by it opens whole.
 type Release struct {
 	Name   string
 	Commit string
@@ -93,7 +94,8 @@ func (r Release) Commands(t testing.TB) string {
 	})
 }
 
-// Programs builds the main packages in sources against the release's packages, and returns a directory with the programs.
+// Programs builds the main packages in sources against the release's packages, and returns a directory
+// with the programs.
 func (r Release) Programs(t testing.TB, sources fs.FS) string {
 	t.Helper()
 	r.NightlyUnlessNewest(t)
@@ -122,11 +124,12 @@ var toolchain = runtime.Version() + "-" + runtime.GOOS + "-" + runtime.GOARCH
 // build ignores GOFLAGS, because later runs with other flags use the result.
 func build(t testing.TB, module, into string, packages ...string) {
 	t.Helper()
-	output(t, module, "env", append([]string{"GOFLAGS=-buildvcs=false", "go", "build", "-ldflags=-s -w", "-o", into}, packages...)...)
+	output(t, module, "env",
+		append([]string{"GOFLAGS=-buildvcs=false", "go", "build", "-ldflags=-s -w", "-o", into}, packages...)...)
 }
 
-// cached returns a directory in the user's cache, and has fill make its content if it is not there. It appears whole or not at all.
-// If two processes fill it at once, both use the first result.
+// cached returns a directory in the user's cache, and has fill make its content if it is not there. It appears whole or
+// not at all. If two processes fill it at once, both use the first result.
 func (r Release) cached(t testing.TB, name string, fill func(dir string)) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()

@@ -19,7 +19,8 @@ type recorder struct {
 func (r *recorder) Errorf(format string, args ...any) { r.errors += fmt.Sprintf(format, args...) }
 func (r *recorder) Failed() bool                      { return r.errors != "" }
 
-// A stale page fails with its first wrong line. Rewriting mends it and keeps the introduction, but not while the test has failed.
+// A stale page fails with its first wrong line. Rewriting mends it and keeps the introduction, but not
+// while the test has failed.
 func TestStalePageFails(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "page.md")
 	if err := os.WriteFile(path, []byte("# Title\n"+marker), 0o644); err != nil {

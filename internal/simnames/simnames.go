@@ -32,15 +32,16 @@ var (
 	personID      = regexp.MustCompile(`[cuU][0-9]+`)
 )
 
-// Replace puts ada for c0 and u0, and ada.2 for her second device c0.2. What somebody has written stands in quotes, and stays
-// as it is, unless it is such a name or a group of them, or mentions one.
+// Replace puts ada for c0 and u0, and ada.2 for her second device c0.2. What somebody has written stands in quotes, and
+// stays as it is, unless it is such a name or a group of them, or mentions one.
 func Replace(text string) string {
 	name := func(id string) string {
 		n, _ := strconv.Atoi(id[1:]) // at most four digits
 		if id[0] == 'U' {            // names ignore case, and some clients try that
 			return strings.Map(upper, Person(n))
 		}
-		if name := Person(n); id[0] == 'c' || !strings.Contains(text, strconv.Quote(name)) { // a crowd has an account "bob" of its own
+		// a crowd has an account "bob" of its own
+		if name := Person(n); id[0] == 'c' || !strings.Contains(text, strconv.Quote(name)) {
 			return name
 		}
 		return id
@@ -49,7 +50,9 @@ func Replace(text string) string {
 		if s[0] != '"' {
 			return name(s)
 		}
-		return quotedPerson.ReplaceAllStringFunc(s, func(s string) string { return personID.ReplaceAllStringFunc(s, name) })
+		return quotedPerson.ReplaceAllStringFunc(s, func(s string) string {
+			return personID.ReplaceAllStringFunc(s, name)
+		})
 	})
 }
 

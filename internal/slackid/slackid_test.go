@@ -13,7 +13,8 @@ func FuzzID(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string, a, b uint64) {
 		one := c.ID('U', a)
 		both := c.ListID('G', []uint64{a, b})
-		if c.Number(one) != a || !slices.Equal(c.List(both), []uint64{a, b}) || Of("01").Number(one) != 0 || Of("01").List(both) != nil {
+		if c.Number(one) != a || !slices.Equal(c.List(both), []uint64{a, b}) || Of("01").Number(one) != 0 ||
+			Of("01").List(both) != nil {
 			t.Errorf("%s or %s is read wrongly", one, both)
 		}
 		if c.Number(both) != 0 || c.List(one) != nil || (c.List(text) != nil && c.Number(text) != 0) {

@@ -31,7 +31,8 @@ func Slow(t testing.TB) {
 
 var slowIsIncluded bool
 
-// IncludeSlow lets slow tests run without their tag. It is for the TestMain of package sim, whose flags are promised to work as released.
+// IncludeSlow lets slow tests run without their tag. It is for the TestMain of package sim, whose flags are promised to
+// work as released.
 func IncludeSlow() { slowIsIncluded = true }
 
 // Nightly puts a test into the nightly tier, and into a part of .ci/nightly.
@@ -57,7 +58,8 @@ func NightlyCase(t testing.TB, name string) {
 	if _, ok := atNight.Load(test); !ok {
 		t.Fatalf("the case %s runs only at night: call tier.Again or tier.Nightly in %s", name, test)
 	}
-	isCase := slices.Contains(strings.Split(t.Name(), "/"), name) // else the whole test is about it, and has its own tier
+	// else the whole test is about it, and has its own tier
+	isCase := slices.Contains(strings.Split(t.Name(), "/"), name)
 	if isCase && !hasTag("nightly") && !strings.Contains(flag.Lookup("test.run").Value.String(), name) {
 		t.Skipf("it runs with -tags nightly, or -run %s", t.Name())
 	}
@@ -101,7 +103,9 @@ func hasTag(tag string) bool {
 	})
 }
 
-// isNamed reports whether -run has the test's whole name. Somebody who asks for one test must not get an "ok" for a skip.
+// isNamed reports whether -run has the test's whole name. Somebody who asks for one test must not get an
+// "ok" for a skip.
 func isNamed(t testing.TB) bool {
-	return slices.Contains(regexp.MustCompile(`\w+`).FindAllString(flag.Lookup("test.run").Value.String(), -1), t.Name())
+	return slices.Contains(regexp.MustCompile(`\w+`).FindAllString(flag.Lookup("test.run").Value.String(), -1),
+		t.Name())
 }

@@ -21,7 +21,9 @@ func TestTagsChooseTiers(t *testing.T) {
 		cmd := exec.Command("go", "test", "-v", "-vet=off", "-count=1", "-tags=", c.flags, "./testdata")
 		cmd.Env = append(os.Environ(), "CI="+c.ci)
 		out, _ := cmd.CombinedOutput() // the output tells
-		if got := strings.Join(regexp.MustCompile(`size \d|[A-Z]{4}: \w+`).FindAllString(string(out), -1), ", "); got != c.want {
+		if got := strings.Join(
+			regexp.MustCompile(`size \d|[A-Z]{4}: \w+`).FindAllString(string(out), -1), ", ",
+		); got != c.want {
 			t.Errorf("CI=%s go test %s:\n%s\nwant %s", c.ci, c.flags, out, c.want)
 		}
 	}

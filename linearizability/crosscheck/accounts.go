@@ -21,14 +21,17 @@ type accounts struct {
 	groupNames []*call // that may have given a user group a name
 }
 
-// signsUp says that a call asks for a name. An administrator's command that only repeats an earlier one is answered without a uid.
+// signsUp says that a call asks for a name. An administrator's command that only repeats an earlier one is answered
+// without a uid.
 func (c *call) signsUp() bool {
 	return c.Op == lin.OpSignup ||
-		(c.isAdmin(lin.AdminCreateBot, lin.AdminImportMember, lin.AdminImportGuest, lin.AdminImportBot) && !(c.ok() && c.answer.UID == 0))
+		(c.isAdmin(lin.AdminCreateBot, lin.AdminImportMember, lin.AdminImportGuest, lin.AdminImportBot) &&
+			!(c.ok() && c.answer.UID == 0))
 }
 
 func findAccounts(calls []*call) *accounts {
-	a := &accounts{uids: map[string]uint64{}, devices: map[string][]string{}, names: map[uint64]string{}, made: map[uint64]bool{},
+	a := &accounts{uids: map[string]uint64{}, devices: map[string][]string{}, names: map[uint64]string{},
+		made:    map[uint64]bool{},
 		signUps: map[string][]*call{}}
 	var nameless []*call // a terminal that waits for an approval may give no name
 	for _, c := range calls {
@@ -119,12 +122,14 @@ func (c *call) namesUserGroup() bool {
 // groupID is the id of the user group that a call is about, or 0 if it does not show that.
 func (c *call) groupID() uint64 { return cmp.Or(c.answer.Room, c.Room) }
 
-// sortUserGroup is sort for a call that gives a user group a name, or frees one. By its id, it frees any name that it may have had.
+// sortUserGroup is sort for a call that gives a user group a name, or frees one. By its id, it frees any name that it
+// may have had.
 func (a *accounts) sortUserGroup(c *call, all *partitions) {
 	done := map[string]bool{"": true}
 	add := func(name string, k kind, optional bool) {
 		if !done[lower(name)] {
-			all.of(object{name: lower(name)}).add(c, operation{kind: k, uid: c.groupID(), group: true}, optional || c.unknown())
+			all.of(object{name: lower(name)}).add(c, operation{kind: k, uid: c.groupID(), group: true},
+				optional || c.unknown())
 		}
 		done[lower(name)] = true
 	}
@@ -181,10 +186,13 @@ func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 
 // mayHaveGiven says whether a call may have given an account or a user group that name.
 func (a *accounts) mayHaveGiven(name string) bool {
-	return a.signUps[lower(name)] != nil || slices.ContainsFunc(a.groupNames, func(c *call) bool { return lower(c.Name) == lower(name) })
+	return a.signUps[lower(name)] != nil || slices.ContainsFunc(a.groupNames, func(c *call) bool {
+		return lower(c.Name) == lower(name)
+	})
 }
 
-// stranger names somebody whom a call's answer shows, and who has not signed up in this history. It is empty if there is nobody.
+// stranger names somebody whom a call's answer shows, and who has not signed up in this history. It is
+// empty if there is nobody.
 func (a *accounts) stranger(c *call) string {
 	switch {
 	case (c.signsUp() || c.namesUserGroup()) && c.answer.Code == "E_NAME_TAKEN" && !a.mayHaveGiven(c.Name):

@@ -62,7 +62,8 @@ func (c *Counts) Add(d Counts) {
 		c.Sends + d.Sends, c.SendsChecked + d.SendsChecked, c.Pages + d.Pages, c.PagesChecked + d.PagesChecked}
 }
 
-// Percent is the share of the acknowledged sends or of the pages that was decided, whichever is less. It is rounded down.
+// Percent is the share of the acknowledged sends or of the pages that was decided, whichever is less. It
+// is rounded down.
 func (c Counts) Percent() int {
 	share := func(part, all int) int {
 		if all == 0 {
@@ -114,7 +115,8 @@ func Check(h *lin.History, o Options) Report {
 		case result == porcupine.Unknown:
 			r.undecided(p, lin.RuleBudget, "the search was not done after %d steps", cmp.Or(o.Budget, DefaultBudget))
 		case stranger != "":
-			r.undecided(p, lin.RulePart, "no order fits, but %s has not signed up in this history. %s", stranger, joinHint)
+			r.undecided(p, lin.RulePart, "no order fits, but %s has not signed up in this history. %s",
+				stranger, joinHint)
 		case !rec.whole && !o.Whole && p.mayBeOlder():
 			r.undecided(p, lin.RulePart, "it has more messages than were sent in this history. %s", joinHint)
 		default:

@@ -9,8 +9,8 @@ import (
 	lin "parley/linearizability"
 )
 
-// conversations turns calls into operations, and finds the conversation of each. Calls name a direct conversation in three ways:
-// by its two uids, by the partner's name, or by an id as they do rooms.
+// conversations turns calls into operations, and finds the conversation of each. Calls name a direct conversation in
+// three ways: by its two uids, by the partner's name, or by an id as they do rooms.
 type conversations struct {
 	*accounts
 	byID     map[uint64]object
@@ -37,7 +37,8 @@ func between(uids ...uint64) object {
 func (c *call) namesRoom() bool { return strings.HasPrefix(c.To, "#") || strings.Contains(c.To, ",") }
 
 func findConversations(calls []*call, a *accounts, whole bool) *conversations {
-	v := &conversations{accounts: a, byID: map[uint64]object{}, public: map[uint64]bool{}, importOf: map[uint64][]uint64{},
+	v := &conversations{accounts: a, byID: map[uint64]object{}, public: map[uint64]bool{},
+		importOf: map[uint64][]uint64{},
 		imported: map[uint64][]message{}, finished: map[uint64]bool{}, pageSize: 50, named: map[string][]uint64{}}
 	sends := map[string][]*call{} // by text
 	for _, c := range calls {
@@ -79,7 +80,8 @@ func (v *conversations) learnID(c *call) {
 		v.identify(c.Room, between(v.importOf[c.Room]...))
 	case c.finishesImport():
 		v.identify(c.Room, object{room: c.Room})
-	case c.Op != lin.OpRoom, c.To == "", lower(c.To) == "#parley": // the servers write into that room, and record nothing
+	case c.Op != lin.OpRoom, c.To == "", lower(c.To) == "#parley":
+		// the servers write into that room, and record nothing
 	case c.namesRoom():
 		v.identify(id, object{room: id})
 		v.public[id] = v.public[id] || c.inRoom(lin.RoomCreate)
@@ -122,7 +124,8 @@ func (v *conversations) mayBeIn(c *call, k kind, o object) bool {
 	return o.low != 0 && mayBeDirect && (v.mayBeBetween(c, o.low, o.high) || v.mayBeBetween(c, o.high, o.low))
 }
 
-// sort gives each call to the partition of its conversation. If that is not known, a command may take effect in each one that it may be in.
+// sort gives each call to the partition of its conversation. If that is not known, a command may take effect in each
+// one that it may be in.
 func (v *conversations) sort(calls []*call, all *partitions) {
 	var unplaced []entry
 	for _, c := range calls {
@@ -147,7 +150,8 @@ func (v *conversations) sort(calls []*call, all *partitions) {
 
 // mayWriteNotice says that a command writes a notice if it changes anything. Its answer does not say whether it did.
 func (c *call) mayWriteNotice() bool {
-	return c.inRoom(lin.RoomRename, lin.RoomUnarchive, lin.RoomShare, lin.RoomHide, lin.RoomOwnersOnly, lin.RoomAllWrite)
+	return c.inRoom(lin.RoomRename, lin.RoomUnarchive, lin.RoomShare, lin.RoomHide,
+		lin.RoomOwnersOnly, lin.RoomAllWrite)
 }
 
 // operation translates a call. It must get the calls in their order.
@@ -160,10 +164,12 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 		return operation{kind: send, number: c.answer.Seq, messages: text, unanswered: c.unknown()}, true
 	case c.inRoom(lin.RoomTell):
 		return operation{kind: send, number: c.answer.Seq, messages: []message{notice}, unanswered: c.unknown()}, true
-	case c.inRoom(lin.RoomCreate, lin.RoomCreatePrivate, lin.RoomTopic, lin.RoomArchive, lin.RoomCreateHook), c.mayWriteNotice():
+	case c.inRoom(lin.RoomCreate, lin.RoomCreatePrivate, lin.RoomTopic, lin.RoomArchive, lin.RoomCreateHook),
+		c.mayWriteNotice():
 		return operation{kind: send, number: c.answer.Seq, messages: worded, unanswered: c.unknown()}, true
 	case c.inRoom(lin.RoomInvite, lin.RoomRemove, lin.RoomLeave):
-		return operation{kind: send, number: c.answer.Last, messages: worded, unanswered: c.unknown()}, c.unknown() || c.answer.Last != 0
+		return operation{kind: send, number: c.answer.Last, messages: worded, unanswered: c.unknown()}, c.unknown() ||
+			c.answer.Last != 0
 	case c.inRoom(lin.RoomEdit, lin.RoomUnsend, lin.RoomRemoveMessage), c.isAdmin(lin.AdminImportEdit):
 		return operation{kind: edit, number: c.Seq, messages: text}, true
 	case c.isPage():
@@ -171,9 +177,11 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	case c.inRoom(lin.RoomSummary):
 		return operation{kind: read, number: c.answer.Last, filtered: true}, true
 	case c.isAdmin(lin.AdminImportMessage, lin.AdminImportNotice) && c.Seq == uint64(len(v.imported[c.Room]))+1:
-		v.imported[c.Room] = append(v.imported[c.Room], message{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""})
+		v.imported[c.Room] = append(v.imported[c.Room],
+			message{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""})
 	case c.isAdmin(lin.AdminImportLate):
-		return operation{kind: send, number: c.Seq, messages: []message{{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""}}}, true
+		return operation{kind: send, number: c.Seq,
+			messages: []message{{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""}}}, true
 	case c.finishesImport() && !v.finished[c.Room]: // all its messages appear at once
 		messages := v.imported[c.Room]
 		v.finished[c.Room] = true
@@ -182,7 +190,8 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	return operation{}, false
 }
 
-// isDeniedPage says that a page may stand for a refusal: who asks by id for a conversation that they may not read gets an empty one.
+// isDeniedPage says that a page may stand for a refusal: who asks by id for a conversation that they may not read gets
+// an empty one.
 func (c *call) isDeniedPage() bool {
 	return c.Room != 0 && c.answer.Last == 0 && len(c.answer.Rows) == 0
 }
@@ -190,12 +199,14 @@ func (c *call) isDeniedPage() bool {
 func (v *conversations) page(c *call) operation {
 	a := &c.answer
 	op := operation{kind: read, number: a.Last, filtered: c.inRoom(lin.RoomThread, lin.RoomWithoutReplies),
-		after: max(c.After+1, a.First) - 1, limit: max(1, min(c.Limit, v.pageSize)), messages: make([]message, len(a.Rows))}
+		after: max(c.After+1, a.First) - 1, limit: max(1, min(c.Limit, v.pageSize)),
+		messages: make([]message, len(a.Rows))}
 	for i, row := range a.Rows {
 		op.messages[i] = message{number: row.Seq, author: row.From, text: row.Body, edited: row.Edited,
 			anyText: row.Edited && row.Body == "" && v.mayBeErased(row.From, c.to)}
 	}
-	if a.First == 0 && v.byID[a.Room].room != 0 && !v.public[a.Room] { // older servers do not say where a newcomer's part begins
+	// older servers do not say where a newcomer's part begins
+	if a.First == 0 && v.byID[a.Room].room != 0 && !v.public[a.Room] {
 		hidden := a.Last
 		if len(a.Rows) > 0 {
 			hidden = a.Rows[0].Seq - 1

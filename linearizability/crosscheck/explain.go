@@ -21,13 +21,15 @@ func (r Report) Explanation() string {
 	if s.count > 0 {
 		expected = fmt.Sprintf("the latest message is %v (message %d)", s.current(s.newest.message), s.count)
 	}
-	return fmt.Sprintf("%s: %s, but at that point %s", r.named(p.String()), r.action(e), r.named(expected+s.difference(e)))
+	return fmt.Sprintf("%s: %s, but at that point %s",
+		r.named(p.String()), r.action(e), r.named(expected+s.difference(e)))
 }
 
 // explain is the text of a failed partition's finding. Scripts read it, so its wording is fixed.
 func (p *partition) explain() (text string, calls []uint64) {
 	e, s, after := p.conflict()
-	return fmt.Sprintf("%v: after %d operations %s, but %v%s", p, after, s.describe(p.name != ""), e, s.difference(e)), []uint64{e.call.ID}
+	return fmt.Sprintf("%v: after %d operations %s, but %v%s", p, after, s.describe(p.name != ""), e, s.difference(e)),
+		[]uint64{e.call.ID}
 }
 
 // conflict returns the first response that does not fit the longest valid order of a failed partition, the state that
@@ -55,7 +57,8 @@ func (p *partition) conflict() (*entry, state, int) {
 	}
 	e := ops[first].Input.(*entry)
 	after := len(longest)
-	if e.kind == read && !slices.ContainsFunc(states, func(s state) bool { return s.shows(&e.operation) }) { // it is wrong, and not only late
+	// it is wrong, and not only late
+	if e.kind == read && !slices.ContainsFunc(states, func(s state) bool { return s.shows(&e.operation) }) {
 		for after > 0 && states[after].count > e.number {
 			after--
 		}
@@ -190,7 +193,8 @@ func (o *operation) itemDeed() string {
 	case o.kind == deliver && !o.unanswered:
 		return fmt.Sprintf("delivers what call %d has scheduled, as number %d", o.item, o.number)
 	}
-	verbs := map[kind]string{change: "moves", cancel: "cancels", deliver: "delivers", putOff: "puts off", markDone: "marks as done"}
+	verbs := map[kind]string{change: "moves", cancel: "cancels", deliver: "delivers", putOff: "puts off",
+		markDone: "marks as done"}
 	return fmt.Sprintf("%s what call %d has scheduled", verbs[o.kind], o.item)
 }
 

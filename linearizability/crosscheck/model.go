@@ -92,7 +92,8 @@ func (s state) step(o *operation) (bool, state) {
 	case signUp:
 		return s.holder == nobody, state{holder: cmp.Or(o.uid, somebody), group: o.group}
 	case rename:
-		return s.holder == nobody || (s.group && s.isHeldBy(o.uid)), state{holder: cmp.Or(o.uid, s.holder, somebody), group: true}
+		return s.holder == nobody || (s.group && s.isHeldBy(o.uid)),
+			state{holder: cmp.Or(o.uid, s.holder, somebody), group: true}
 	case findTaken:
 		return s.isHeldBy(o.uid) && (o.uid == 0 || !s.group), state{holder: cmp.Or(o.uid, s.holder), group: s.group}
 	case findFree:

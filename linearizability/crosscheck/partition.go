@@ -13,7 +13,8 @@ type object struct {
 	low, high uint64
 }
 
-// A partition has all operations on one object. A history is linearizable if that of each object is (Herlihy and Wing, theorem 1).
+// A partition has all operations on one object. A history is linearizable if that of each object is
+// (Herlihy and Wing, theorem 1).
 type partition struct {
 	object
 	entries []*entry
@@ -42,7 +43,8 @@ type partitions struct {
 
 func (all *partitions) of(o object) *partition {
 	if all.byObject[o] == nil {
-		all.byObject[o] = &partition{object: o, end: all.end, given: map[uint64]bool{}, shown: map[uint64]message{}, edited: map[message]bool{}}
+		all.byObject[o] = &partition{object: o, end: all.end, given: map[uint64]bool{}, shown: map[uint64]message{},
+			edited: map[message]bool{}}
 		all.list = append(all.list, all.byObject[o])
 	}
 	return all.byObject[o]
@@ -89,8 +91,8 @@ func (p *partition) mayGet(m message, number uint64) bool {
 	return number <= p.highest && !p.given[number] && (!isShown || shown.matches(m))
 }
 
-// theEnd is an operation that comes after every answer, and the state to which it leads. An optional operation that never took effect
-// is put behind it.
+// theEnd is an operation that comes after every answer, and the state to which it leads. An optional operation that
+// never took effect is put behind it.
 type theEnd struct{}
 
 // history returns the operations as Porcupine takes them.
@@ -111,7 +113,8 @@ func (p *partition) history() []porcupine.Operation {
 	return ops
 }
 
-// newModel returns the model as Porcupine takes it. An operation's input is its entry, answer included, and its output is its partition.
+// newModel returns the model as Porcupine takes it. An operation's input is its entry, answer included, and its output
+// is its partition.
 func newModel() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return state{} },
@@ -140,8 +143,8 @@ func newModel() porcupine.Model {
 	}
 }
 
-// search has Porcupine look for an order, in at most so many steps. Porcupine has only a limit of time, so the steps are counted here.
-// When they are used up nothing fits any more, and the search unwinds.
+// search has Porcupine look for an order, in at most so many steps. Porcupine has only a limit of time, so the steps
+// are counted here. When they are used up nothing fits any more, and the search unwinds.
 func (p *partition) search(budget int) (result porcupine.CheckResult, steps int) {
 	ops := p.history()
 	plain := newModel()

@@ -13,17 +13,19 @@ import (
 	lin "parley/linearizability"
 )
 
-// WithNames returns a report whose picture shows rename(name) for the name of each account, and of each victim of a fault.
+// WithNames returns a report whose picture shows rename(name) for the name of each account, and of each
+// victim of a fault.
 func (r Report) WithNames(rename func(name string) string) Report {
 	r.rename = rename
 	return r
 }
 
-// mostDrawn is how many operations a picture has at most, unless its first failed object has more. Browsers are slow with more.
+// mostDrawn is how many operations a picture has at most, unless its first failed object has more.
+// Browsers are slow with more.
 const mostDrawn = 2000
 
-// HTML writes Porcupine's picture as a page that needs no other file. It shows the objects that failed, or else those that passed.
-// It calls people by the names of their accounts, and marks the faults that the history has.
+// HTML writes Porcupine's picture as a page that needs no other file. It shows the objects that failed, or else those
+// that passed. It calls people by the names of their accounts, and marks the faults that the history has.
 func (r Report) HTML(w io.Writer) error {
 	list := r.failed
 	if len(list) == 0 {
@@ -61,7 +63,8 @@ func (r Report) HTML(w io.Writer) error {
 	return porcupine.Visualize(model, info, w)
 }
 
-// assignLanes puts operations that overlap into different rows of the picture, from row first on. It returns how many rows that takes.
+// assignLanes puts operations that overlap into different rows of the picture, from row first on. It returns how many
+// rows that takes.
 func assignLanes(ops []porcupine.Operation, first int) int {
 	var busyUntil []int64
 	for i := range ops {
@@ -150,7 +153,8 @@ func (r Report) faultBars(plain func(string) string) (bars []porcupine.Annotatio
 		if f.On != "" {
 			text += " of " + r.shown(f.On)
 		}
-		bars = append(bars, porcupine.Annotation{Tag: fmt.Sprintf("faults %02d", spans[i].ClientId), Start: spans[i].Call, End: spans[i].Return,
+		bars = append(bars, porcupine.Annotation{Tag: fmt.Sprintf("faults %02d", spans[i].ClientId),
+			Start: spans[i].Call, End: spans[i].Return,
 			Description: plain(text), BackgroundColor: "#ffd9a8"})
 	}
 	return bars

@@ -20,7 +20,8 @@ func TestPictureHasNamesAndFaults(t *testing.T) {
 	if err := Check(h, Options{}).WithNames(strings.ToUpper).HTML(&page); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`ANN sends \"account 1\", which is stored as message 1 (call`, "the conversation of ANN and BOB", "crash of N1"} {
+	for _, want := range []string{`ANN sends \"account 1\", which is stored as message 1 (call`,
+		"the conversation of ANN and BOB", "crash of N1"} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the picture lacks %s", want)
 		}

@@ -11,8 +11,8 @@ import (
 	lin "parley/linearizability"
 )
 
-// A scheduled message or reminder belongs to the conversation that it goes into. Clients record no call for its delivery, so this
-// file adds one for each number that no answer has. An item that no such number needs is left out.
+// A scheduled message or reminder belongs to the conversation that it goes into. Clients record no call for its
+// delivery, so this file adds one for each number that no answer has. An item that no such number needs is left out.
 
 // scheduled is an item: the call that made it, and those that name it.
 type scheduled struct {
@@ -87,8 +87,8 @@ func (v *conversations) target(it *scheduled, id uint64) object {
 
 func (o object) isWithOneself() bool { return o.low != 0 && o.low == o.high }
 
-// onlyNames gives by id the names of the rooms that a call has created, and none may have renamed. Imported rooms are left out,
-// because a later export renames them without such a call.
+// onlyNames gives by id the names of the rooms that a call has created, and none may have renamed. Imported rooms are
+// left out, because a later export renames them without such a call.
 func onlyNames(calls []*call) map[uint64]string {
 	names := map[uint64]string{}
 	for _, c := range calls {
@@ -110,7 +110,9 @@ func onlyNames(calls []*call) map[uint64]string {
 
 // isPlainRoomName leaves out names beyond ASCII, which servers compare by rules that this model lacks.
 func isPlainRoomName(name string) bool {
-	return strings.HasPrefix(name, "#") && !strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII })
+	return strings.HasPrefix(name, "#") && !strings.ContainsFunc(name, func(r rune) bool {
+		return r > unicode.MaxASCII
+	})
 }
 
 // namesOtherRoom says that an item is for a name that a room has never had.
@@ -147,7 +149,9 @@ func (v *conversations) message(it *scheduled, text string) message {
 
 func (v *conversations) mayBeDeliveredAs(it *scheduled, shown message) bool {
 	return shown.matches(v.message(it, it.Body)) ||
-		slices.ContainsFunc(it.commands, func(c *call) bool { return c.changesText() && shown.matches(v.message(it, c.Body)) })
+		slices.ContainsFunc(it.commands, func(c *call) bool {
+			return c.changesText() && shown.matches(v.message(it, c.Body))
+		})
 }
 
 // include gives a partition the calls of an item, but for its deliveries in other conversations.
@@ -156,7 +160,8 @@ func (v *conversations) include(it *scheduled, p *partition) {
 		return
 	}
 	it.in = append(it.in, p)
-	p.add(it.call, operation{kind: schedule, item: it.ID, messages: []message{v.message(it, it.Body)}, repeats: it.Repeats}, it.unknown())
+	p.add(it.call, operation{kind: schedule, item: it.ID, messages: []message{v.message(it, it.Body)},
+		repeats: it.Repeats}, it.unknown())
 	for _, c := range it.commands {
 		op := operation{kind: change, item: it.ID, repeats: c.Repeats, setsTime: c.changesTime()}
 		optional := c.unknown() || it.unknown()
@@ -227,7 +232,8 @@ func (v *conversations) explain(p *partition, shown message) {
 	case len(sources) == 0 || v.seesLog:
 	case isNotice:
 		p.add(sources[0].byServers(by), operation{kind: send, number: shown.number, messages: []message{notice}}, false)
-	case len(sources) == 1 && !slices.ContainsFunc(p.entries, maySendToo) && !slices.ContainsFunc(sources[0].commands, v.isUnplaced):
+	case len(sources) == 1 && !slices.ContainsFunc(p.entries, maySendToo) &&
+		!slices.ContainsFunc(sources[0].commands, v.isUnplaced):
 		v.include(sources[0], p)
 		sources[0].delivered++
 		p.add(sources[0].byServers(by), operation{kind: deliver, item: sources[0].ID, number: shown.number}, false)
@@ -276,7 +282,9 @@ func (v *conversations) fillGaps(p *partition) {
 		if !v.mayGoInto(it, p.object) {
 			continue
 		}
-		wanted := len(slices.DeleteFunc(slices.Clone(shown), func(m message) bool { return !v.mayBeDeliveredAs(it, m) }))
+		wanted := len(slices.DeleteFunc(slices.Clone(shown), func(m message) bool {
+			return !v.mayBeDeliveredAs(it, m)
+		}))
 		f := it.family(wanted > 0)
 		if ids := v.named[lower(it.To)]; !it.namesRoom() || len(ids) == 0 || slices.Contains(ids, p.room) {
 			wanted += unseen

@@ -64,7 +64,8 @@ func scriptCall(verb, name, a, b string) lin.Event {
 	case verb == "create-user-group":
 		return lin.Event{Op: lin.OpAdmin, Kind: verb, Name: name}
 	case strings.HasSuffix(verb, "-user-group"):
-		return lin.Event{Op: lin.OpAdmin, Kind: verb, To: strings.TrimLeft(name, "@0123456789"), Room: number(name), Name: a}
+		return lin.Event{Op: lin.OpAdmin, Kind: verb, To: strings.TrimLeft(name, "@0123456789"),
+			Room: number(name), Name: a}
 	case verb == "remind-me":
 		return lin.Event{Op: lin.OpRoom, Kind: verb, Body: name}
 	case verb == "remind":
@@ -118,7 +119,8 @@ func scriptAnswer(call lin.Event, words []string) lin.Event {
 	}
 	for _, word := range words[1:] {
 		n, text, _ := strings.Cut(word, ":")
-		row := lin.Row{Seq: number(n), From: 1, Body: strings.ReplaceAll(text, "~", " "), Edited: strings.HasSuffix(n, "*")}
+		row := lin.Row{Seq: number(n), From: 1, Body: strings.ReplaceAll(text, "~", " "),
+			Edited: strings.HasSuffix(n, "*")}
 		if len(call.Conv) == 1 {
 			row.From = 0
 		}

@@ -17,9 +17,11 @@ func everyday(cmd chat.Command) lin.Event {
 	case chat.HoldScheduled:
 		return other("hold-scheduled")
 	case chat.ManageScheduled:
-		kinds := map[chat.ScheduledOp]string{chat.SendScheduledNow: lin.RoomSendNow, chat.PutOffReminder: lin.RoomPutOff,
-			chat.ReminderDone: lin.RoomDone}
-		return aboutItem(cmp.Or(kinds[c.Op], lin.RoomCancel), c.ID) // the judge believes the refusal of an unknown operation
+		kinds := map[chat.ScheduledOp]string{chat.SendScheduledNow: lin.RoomSendNow,
+			chat.PutOffReminder: lin.RoomPutOff,
+			chat.ReminderDone:   lin.RoomDone}
+		// the judge believes the refusal of an unknown operation
+		return aboutItem(cmp.Or(kinds[c.Op], lin.RoomCancel), c.ID)
 	case chat.ChangeUserGroup:
 		return changeUserGroup(c)
 	case chat.AddEmoji:
@@ -51,7 +53,8 @@ func schedule(c chat.Schedule) lin.Event {
 func changeScheduled(c chat.ChangeScheduled) lin.Event {
 	changesText := c.Parts&chat.ScheduledText != 0
 	changesTime := c.Parts&chat.ScheduledTime != 0
-	e := aboutItem(either(changesText, either(changesTime, lin.RoomChangeBoth, lin.RoomChangeText), lin.RoomChangeTime), c.ID)
+	e := aboutItem(either(changesText, either(changesTime, lin.RoomChangeBoth, lin.RoomChangeText), lin.RoomChangeTime),
+		c.ID)
 	e.Body = either(changesText, c.Body, "")
 	e.Repeats = changesTime && c.Repeat != chat.Repeat{}
 	return e
@@ -62,7 +65,8 @@ func aboutItem(kind string, id chat.ScheduledID) lin.Event {
 }
 
 func changeUserGroup(c chat.ChangeUserGroup) lin.Event {
-	e := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminChangeUserGroup, Room: min(uint64(c.ID), maxNumber), To: either(c.ID == 0, c.Name, "")}
+	e := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminChangeUserGroup, Room: min(uint64(c.ID), maxNumber),
+		To: either(c.ID == 0, c.Name, "")}
 	switch c.Op {
 	case chat.CreateUserGroup:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminCreateUserGroup, Name: c.Name}

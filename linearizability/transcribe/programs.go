@@ -11,7 +11,8 @@ import (
 	lin "parley/linearizability"
 )
 
-// Post returns the call of a post, with the token for its device and the key for its number. To must be empty if the token is a webhook's.
+// Post returns the call of a post, with the token for its device and the key for its number. To must be empty if the
+// token is a webhook's.
 func Post(q replica.Post) lin.Event {
 	e := send(chat.Send{To: q.To, Body: q.Body})
 	if q.Command != nil {
@@ -43,8 +44,10 @@ func program(cmd chat.Command) lin.Event {
 	case chat.TakeHook:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminTakeHook, UID: min(uint64(c.ID), maxNumber), To: token(c.Hash)}
 	case chat.Offboard:
-		choices := either(c.EndHooks, "end-hooks ", "") + either(c.KeepTokens, "keep-tokens ", "") + either(c.ArchiveRooms, "archive-rooms", "")
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOffboard, Name: c.Name, UID: min(uint64(c.UID), maxNumber), To: c.To, Body: strings.TrimSpace(choices)}
+		choices := either(c.EndHooks, "end-hooks ", "") + either(c.KeepTokens, "keep-tokens ", "") +
+			either(c.ArchiveRooms, "archive-rooms", "")
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOffboard, Name: c.Name, UID: min(uint64(c.UID), maxNumber),
+			To: c.To, Body: strings.TrimSpace(choices)}
 	case chat.CreateBot:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminCreateBot, Name: c.Name, To: token(c.Hash)}
 	case chat.SetBotToken:
@@ -52,15 +55,18 @@ func program(cmd chat.Command) lin.Event {
 	case chat.ImportAccount:
 		return importAccount(c)
 	case chat.BeginImport:
-		e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Private, lin.AdminImportPrivate, lin.AdminImportBegin), To: c.Name}
+		e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Private, lin.AdminImportPrivate, lin.AdminImportBegin),
+			To: c.Name}
 		if c.Pair != [2]chat.UID{} {
 			e.Kind = lin.AdminImportPrivate
 			e.Conv = uids(c.Pair)
 		}
 		return e
 	case chat.ImportMessage:
-		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Notice, lin.AdminImportNotice, lin.AdminImportMessage), Room: uint64(c.Conversation),
-			Seq: c.Seq, UID: uint64(c.Author), Body: c.Body, Root: c.Root, Both: c.Placement == chat.InBoth, Edited: c.Edited}
+		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Notice, lin.AdminImportNotice, lin.AdminImportMessage),
+			Room: uint64(c.Conversation),
+			Seq:  c.Seq, UID: uint64(c.Author), Body: c.Body, Root: c.Root, Both: c.Placement == chat.InBoth,
+			Edited: c.Edited}
 	case chat.UpdateImport:
 		return other("update-import")
 	case chat.NoteImport:
@@ -84,7 +90,8 @@ func program(cmd chat.Command) lin.Event {
 		}
 		return e
 	case chat.FinishImport:
-		e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Archived, lin.AdminImportArchived, lin.AdminImportFinish), Room: uint64(c.Conversation), To: c.Name}
+		e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Archived, lin.AdminImportArchived, lin.AdminImportFinish),
+			Room: uint64(c.Conversation), To: c.Name}
 		for _, uid := range c.Members {
 			e.Names = append(e.Names, fmt.Sprintf("%s%d", either(slices.Contains(c.Owners, uid), "@", ""), uid))
 		}
@@ -95,7 +102,8 @@ func program(cmd chat.Command) lin.Event {
 
 // importAccount has no word for a command that only ties a source to an account.
 func importAccount(c chat.ImportAccount) lin.Event {
-	kinds := map[chat.ImportRole]string{chat.AsMember: lin.AdminImportMember, chat.AsGuest: lin.AdminImportGuest, chat.AsBot: lin.AdminImportBot,
+	kinds := map[chat.ImportRole]string{chat.AsMember: lin.AdminImportMember, chat.AsGuest: lin.AdminImportGuest,
+		chat.AsBot:     lin.AdminImportBot,
 		chat.AsDeleted: lin.AdminImportLabel, chat.AsLabel: lin.AdminImportLabel}
 	if c.Existing != 0 || kinds[c.Role] == "" {
 		return lin.Event{}

@@ -12,7 +12,8 @@ import (
 	lin "parley/linearizability"
 )
 
-// Command returns the call of a command. Its Op is empty if a history has no word for it. A device that it ends is named in hexadecimal.
+// Command returns the call of a command. Its Op is empty if a history has no word for it. A device that it ends is
+// named in hexadecimal.
 func Command(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.Signup:
@@ -45,7 +46,8 @@ func Command(cmd chat.Command) lin.Event {
 		if c.Option == chat.OwnersOnly {
 			return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomOwnersOnly, lin.RoomAllWrite)})
 		}
-		return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomAutoJoin, lin.RoomNoAutoJoin)}) // an unknown option is refused alike
+		// an unknown option is refused alike
+		return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomAutoJoin, lin.RoomNoAutoJoin)})
 	case chat.SetChoice:
 		return other("set-choice")
 	case chat.React:
@@ -89,13 +91,15 @@ func administration(cmd chat.Command) lin.Event {
 	case chat.RevokeInvite:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminRevoke}
 	case chat.SetRole:
-		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Admin, lin.AdminPromote, either(c.Guest, lin.AdminMakeGuest, lin.AdminDemote)), Name: c.Name}
+		return lin.Event{Op: lin.OpAdmin,
+			Kind: either(c.Admin, lin.AdminPromote, either(c.Guest, lin.AdminMakeGuest, lin.AdminDemote)), Name: c.Name}
 	case chat.Suspend:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminSuspend, Name: c.Name}
 	case chat.Set:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminSet, Name: c.Name + "=" + c.Value}
 	case chat.CleanRooms:
-		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Deleted, lin.AdminCleanDeleted, lin.AdminClean), Name: c.Name, Body: either(c.Spam, "spam", "")}
+		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Deleted, lin.AdminCleanDeleted, lin.AdminClean), Name: c.Name,
+			Body: either(c.Spam, "spam", "")}
 	case chat.LeaveRooms:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminLeaveRooms, Name: c.InvitedBy}
 	case chat.Resume:
@@ -110,7 +114,8 @@ func administration(cmd chat.Command) lin.Event {
 		}
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevice, Name: c.Name, To: fmt.Sprintf("%x", c.Device[:])}
 	case chat.ManageRoom:
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminManageRoom, Name: c.Owner, Room: min(uint64(c.Room), maxNumber)}
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminManageRoom, Name: c.Owner,
+			Room: min(uint64(c.Room), maxNumber)}
 	case chat.DeleteRoom:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminDeleteRoom, To: c.Name, Room: min(uint64(c.Room), maxNumber)}
 	case chat.EraseUser:
@@ -177,7 +182,8 @@ func send(c chat.Send) lin.Event {
 	return e
 }
 
-// root names the first message of a thread. In a history 0 means no thread, so it becomes another number that no message has.
+// root names the first message of a thread. In a history 0 means no thread, so it becomes another number
+// that no message has.
 func root(seq uint64) uint64 { return min(cmp.Or(seq, maxNumber), maxNumber) }
 
 func configureRoom(c chat.ConfigureRoom) lin.Event {
@@ -199,7 +205,8 @@ func configureRoom(c chat.ConfigureRoom) lin.Event {
 func changeRoom(c chat.ChangeRoom) lin.Event {
 	switch c.Op {
 	case chat.CreateRoom:
-		return in(chat.Where{Name: c.Room.Name}, lin.Event{Kind: either(c.Private, lin.RoomCreatePrivate, lin.RoomCreate), Body: c.Topic})
+		return in(chat.Where{Name: c.Room.Name},
+			lin.Event{Kind: either(c.Private, lin.RoomCreatePrivate, lin.RoomCreate), Body: c.Topic})
 	case chat.SetTopic:
 		return in(c.Room, lin.Event{Kind: lin.RoomTopic, Body: c.Topic})
 	case chat.ArchiveRoom:
@@ -240,9 +247,9 @@ func either(first bool, a, b string) string {
 	return b
 }
 
-// Query returns the call of a read. Its Op is empty if a history has no word for it: plain pages backwards or by the partner's name,
-// pages with gaps by uids, lists of conversations, rooms, messages and people, searches, typing, whoami, and the queries of notifications
-// and erasure.
+// Query returns the call of a read. Its Op is empty if a history has no word for it: plain pages backwards or by the
+// partner's name, pages with gaps by uids, lists of conversations, rooms, messages and people, searches, typing,
+// whoami, and the queries of notifications and erasure.
 func Query(query replica.Query) lin.Event {
 	switch q := query.(type) {
 	case replica.List:
@@ -253,7 +260,8 @@ func Query(query replica.Query) lin.Event {
 			return pageWithGaps(q)
 		case q.Before != 0 || q.Latest:
 		case q.Conversation != 0 || chat.IsRoom(q.With) || chat.IsGroup(q.With):
-			return in(chat.Where{Name: q.With, ID: q.Conversation}, lin.Event{Kind: lin.RoomMessages, After: q.After, Limit: uint64(q.Limit)})
+			return in(chat.Where{Name: q.With, ID: q.Conversation},
+				lin.Event{Kind: lin.RoomMessages, After: q.After, Limit: uint64(q.Limit)})
 		case q.With == "":
 			return lin.Event{Op: lin.OpHistory, Conv: uids(q.Members), After: q.After, Limit: uint64(q.Limit)}
 		}
@@ -271,7 +279,8 @@ func pageWithGaps(q replica.History) lin.Event {
 	if q.Conversation == 0 && q.Members != [2]chat.UID{} {
 		return lin.Event{}
 	}
-	e := lin.Event{Kind: either(q.Root != 0, lin.RoomThread, lin.RoomWithoutReplies), Root: min(q.Root, maxNumber), After: q.After,
+	e := lin.Event{Kind: either(q.Root != 0, lin.RoomThread, lin.RoomWithoutReplies),
+		Root: min(q.Root, maxNumber), After: q.After,
 		Before: min(q.Before, maxNumber), Limit: uint64(q.Limit)}
 	if q.Latest && q.Before == 0 {
 		e.Before = maxNumber
@@ -374,7 +383,8 @@ func Push(sub uint64, p *replica.Push) lin.Event {
 	case lin.PushMessage, lin.PushCatchUp, lin.PushErased:
 		e.Conv = uids(p.Members)
 		e.Seq = p.Event.From
-	case lin.PushRoomMessage, lin.PushRoomCatchUp, lin.PushRoomEdit, lin.PushEdit, lin.PushJoined, lin.PushLeft, lin.PushRoomErased:
+	case lin.PushRoomMessage, lin.PushRoomCatchUp, lin.PushRoomEdit, lin.PushEdit, lin.PushJoined,
+		lin.PushLeft, lin.PushRoomErased:
 		e.Room = uint64(p.Event.Conversation)
 		e.Seq = p.Event.From
 	default:

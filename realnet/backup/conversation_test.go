@@ -18,7 +18,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A cluster that is restored from a backup shows the same threads, reactions, pins, lists, groups, profiles and names of rooms.
+// A cluster that is restored from a backup shows the same threads, reactions, pins, lists, groups,
+// profiles and names of rooms.
 func TestRestoreKeepsConversations(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
@@ -40,10 +41,13 @@ func TestRestoreKeepsConversations(t *testing.T) {
 		}
 	}
 	reply := chat.Send{To: "#ops", Body: "@bob", ReplyTo: 2, Placement: chat.InThread}
-	do(people["ada"], chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true}, chat.Send{To: "#ops", Body: "root"},
-		chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}, chat.ConfigureRoom{Op: chat.ShareHistory, Room: ops},
+	do(people["ada"], chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true},
+		chat.Send{To: "#ops", Body: "root"},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"},
+		chat.ConfigureRoom{Op: chat.ShareHistory, Room: ops},
 		chat.ConfigureRoom{Op: chat.RenameRoom, Room: ops, Name: "#Ärger"}, reply, reply, chat.Pin{In: ops, Seq: 2},
-		chat.React{In: ops, Seq: 2, Emoji: "👍"}, chat.Send{To: "bob,gil", Body: "hi"}, chat.SetProfile{Parts: chat.ProfileName, DisplayName: "Adá"})
+		chat.React{In: ops, Seq: 2, Emoji: "👍"}, chat.Send{To: "bob,gil", Body: "hi"},
+		chat.SetProfile{Parts: chat.ProfileName, DisplayName: "Adá"})
 	do(bob, chat.MarkThread{In: ops, Root: 2, Seq: 5})
 	if _, err := realnet.Operate(ctx, c.Dir(0), chat.SetRole{Name: "gil", Guest: true}); err != nil {
 		t.Fatal(err)
@@ -114,7 +118,9 @@ func restore(t *testing.T, b *backup.Backup, c *realnettest.Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(os.RemoveAll(c.Dir(0)), b.Restore(c.Dir(0), realnet.Home{Birth: birth, ID: 1, Listen: c.Addresses()[0]})); err != nil {
+	if err := errors.Join(
+		os.RemoveAll(c.Dir(0)), b.Restore(c.Dir(0), realnet.Home{Birth: birth, ID: 1, Listen: c.Addresses()[0]}),
+	); err != nil {
 		t.Fatal(err)
 	}
 }

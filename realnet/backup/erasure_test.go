@@ -31,8 +31,8 @@ func (s heldReads) Rows(ranges []row.Range) (replica.Rows, error) {
 	return s.Store.Rows(ranges)
 }
 
-// A backup from after an erasure and its sweep holds nothing of it. One from before the sweep does, but a restored cluster shows none
-// of it, and sweeps it. One from before the erasure brings it back.
+// A backup from after an erasure and its sweep holds nothing of it. One from before the sweep does, but a restored
+// cluster shows none of it, and sweeps it. One from before the erasure brings it back.
 func TestBackupsAroundAnErasure(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
@@ -40,7 +40,8 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 	var hold atomic.Pointer[context.Context]
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Tuning: replica.Config{EffectDelay: 1},
 		OpenStore: func(dir string, h *realnet.Home) (replica.Store, error) {
-			id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID), Chain: h.Chain()}
+			id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID),
+				Chain: h.Chain()}
 			s, err := sqlite.Open(dir, id, replica.Catalogue())
 			return heldReads{s, &hold}, err
 		}})
@@ -79,7 +80,8 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 			t.Fatal(err, bad)
 		}
 		for _, mark := range all {
-			if has := bytes.Contains(text.Bytes(), []byte(mark)); has != strings.Contains(strings.Join(want, " "), mark) {
+			if has := bytes.Contains(text.Bytes(), []byte(mark)); has !=
+				strings.Contains(strings.Join(want, " "), mark) {
 				t.Errorf("the backup has %s: %t", mark, has)
 			}
 		}

@@ -24,7 +24,8 @@ type FileRows struct {
 	latest uint64                 // the Since of the bucket in force
 }
 
-// Take notes what a row of any table says of files. No message can name an upload that is only reserved, so that is left out.
+// Take notes what a row of any table says of files. No message can name an upload that is only reserved,
+// so that is left out.
 func (s *FileRows) Take(r row.Row) error {
 	if !r.Table.Hot {
 		return nil
@@ -51,7 +52,8 @@ func (s *FileRows) Take(r row.Row) error {
 // Bucket is the URL of the folder in a bucket that has acknowledged a file, or empty.
 func (s *FileRows) Bucket(f chat.File) string { return s.places[s.since[f.ID]] }
 
-// InBucket reports whether a file needs no copy on a disk, because the bucket in force has it. An earlier bucket may be gone.
+// InBucket reports whether a file needs no copy on a disk, because the bucket in force has it. An earlier
+// bucket may be gone.
 func (s *FileRows) InBucket(f chat.File) bool {
 	return f.State == chat.FileStored && s.since[f.ID] == s.latest && s.Bucket(f) != ""
 }
@@ -69,7 +71,8 @@ const (
 	CutShort                 // it should hold them, but its end is missing or damaged
 )
 
-// listHead describes the list of files that follows the head. The rows say the same, but the list can be read without them.
+// listHead describes the list of files that follows the head. The rows say the same, but the list can be
+// read without them.
 type listHead struct {
 	Count  uint32 `json:"count"`
 	Sum    string `json:"sha256"` // of the list
@@ -101,8 +104,8 @@ func hexSum(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// ReadFileList reads the start of a backup, and gives the files that it names, each with only its id, sum, size and state.
-// What is no backup, or has a damaged start, cannot be restored and so names none.
+// ReadFileList reads the start of a backup, and gives the files that it names, each with only its id, sum, size and
+// state. What is no backup, or has a damaged start, cannot be restored and so names none.
 func ReadFileList(r io.Reader) (files []chat.File, err error) {
 	v, text, err := readStart(r)
 	if err != nil && !errors.Is(err, errCut) && !errors.Is(err, errNoBackup) {
@@ -117,7 +120,8 @@ func ReadFileList(r io.Reader) (files []chat.File, err error) {
 		return nil, err
 	}
 	for ; len(list) >= listEntry; list = list[listEntry:] {
-		f := chat.File{ID: chat.FileID(binary.BigEndian.Uint64(list)), Size: int64(binary.BigEndian.Uint64(list[8+sha256.Size:])), State: chat.FileStored}
+		f := chat.File{ID: chat.FileID(binary.BigEndian.Uint64(list)),
+			Size: int64(binary.BigEndian.Uint64(list[8+sha256.Size:])), State: chat.FileStored}
 		copy(f.Sum[:], list[8:])
 		if list[listEntry-1] != 0 {
 			f.State = chat.FileLost
@@ -127,12 +131,14 @@ func ReadFileList(r io.Reader) (files []chat.File, err error) {
 	return files, nil
 }
 
-// WriteWithFiles writes the backup again, with its files, and returns the Sum of that. open gives the bytes of a file, or nil if they
-// cannot be had; the caller checks them. Without open the files are only listed, for a backup that has them beside it.
+// WriteWithFiles writes the backup again, with its files, and returns the Sum of that. open gives the bytes of a file,
+// or nil if they cannot be had; the caller checks them. Without open the files are only listed, for a backup that has
+// them beside it.
 func (b *Backup) WriteWithFiles(w io.Writer, open func(chat.File) (io.ReadCloser, error)) (sum string, err error) {
 	list := encodeList(b.Files)
 	head := fileHead{b.Head, b.ancestors, &listHead{uint32(len(b.Files)), hexSum(list), open != nil}}
-	if sum, err = write(w, head, list, io.NewSectionReader(b.file, b.start, int64(b.Head.Size))); err != nil || open == nil {
+	if sum, err = write(w, head, list, io.NewSectionReader(b.file, b.start, int64(b.Head.Size))); err != nil ||
+		open == nil {
 		return sum, err
 	}
 	marks := make([]byte, len(b.Files))

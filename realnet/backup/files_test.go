@@ -107,7 +107,9 @@ func TestBackupWithFilesIsRead(t *testing.T) {
 			t.Fatalf("%+v, %v", b, err)
 		}
 		list, err := backup.ReadFileList(bytes.NewReader(text))
-		if err != nil || !slices.EqualFunc(list, b.Files, func(a, b chat.File) bool { return a.Key() == b.Key() && a.Size == b.Size && a.State == b.State }) {
+		if err != nil || !slices.EqualFunc(list, b.Files, func(a, b chat.File) bool {
+			return a.Key() == b.Key() && a.Size == b.Size && a.State == b.State
+		}) {
 			t.Errorf("the list is %v, %v", list, err)
 		}
 	}
@@ -115,7 +117,9 @@ func TestBackupWithFilesIsRead(t *testing.T) {
 
 // Restore gives the server its files. If one is damaged, it leaves nothing behind.
 func TestRestoreTakesTheFiles(t *testing.T) {
-	for text, sound := range map[string]bool{string(withFiles(t)): true, strings.Replace(string(withFiles(t)), "third", "THIRD", 1): false} {
+	for text, sound := range map[string]bool{
+		string(withFiles(t)): true, strings.Replace(string(withFiles(t)), "third", "THIRD", 1): false,
+	} {
 		b, err := read([]byte(text))
 		if err != nil {
 			t.Fatal(err)
@@ -157,7 +161,8 @@ func TestBackupWithFilesBesideIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b, err := read(out.Bytes()); err != nil || b.Sum != sum || b.Contents != backup.Beside || !slices.Equal(held(b), []string{"-", "-", "-"}) {
+	if b, err := read(out.Bytes()); err != nil || b.Sum != sum || b.Contents != backup.Beside ||
+		!slices.Equal(held(b), []string{"-", "-", "-"}) {
 		t.Errorf("%+v, %v", b, err)
 	}
 	if _, err := read(append(out.Bytes(), 0)); err == nil {

@@ -18,8 +18,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// An import that is backed up inside a thread goes on in the restored cluster. Half done and done, the rows are what the log makes of
-// its beginning, as parleyd verify --deep demands. Tokens outlast a restore.
+// An import that is backed up inside a thread goes on in the restored cluster. Half done and done, the rows are what
+// the log makes of its beginning, as parleyd verify --deep demands. Tokens outlast a restore.
 func TestRestoreDuringAnImport(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
@@ -77,10 +77,13 @@ func TestRestoreDuringAnImport(t *testing.T) {
 	label := operate(chat.ImportAccount{Source: "B1", Name: "ci", Role: chat.AsLabel}).UID
 	room := operate(chat.BeginImport{Source: "C1", Name: "#ops", Private: true}).Conversation
 	list := []chat.ImportMessage{
-		{Conversation: room, Seq: 1, Mark: "1.0", Author: label, Date: 1000, Body: "root", Edited: true, OpensThread: true, PinnedBy: ada,
+		{Conversation: room, Seq: 1, Mark: "1.0", Author: label, Date: 1000, Body: "root", Edited: true,
+			OpensThread: true, PinnedBy: ada,
 			Reactions: []chat.ImportedReaction{{Emoji: ":party:", By: []chat.UID{ada}}}},
-		{Conversation: room, Seq: 2, Mark: "2.0", Author: ada, Date: 2000, Body: "one", Root: 1, Placement: chat.InThread},
-		{Conversation: room, Seq: 3, Mark: "3.0", Author: ada, Date: 3000, Body: "two", Root: 1, Placement: chat.InThread, EndsThread: true},
+		{Conversation: room, Seq: 2, Mark: "2.0", Author: ada, Date: 2000, Body: "one", Root: 1,
+			Placement: chat.InThread},
+		{Conversation: room, Seq: 3, Mark: "3.0", Author: ada, Date: 3000, Body: "two", Root: 1,
+			Placement: chat.InThread, EndsThread: true},
 	}
 	_, err = im.Messages(ctx, list[:2])
 	check(err)
@@ -98,7 +101,8 @@ func TestRestoreDuringAnImport(t *testing.T) {
 	r, err := robot.Query(ctx, replica.History{With: "#ops"})
 	check(err)
 	got, _ := json.Marshal(r.Thread)
-	for _, want := range []string{`"Last":3`, `"Authors":["ci (bot)","ada","ada"]`, `"Emoji":":party:"`, `"PinnedBy":"ada","Replies":2,"LastReply":3,"LastReplyDate":3000`, `"Program":true`} {
+	for _, want := range []string{`"Last":3`, `"Authors":["ci (bot)","ada","ada"]`, `"Emoji":":party:"`,
+		`"PinnedBy":"ada","Replies":2,"LastReply":3,"LastReplyDate":3000`, `"Program":true`} {
 		if !strings.Contains(string(got), want) {
 			t.Errorf("the room lacks %s: %s", want, got)
 		}

@@ -37,23 +37,24 @@ import (
 
 // Config says how a bot logs in, and what it hears. Only the first run needs Server, Name and Token.
 type Config struct {
-	// Server is an invite, as parley invite --no-code prints it: it has the servers' addresses and keys. Addresses between commas
-	// do for servers on this machine. Empty means the directory's servers, or at first those of parleyd dev. Another value than
-	// last time replaces them.
+	// Server is an invite, as parley invite --no-code prints it: it has the servers' addresses and keys. Addresses
+	// between commas do for servers on this machine. Empty means the directory's servers, or at first those of parleyd
+	// dev. Another value than last time replaces them.
 	Server string
 
 	Name  string // of the bot's account
 	Token string // used only when the directory is not logged in, and never stored
 
-	// HearPrograms has Messages also yield what other bots and webhooks write. Two bots that answer each other never stop.
+	// HearPrograms has Messages also yield what other bots and webhooks write. Two bots that answer each
+	// other never stop.
 	HearPrograms bool
 }
 
 // File describes a file of a message, or one that was uploaded for an answer. Its name is text: never use it as a path.
 type File = chat.File
 
-// ErrLoggedOut says that the directory needs a token: it is new, its token was revoked or replaced, or the bot has logged in
-// elsewhere. Open it with a valid one. It keeps its place and its stored answers.
+// ErrLoggedOut says that the directory needs a token: it is new, its token was revoked or replaced, or the bot has
+// logged in elsewhere. Open it with a valid one. It keeps its place and its stored answers.
 var ErrLoggedOut = errors.New("the bot is not logged in")
 
 // RefusedError is the cluster's final no.
@@ -104,11 +105,11 @@ type Bot struct {
 	err     error
 }
 
-// Open opens a bot's directory, or makes it. The directory holds the login, so only its owner may read it, and only one process
-// can have it open.
+// Open opens a bot's directory, or makes it. The directory holds the login, so only its owner may read it, and only one
+// process can have it open.
 //
-// A directory that is logged in waits for the cluster as long as ctx allows, and then sends what an earlier run has left.
-// If Config.Server is new and no server answers, Open fails at once.
+// A directory that is logged in waits for the cluster as long as ctx allows, and then sends what an earlier run has
+// left. If Config.Server is new and no server answers, Open fails at once.
 func Open(ctx context.Context, dir string, cfg Config) (*Bot, error) {
 	d, err := openDirectory(dir)
 	if err != nil {
@@ -152,9 +153,9 @@ func (b *Bot) inTurn(ctx context.Context, do func() error) error {
 	return do()
 }
 
-// Send writes to "ada", "#ops" or "ada,bob" of the bot's own accord, and waits until the cluster has decided. Each call sends one
-// message. After any error but a *RefusedError, and if the bot is killed during the call, the message may still be sent later, once.
-// So do not repeat the call.
+// Send writes to "ada", "#ops" or "ada,bob" of the bot's own accord, and waits until the cluster has decided. Each call
+// sends one message. After any error but a *RefusedError, and if the bot is killed during the call, the message may
+// still be sent later, once. So do not repeat the call.
 //
 // To answer a message, use [Message.Send]: a call of this one is repeated if the message is yielded again.
 func (b *Bot) Send(ctx context.Context, to, text string, files ...File) error {
@@ -173,13 +174,15 @@ func (b *Bot) Send(ctx context.Context, to, text string, files ...File) error {
 }
 
 // Upload stores a file for a later Reply or Send. A file that no message names expires after a day. Content that is an
-// [io.ReaderAt] and an [io.Seeker], such as a regular *os.File, is read where it is, from its present offset. Other content is
-// first read into memory.
+// [io.ReaderAt] and an [io.Seeker], such as a regular *os.File, is read where it is, from its present offset. Other
+// content is first read into memory.
 func (b *Bot) Upload(ctx context.Context, name string, content io.Reader) (File, error) {
 	section, err := b.rereadable(ctx, content)
 	for err == nil {
 		var file File
-		if file, err = b.client.Upload(ctx, client.Upload{Name: name, Size: section.Size(), Content: section}); err == nil {
+		if file, err = b.client.Upload(
+			ctx, client.Upload{Name: name, Size: section.Size(), Content: section},
+		); err == nil {
 			return file, nil
 		}
 		if errors.As(err, new(*client.NotAppliedError)) { // no server could take it for a while
@@ -250,7 +253,8 @@ func (b *Bot) await(ctx context.Context, what string, r client.Request) (replica
 
 func loggedOut(why replica.Why, by string) error {
 	if why == replica.Fenced || why == replica.TakenOver {
-		return fmt.Errorf("%w: it has logged in elsewhere; stop that one, and start this one with its token", ErrLoggedOut)
+		return fmt.Errorf("%w: it has logged in elsewhere; stop that one, and start this one with its token",
+			ErrLoggedOut)
 	}
 	cause := "its token may be revoked or replaced"
 	if by != "" || why == replica.AccountDeleted {

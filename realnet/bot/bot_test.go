@@ -31,7 +31,8 @@ func TestToMeThroughUserGroup(t *testing.T) {
 	}
 }
 
-// A bot answers in direct conversations, rooms, threads and groups, reacts, and sends and reads files. It hears no program.
+// A bot answers in direct conversations, rooms, threads and groups, reacts, and sends and reads files. It
+// hears no program.
 func TestAnswersGoWhereTheMessageIs(t *testing.T) {
 	w := newTeam(t, 1)
 	w.person("bob")
@@ -60,7 +61,8 @@ func TestAnswersGoWhereTheMessageIs(t *testing.T) {
 			m.Send("ada", "aside")
 		}
 	})
-	w.same(heard, "#ops ada true @echo room", "#ops ada false thread", "ada,bob,echo ada false group", "ada ada true direct")
+	w.same(heard, "#ops ada true @echo room", "#ops ada false thread", "ada,bob,echo ada false group",
+		"ada ada true direct")
 	w.same(w.answers(w.ada, "echo"), "aside", "re direct")
 	w.same(w.answers(w.ada, "bob,echo"), "re group")
 	var room []string
@@ -70,7 +72,8 @@ func TestAnswersGoWhereTheMessageIs(t *testing.T) {
 			t.Errorf("the reactions are %+v", m.Activity.Reactions)
 		}
 	}
-	w.same(room, "false false @echo room", "true true thread", "true false re @echo room", "true true file\n[file: b.txt]", "true true re thread")
+	w.same(room, "false false @echo room", "true true thread", "true false re @echo room",
+		"true true file\n[file: b.txt]", "true true re thread")
 
 	var content strings.Builder
 	w.until(second, "file", func(m *Message) {

@@ -52,7 +52,8 @@ type account struct {
 	UID  chat.UID `json:"uid"`
 }
 
-// history names the history of the cluster in which Place and the numbers in Pending count. A restore or a rollback begins another.
+// history names the history of the cluster in which Place and the numbers in Pending count. A restore or a rollback
+// begins another.
 type history struct {
 	Epoch     uint64 `json:"epoch"`
 	Crossings uint64 `json:"crossings"` // of Device
@@ -104,7 +105,9 @@ func (d *directory) read(name string, value any) error {
 		return err
 	}
 	if err := json.Unmarshal(data, value); err != nil {
-		return fmt.Errorf("the file %q is damaged (%w): remove the directory, and start the bot with its server and token", name, err)
+		return fmt.Errorf(
+			"the file %q is damaged (%w): remove the directory, and start the bot with its server and token", name, err,
+		)
 	}
 	return nil
 }
@@ -123,7 +126,8 @@ func (d *directory) readState() (state, error) {
 		return s, err
 	}
 	if s.Format != stateFormat {
-		return s, fmt.Errorf("it has format %d, and this version reads format %d: build the bot with a newer one", s.Format, stateFormat)
+		return s, fmt.Errorf("it has format %d, and this version reads format %d: build the bot with a newer one",
+			s.Format, stateFormat)
 	}
 	return s, nil
 }

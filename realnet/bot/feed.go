@@ -12,14 +12,15 @@ import (
 	"parley/realnet/client"
 )
 
-// Messages yields the messages in the bot's conversations, each conversation's in order, beginning with those that came while it was
-// away. It leaves out the bot's own, notices such as a new topic, messages that were taken back, and edits.
+// Messages yields the messages in the bot's conversations, each conversation's in order, beginning with those that came
+// while it was away. It leaves out the bot's own, notices such as a new topic, messages that were taken back, and
+// edits.
 //
-// A message is handled when the loop's body ends, also by break or return. It is not, and comes again, if the body panics, the
-// process ends, or ctx has ended by then.
+// A message is handled when the loop's body ends, also by break or return. It is not, and comes again, if the body
+// panics, the process ends, or ctx has ended by then.
 //
-// The loop waits through all failures of servers. It ends when ctx does, or if the bot cannot go on: [Bot.Err] says why.
-// Only one loop may run at a time.
+// The loop waits through all failures of servers. It ends when ctx does, or if the bot cannot go on: [Bot.Err] says
+// why. Only one loop may run at a time.
 func (b *Bot) Messages(ctx context.Context) iter.Seq[*Message] {
 	return func(yield func(*Message) bool) {
 		if !b.reading.CompareAndSwap(false, true) {
@@ -124,7 +125,8 @@ func (r *reader) feedEnded(err error) error {
 	case ended == nil && !errors.As(err, new(*client.GapError)), r.state.Place == nil:
 		return err
 	}
-	slog.Warn("bot: the directory's place is not in the cluster's feed; going on from where the cluster has the bot", "reason", err)
+	slog.Warn("bot: the directory's place is not in the cluster's feed; going on from where the cluster has the bot",
+		"reason", err)
 	next := r.state
 	next.Place = nil
 	if err := r.save(next); err != nil {
@@ -159,8 +161,8 @@ func (r *reader) take(ctx context.Context, p *replica.Push) (err error) {
 		r.feed.Ack(e.N)
 	}
 	if r.answered && (err == nil || err == errLeft) {
-		// The cluster notes acknowledgements only now and then. A backup between the answer and that note would have the
-		// message answered again after a restore, so this keeps the time short. Nothing else depends on it.
+		// The cluster notes acknowledgements only now and then. A backup between the answer and that note would have
+		// the message answered again after a restore, so this keeps the time short. Nothing else depends on it.
 		ctx, cancel := context.WithTimeout(ctx, settleWithin)
 		defer cancel()
 		_ = r.feed.Settle(ctx, e.N)
@@ -181,7 +183,8 @@ func authorOf(p *replica.Push) string {
 // catchUpPage is how many messages are read at once.
 const catchUpPage = 100
 
-// catchUp offers the messages that an event names in the place of many events. Some may be erased, or out of the bot's reach by now.
+// catchUp offers the messages that an event names in the place of many events. Some may be erased, or out of the bot's
+// reach by now.
 func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 	e := p.Event
 	q := replica.History{Conversation: e.Conversation, After: max(e.From-1, r.at.Seq), Limit: catchUpPage}

@@ -34,7 +34,9 @@ func TestManualBotAnswersOnce(t *testing.T) {
 	}
 	program := filepath.Join(t.TempDir(), "echo")
 	w.must(os.WriteFile(program+".go", []byte(source), 0o666))
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, program+".go").CombinedOutput(); err != nil {
+	if out, err := exec.Command(
+		"go", "build", "-ldflags=-s -w", "-o", program, program+".go",
+	).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, c := range w.killWhilePeopleWrite(program, "You said: @echo last") {
@@ -95,8 +97,8 @@ type conversation struct {
 	said []string
 }
 
-// killWhilePeopleWrite starts and kills a program again and again, and now and then the leader. Its last run goes on until each
-// conversation has lastAnswer.
+// killWhilePeopleWrite starts and kills a program again and again, and now and then the leader. Its last run goes on
+// until each conversation has lastAnswer.
 func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation {
 	all := []*conversation{{who: w.ada, with: "#ops"}, {who: w.ada, with: "echo"}, {who: w.person("bob"), with: "echo"}}
 	write := func(c *conversation, text string) {
@@ -200,7 +202,8 @@ func (p *botProcess) diagnose() {
 	err := p.cmd.Wait()
 	w.Logf("round %d: after SIGQUIT the bot ended with %v", p.round, err)
 	s := w.stored()
-	w.Logf("account %+v, history %+v, place %+v, %d keys, %d pending", s.Account, s.History, s.Place, s.Keys, len(s.Pending))
+	w.Logf("account %+v, history %+v, place %+v, %d keys, %d pending",
+		s.Account, s.History, s.Place, s.Keys, len(s.Pending))
 	if s.Device == nil {
 		return
 	}

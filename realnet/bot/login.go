@@ -31,7 +31,10 @@ func (b *Bot) start(ctx context.Context, cfg Config) (err error) {
 	lacksAccount := known == "" && (name == "" || token == "")
 	lacksLogin := b.state.Device == nil && token == ""
 	if lacksAccount || lacksLogin {
-		return fmt.Errorf("%w: it needs Config.Name and Config.Token; an administrator gets a token from parley bot create NAME", ErrLoggedOut)
+		return fmt.Errorf(
+			"%w: it needs Config.Name and Config.Token; an administrator gets a token from parley bot create NAME",
+			ErrLoggedOut,
+		)
 	}
 	servers, err := b.dir.findServers(ctx, cfg.Server)
 	if err != nil {
@@ -66,14 +69,16 @@ func (b *Bot) resume(ctx context.Context, servers client.Config, token string) e
 	if unsettled != nil {
 		return cmp.Or(err, unsettled)
 	}
-	// A device that was closed is still told what became of the command that it had sent. So the next one does not repeat it.
+	// A device that was closed is still told what became of the command that it had sent. So the next one
+	// does not repeat it.
 	_, unsent := b.sendPending(ctx)
 	return cmp.Or(unsent, err)
 }
 
-// settleLogin takes a login that has succeeded out of the outbox. The client stores an answer a moment after it has told it, so a
-// kill can leave the login there. It then waits for its token, and all commands wait behind it. The cluster repeats its answer
-// without the token. Call it after a read: that gives the client an anchor, so no server answers from a state before the login.
+// settleLogin takes a login that has succeeded out of the outbox. The client stores an answer a moment after it has
+// told it, so a kill can leave the login there. It then waits for its token, and all commands wait behind it. The
+// cluster repeats its answer without the token. Call it after a read: that gives the client an anchor, so no server
+// answers from a state before the login.
 func (b *Bot) settleLogin(ctx context.Context, servers client.Config) error {
 	lines := b.client.Pending()
 	if len(lines) == 0 || !lines[0].Secret { // a bot's only secret is its token, and the login is its first command
@@ -88,7 +93,8 @@ func (b *Bot) settleLogin(ctx context.Context, servers client.Config) error {
 	return b.connect(servers)
 }
 
-// resumeLogin finds out what became of a login that an earlier run has begun. Just another one would find the bot logged in elsewhere.
+// resumeLogin finds out what became of a login that an earlier run has begun. Just another one would find the bot
+// logged in elsewhere.
 func (b *Bot) resumeLogin(ctx context.Context, token string) error {
 	for _, line := range b.client.Pending() {
 		if token == "" {
@@ -125,14 +131,16 @@ func (b *Bot) logIn(ctx context.Context, servers client.Config, name, token stri
 		return err
 	}
 	host, _ := os.Hostname() // the label is only for people
-	login := chat.Login{Name: name, Token: sha256.Sum256(next.Device.Secret[:]), Label: strings.TrimSpace("bot " + host)}
+	login := chat.Login{Name: name, Token: sha256.Sum256(next.Device.Secret[:]),
+		Label: strings.TrimSpace("bot " + host)}
 	if _, err := b.await(ctx, "log in as "+name, client.Request{Command: login, Password: token}); err != nil {
 		return err
 	}
 	return b.finishLogin(ctx)
 }
 
-// finishLogin keeps the place and the pending commands of an earlier device, if they are of this account and this history.
+// finishLogin keeps the place and the pending commands of an earlier device, if they are of this account
+// and this history.
 func (b *Bot) finishLogin(ctx context.Context) error {
 	reply, err := b.await(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
 	if err != nil {
@@ -145,7 +153,8 @@ func (b *Bot) finishLogin(ctx context.Context) error {
 		return fmt.Errorf("%s is a person's account: an administrator makes a bot with parley bot create NAME", me.Name)
 	}
 	now := history{reply.Pos.Epoch, b.client.Crossings()}
-	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch || (next.Place != nil && next.Place.Event < me.Cursor) {
+	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch ||
+		(next.Place != nil && next.Place.Event < me.Cursor) {
 		next.Place = nil // in the last case another device has read on
 	}
 	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch {

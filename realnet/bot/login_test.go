@@ -13,7 +13,8 @@ import (
 	"parley/core/replica"
 )
 
-// A bot that is killed just after its login has the login in its outbox still. The next run answers, and needs no token for that.
+// A bot that is killed just after its login has the login in its outbox still. The next run answers, and
+// needs no token for that.
 func TestKilledJustAfterLogin(t *testing.T) {
 	w := newTeam(t, 1)
 	w.leaveLoginInOutbox()
@@ -22,7 +23,8 @@ func TestKilledJustAfterLogin(t *testing.T) {
 	w.same(w.answers(w.ada, "echo"), "re one")
 }
 
-// A message that waits behind such a login is sent once, also if the cluster has closed the device, or has never heard of it.
+// A message that waits behind such a login is sent once, also if the cluster has closed the device, or
+// has never heard of it.
 func TestMessageBehindLoginIsSent(t *testing.T) {
 	for _, meanwhile := range []string{"nothing", "new token", "restore"} {
 		t.Run(meanwhile, func(t *testing.T) {
@@ -52,7 +54,8 @@ func TestMessageBehindLoginIsSent(t *testing.T) {
 	}
 }
 
-// leaveLoginInOutbox logs in, and leaves the directory as a kill does after the state has the login, and before the outbox has its answer.
+// leaveLoginInOutbox logs in, and leaves the directory as a kill does after the state has the login, and before the
+// outbox has its answer.
 func (w *team) leaveLoginInOutbox() {
 	d := &directory{path: w.dir}
 	w.must(os.MkdirAll(w.dir, 0o700))
@@ -87,7 +90,9 @@ func (w *team) leaveMessageInOutbox(text string) {
 	b := &Bot{dir: d, state: w.stored(), turn: make(chan struct{}, 1)}
 	w.must(b.connect(servers))
 	defer b.Close()
-	w.interrupt(func(ctx context.Context) error { return b.Send(ctx, "ada", text) }, func() bool { return len(b.client.Pending()) == 2 })
+	w.interrupt(func(ctx context.Context) error { return b.Send(ctx, "ada", text) }, func() bool {
+		return len(b.client.Pending()) == 2
+	})
 }
 
 // interrupt cancels a call that cannot finish, once it has got as far as reached says.

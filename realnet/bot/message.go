@@ -9,10 +9,11 @@ import (
 	"parley/realnet/emoji"
 )
 
-// Message is what somebody wrote. Its methods collect the answer, and may only be called by the body of the loop that got it.
-// They send nothing: the answer is sent when the body ends, or at Flush.
+// Message is what somebody wrote. Its methods collect the answer, and may only be called by the body of the loop that
+// got it. They send nothing: the answer is sent when the body ends, or at Flush.
 type Message struct {
-	ID           string // the same each time that this message is yielded, and no other message's. Use it as a key in other systems
+	// the same each time that this message is yielded, and no other message's. Use it as a key in other systems
+	ID           string
 	From         string // the author's account name
 	Conversation string // "#ops", "ada,bob,echo" for a group, or the author's name in a direct conversation
 	Text         string // as it was typed, without the lines that name its files
@@ -32,9 +33,11 @@ type Message struct {
 // newMessage describes m. room is empty in a direct conversation.
 func newMessage(m *chat.Message, room, author, me string) *Message {
 	message := &Message{
-		ID: fmt.Sprintf("%d-%d-%x", m.Conversation, m.Seq, m.Chain[:8]), From: author, Conversation: room, Text: m.Text(),
-		Date: time.UnixMilli(m.Date), ToMe: room == "" || m.MentionedAs != "" || chat.Mentions(m.Body, me), Program: m.Program,
-		back: chat.Send{To: room, ToUID: chat.UID(m.Conversation)}, seq: m.Seq,
+		ID: fmt.Sprintf("%d-%d-%x", m.Conversation, m.Seq, m.Chain[:8]), From: author,
+		Conversation: room, Text: m.Text(),
+		Date: time.UnixMilli(m.Date), ToMe: room == "" || m.MentionedAs != "" || chat.Mentions(m.Body, me),
+		Program: m.Program,
+		back:    chat.Send{To: room, ToUID: chat.UID(m.Conversation)}, seq: m.Seq,
 	}
 	if room == "" {
 		message.Conversation = author
@@ -50,7 +53,8 @@ func newMessage(m *chat.Message, room, author, me string) *Message {
 	return message
 }
 
-// Reply answers where the message is: in its thread, if it is in one. Elsewhere in a room or a group the reply quotes it.
+// Reply answers where the message is: in its thread, if it is in one. Elsewhere in a room or a group the
+// reply quotes it.
 func (m *Message) Reply(text string, files ...File) {
 	if m.root != 0 {
 		m.ReplyInThread(text, files...)
@@ -86,11 +90,12 @@ func (m *Message) Send(to, text string, files ...File) {
 	m.add(client.Attach(chat.Send{To: to, Body: text}, files...))
 }
 
-// Flush sends the answer so far, and waits until the cluster has decided it. Use it before slow work, or to learn of a refusal,
-// which is a [*RefusedError].
+// Flush sends the answer so far, and waits until the cluster has decided it. Use it before slow work, or to learn of a
+// refusal, which is a [*RefusedError].
 //
-// If the bot is killed later in the body, it gets the message again. The same call of Flush, be it the first or the third, then
-// drops what was collected, and returns nil. So each part of the answer is sent once, but two parts may come from two runs.
+// If the bot is killed later in the body, it gets the message again. The same call of Flush, be it the first or the
+// third, then drops what was collected, and returns nil. So each part of the answer is sent once, but two parts may
+// come from two runs.
 func (m *Message) Flush() error {
 	m.checkOpen()
 	part := m.answer

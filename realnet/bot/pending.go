@@ -16,8 +16,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// pending is a command that is stored, and is not known to be decided. Commands are sent one at a time, and each leaves the state
-// before the next one is sent. So only the first can be in doubt, and its key in the outbox settles that.
+// pending is a command that is stored, and is not known to be decided. Commands are sent one at a time, and each leaves
+// the state before the next one is sent. So only the first can be in doubt, and its key in the outbox settles that.
 type pending struct {
 	Key     uint64 `json:"key"`
 	Command []byte `json:"command"`
@@ -38,8 +38,8 @@ func (s *state) dropAnswers() {
 	s.Pending = slices.DeleteFunc(slices.Clone(s.Pending), func(p pending) bool { return p.Answer })
 }
 
-// sendPending has all pending commands decided, in order. One that is refused is logged and dropped, so it cannot silence the
-// bot. The caller has the turn.
+// sendPending has all pending commands decided, in order. One that is refused is logged and dropped, so it cannot
+// silence the bot. The caller has the turn.
 func (b *Bot) sendPending(ctx context.Context) (refused, _ error) {
 	for len(b.state.Pending) > 0 {
 		next := b.state
@@ -90,8 +90,8 @@ func (b *Bot) decide(ctx context.Context, p pending) (refused, _ error) {
 	return nil, err
 }
 
-// followHistory asks the cluster whether it was restored or put back to an older copy. If so, the bot goes on from where that
-// history has it. The caller has the turn.
+// followHistory asks the cluster whether it was restored or put back to an older copy. If so, the bot goes on from
+// where that history has it. The caller has the turn.
 func (b *Bot) followHistory(ctx context.Context) (same bool, _ error) {
 	reply, err := b.await(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
 	if err != nil {

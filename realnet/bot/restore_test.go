@@ -17,7 +17,8 @@ import (
 	"parley/realnet/backup"
 )
 
-// After a restore or a rollback, a message whose answer is lost is answered again, and no other. An answer to a lost message is not sent.
+// After a restore or a rollback, a message whose answer is lost is answered again, and no other. An answer to a lost
+// message is not sent.
 func TestBotFollowsAnotherHistory(t *testing.T) {
 	for name, keep := range map[string]func(*team) func(){"restore": (*team).backUp, "rollback": (*team).copyServer} {
 		for _, running := range []bool{true, false} {

@@ -17,8 +17,9 @@ import (
 
 // servers is the file that says where the cluster is.
 type servers struct {
-	From    string            `json:"from"`              // a hash of Config.Server, which may hold a secret code
-	Named   []string          `json:"named"`             // by Config.Server, without those that have left the cluster since
+	From string `json:"from"` // a hash of Config.Server, which may hold a secret code
+	// by Config.Server, without those that have left the cluster since
+	Named   []string          `json:"named"`
 	Members []string          `json:"members,omitempty"` // as the servers said last
 	Keys    trust.ClusterKeys `json:"keys"`
 }
@@ -26,7 +27,8 @@ type servers struct {
 // firstContactWithin is how long servers that are named for the first time may take to answer.
 const firstContactWithin = 10 * time.Second
 
-// findServers gives the configuration of a client that follows the cluster's addresses and keys, and keeps them in the directory.
+// findServers gives the configuration of a client that follows the cluster's addresses and keys, and
+// keeps them in the directory.
 func (d *directory) findServers(ctx context.Context, server string) (client.Config, error) {
 	var s servers
 	if err := d.read("servers", &s); err != nil {

@@ -43,7 +43,8 @@ func newTeam(t *testing.T, servers int) *team {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*realnettest.Patience)
 	t.Cleanup(cancel)
-	w := &team{T: t, ctx: ctx, cluster: realnettest.Start(t, realnettest.Options{Size: servers, NoSearch: true}).Upgraded(), dir: filepath.Join(t.TempDir(), "echo-state")}
+	w := &team{T: t, ctx: ctx, cluster: realnettest.Start(t, realnettest.Options{Size: servers, NoSearch: true}).
+		Upgraded(), dir: filepath.Join(t.TempDir(), "echo-state")}
 	w.ada = w.person("ada")
 	w.do(w.ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops})
 	w.login = w.newBot("echo")

@@ -10,8 +10,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// A trunk with feeds asks its server for beats. They replace most probes, and name the servers that the cluster has lost.
-// So feeds and commands leave a frozen server before their own timeouts end. A server of version 0.4 sends none.
+// A trunk with feeds asks its server for beats. They replace most probes, and name the servers that the cluster has
+// lost. So feeds and commands leave a frozen server before their own timeouts end. A server of version 0.4 sends none.
 
 var errLost = errors.New("the other servers go on without it")
 
@@ -53,7 +53,8 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 
 // namesLost says whether a recent beat on t has named the server of a link.
 func (c *Client) namesLost(t *trunk, l *clientLink, now time.Duration) bool {
-	return c.names(t.probing.lost, l.trunk.key.Address) && t.probing.beating(now) && !c.watcher.Outdated(t.hello.GetEpoch())
+	return c.names(t.probing.lost, l.trunk.key.Address) && t.probing.beating(now) &&
+		!c.watcher.Outdated(t.hello.GetEpoch())
 }
 
 // names says whether one of ids is the server at an address.
@@ -83,7 +84,9 @@ func (c *Client) avoidLostServer() {
 		return
 	}
 	now := c.owner.clock()
-	if slices.ContainsFunc(c.servers, func(s place) bool { return s.link != nil && c.namesLost(s.link.trunk, l, now) }) {
+	if slices.ContainsFunc(c.servers, func(s place) bool {
+		return s.link != nil && c.namesLost(s.link.trunk, l, now)
+	}) {
 		c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errLost))
 	}
 }
@@ -91,7 +94,9 @@ func (c *Client) avoidLostServer() {
 // inquire asks one other server about that of l, whose beat is late. It gives that server's address once it says that
 // the cluster has lost l's. Asking all would cost each of them a handshake, just when they have the least time.
 func (c *Client) inquire(l *clientLink, now time.Duration) string {
-	others := slices.DeleteFunc(c.othersThan(l, now), func(s place) bool { return c.names(l.trunk.probing.lost, s.address) })
+	others := slices.DeleteFunc(c.othersThan(l, now), func(s place) bool {
+		return c.names(l.trunk.probing.lost, s.address)
+	})
 	if len(others) == 0 {
 		return ""
 	}

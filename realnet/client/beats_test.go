@@ -61,7 +61,9 @@ func TestMissingBeatIsLate(t *testing.T) {
 
 // A server that takes in the clients of another gets more time, but only during that rush.
 func TestBusyServerKeepsItsFeedsInARush(t *testing.T) {
-	for asked, want := range map[time.Duration]time.Duration{time.Second: 6 * time.Second, time.Minute: 61 * time.Second} {
+	for asked, want := range map[time.Duration]time.Duration{
+		time.Second: 6 * time.Second, time.Minute: 61 * time.Second,
+	} {
 		p := prober{rushUntil: rushFor}
 		for now := asked; p.suspectSince == 0; now = p.wakeAt {
 			p.tick(now, attaching, 0)

@@ -13,8 +13,8 @@ import (
 	"parley/core/watch"
 )
 
-// With Config.FollowRestore a client goes on with a restored cluster. core/session/epoch.go decides how. This file has what
-// follows for those who wait, and for keys.
+// With Config.FollowRestore a client goes on with a restored cluster. core/session/epoch.go decides how. This file has
+// what follows for those who wait, and for keys.
 
 // ErrOlderEpoch is why a server is passed over: this client knows a cluster that has taken its place.
 var ErrOlderEpoch = errors.New("it belongs to the cluster as it was before a restore")
@@ -31,8 +31,8 @@ func (c *Client) Kept(epoch uint64) uint64 {
 	})
 }
 
-// boundToHistory tells whether a command names its target by a number that another history gives to something else, and does what
-// cannot be undone: it destroys, or lets others read.
+// boundToHistory tells whether a command names its target by a number that another history gives to something else, and
+// does what cannot be undone: it destroys, or lets others read.
 func boundToHistory(cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.SetRoomOption:
@@ -42,7 +42,8 @@ func boundToHistory(cmd chat.Command) bool {
 	case chat.ConfigureRoom:
 		return c.Room.ID != 0
 	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,
-		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook, chat.TakeHook, chat.Offboard,
+		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook,
+		chat.TakeHook, chat.Offboard,
 		chat.SetHookOption,
 		chat.RemoveFactor, chat.ChangeScheduled, chat.ManageScheduled:
 		return true
@@ -54,7 +55,8 @@ func replicaPos(p session.Pos) replica.Pos {
 	return replica.Pos{Epoch: p.Epoch, Index: raft.Index(p.Index)}
 }
 
-// followOutbox is called when the outbox stands at pos, through this process or another. It says whether that is another history.
+// followOutbox is called when the outbox stands at pos, through this process or another. It says whether that is
+// another history.
 func (c *Client) followOutbox(pos session.Pos) (crossed bool) {
 	if !c.stepFeeds(watch.Saved{Pos: pos, Crossings: c.machine.History().Crossings}).Crossed {
 		return false

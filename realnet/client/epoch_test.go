@@ -8,7 +8,8 @@ import (
 	"parley/core/session"
 )
 
-// A restore may give a room's id to another room, whose history must not be shared in its place. A name still means what was typed.
+// A restore may give a room's id to another room, whose history must not be shared in its place. A name still means
+// what was typed.
 func TestConfiguringByIDIsBoundToHistory(t *testing.T) {
 	for room, want := range map[chat.Where]bool{{Name: "#ops", ID: 12}: true, {Name: "#ops"}: false} {
 		if got := boundToHistory(chat.ConfigureRoom{Op: chat.ShareHistory, Room: room}); got != want {
@@ -33,7 +34,8 @@ func TestOutboxChangesEpoch(t *testing.T) {
 	a.name(8, "done")
 	must(&session.Save{Add: under(8, "x"), Next: 9, Through: 7, Pos: session.Pos{Epoch: 1}}, nil)
 	a.name(9, "pending")
-	must(&session.Save{Settle: []uint64{8}, Add: under(9, "y"), Next: 10, Through: 8, Pos: session.Pos{Epoch: 1}}, map[uint64][]byte{8: doubt})
+	must(&session.Save{Settle: []uint64{8}, Add: under(9, "y"), Next: 10, Through: 8, Pos: session.Pos{Epoch: 1}},
+		map[uint64][]byte{8: doubt})
 	load(t, b)
 	cross := &session.Save{Settle: []uint64{9}, Add: under(8, "y"), Next: 9, Through: 7, Pos: session.Pos{Epoch: 2}}
 	must(cross, nil)

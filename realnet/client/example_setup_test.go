@@ -39,7 +39,8 @@ func startServers(n int) (invitation string, stop func()) {
 	for _, m := range members {
 		home := filepath.Join(dir, realnet.NodeName(m.ID))
 		check(realnet.CreateHome(home, realnet.Home{Birth: birth, ID: m.ID, Listen: m.Address}, nil))
-		s := must(realnet.OpenServer(realnet.ServerConfig{Dir: home, Logger: slog.New(slog.DiscardHandler), Argon: realnettest.CheapArgon}))
+		s := must(realnet.OpenServer(realnet.ServerConfig{Dir: home, Logger: slog.New(slog.DiscardHandler),
+			Argon: realnettest.CheapArgon}))
 		keys.Servers[m.Address] = must(realnet.ReadKeys(home)).Servers[m.Address]
 		servers = append(servers, s)
 		running.Go(func() { _ = s.Serve(context.Background()) }) // ends with Abort
@@ -57,7 +58,8 @@ func startServers(n int) (invitation string, stop func()) {
 // newDevice is the configuration of a device that the cluster does not know yet.
 func newDevice(invitation string) client.Config {
 	invite := must(trust.ParseInvitation(invitation))
-	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil), Timeout: realnettest.Patience}
+	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil),
+		Timeout: realnettest.Patience}
 	rand.Read(cfg.Device[:])
 	rand.Read(cfg.Secret[:])
 	return cfg
@@ -66,7 +68,8 @@ func newDevice(invitation string) client.Config {
 // signUp gives the client of a new account.
 func signUp(cfg client.Config, name string) *client.Client {
 	c := must(client.New(cfg))
-	if o := <-c.Submit(chat.Signup{Name: name, Token: sha256.Sum256(cfg.Secret[:])}, "a password"); o.Err != nil || o.Reply.Code != "" {
+	if o := <-c.Submit(chat.Signup{Name: name, Token: sha256.Sum256(cfg.Secret[:])}, "a password"); o.Err != nil ||
+		o.Reply.Code != "" {
 		log.Panicln("sign up:", o.Reply.Code, o.Err)
 	}
 	return c

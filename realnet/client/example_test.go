@@ -72,7 +72,8 @@ func Example_thread() {
 			feed.Ack(p.Event.N)
 		case p.Activity != nil && len(p.Activity.Activity.Reactions) > 0:
 			now := p.Activity.Activity
-			fmt.Printf("message %d: %d reply, %s from %s\n", p.Activity.Seq, now.Replies, now.Reactions[0].Emoji, now.Reactions[0].Names[0])
+			fmt.Printf("message %d: %d reply, %s from %s\n",
+				p.Activity.Seq, now.Replies, now.Reactions[0].Emoji, now.Reactions[0].Names[0])
 			reacted = true
 		}
 	}
@@ -132,8 +133,8 @@ func ExampleClient_Ask() {
 	// ada: Hello, Bob.
 }
 
-// A program runs twice with the same device and outbox. Its command has a key, so the second run gets the first run's answer,
-// and sends nothing.
+// A program runs twice with the same device and outbox. Its command has a key, so the second run gets the first run's
+// answer, and sends nothing.
 func ExampleOpenOutbox() {
 	invitation, stop := startCluster()
 	defer stop()

@@ -11,9 +11,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// A server that is frozen, cut off or far behind sends no events, and neither does one that has none. So each trunk that carries
-// feeds is probed, once for all of them. probe.go decides when. While a server is suspect the others are probed too, and the
-// feeds go to the first that answers. Beats shorten that: see beats.go.
+// A server that is frozen, cut off or far behind sends no events, and neither does one that has none. So each trunk
+// that carries feeds is probed, once for all of them. probe.go decides when. While a server is suspect the others are
+// probed too, and the feeds go to the first that answers. Beats shorten that: see beats.go.
 
 // probing is a trunk's part in that.
 type probing struct {
@@ -111,7 +111,8 @@ func (c *Client) hasFeedOn(l *clientLink) bool {
 // probeAnswered takes the reply to a probe. A server that is current says that it does not know the device.
 func (t *trunk) probeAnswered(r *wire.Reply) {
 	code := replica.Code(r.GetCode())
-	t.probing.answered(t.owner.clock(), code != replica.Unavailable && code != replica.NotLeader && code != replica.Busy)
+	t.probing.answered(t.owner.clock(),
+		code != replica.Unavailable && code != replica.NotLeader && code != replica.Busy)
 	t.tick()
 	t.wakeWaiting()
 }
@@ -146,8 +147,9 @@ func (c *Client) failOver(l *clientLink, now time.Duration, suspect bool) {
 	}
 }
 
-// trySpare gives the place of a server that has declined a feed to a spare one. A server with a full disk declines for as long as that
-// lasts, and answers too soon to become suspect. A client that began with its address alone would otherwise get no events.
+// trySpare gives the place of a server that has declined a feed to a spare one. A server with a full disk declines for
+// as long as that lasts, and answers too soon to become suspect. A client that began with its address alone would
+// otherwise get no events.
 func (c *Client) trySpare(l *clientLink) {
 	if len(c.spare) == 0 || l.closed || len(l.sent) > 0 { // an attempt without an answer would stay in doubt
 		return
@@ -186,7 +188,9 @@ func (c *Client) othersThan(l *clientLink, now time.Duration) []place {
 	for _, address := range c.spare {
 		others = append(others, place{address: address})
 	}
-	return slices.DeleteFunc(others, func(s place) bool { return s.link == nil && now < c.owner.shunnedUntil[s.address] })
+	return slices.DeleteFunc(others, func(s place) bool {
+		return s.link == nil && now < c.owner.shunnedUntil[s.address]
+	})
 }
 
 // wantTrunk gives a trunk to a server, and notes that the feeds of l may come to it.
@@ -203,8 +207,8 @@ func (c *Client) wantTrunk(s place, l *clientLink, now time.Duration) (t *trunk)
 	return t
 }
 
-// feedServer is where a new feed asks first. The feeds of many clients spread over the servers, but avoid one that the client's
-// requests have just left without an answer.
+// feedServer is where a new feed asks first. The feeds of many clients spread over the servers, but avoid one that the
+// client's requests have just left without an answer.
 func (c *Client) feedServer() int {
 	i := int(c.cfg.Device[0]) % len(c.servers)
 	if s := c.servers[i]; s.trouble != nil || (s.link != nil && len(s.link.sent) > 0) {

@@ -23,14 +23,17 @@ func (c *fakeCluster) hang(server int) {
 	c.feeds = nil
 }
 
-// A feed leaves a server that hangs, also if the client was given no other address. Its connection is alive, so keepalive is no help.
+// A feed leaves a server that hangs, also if the client was given no other address. Its connection is alive, so
+// keepalive is no help.
 func TestFeedLeavesSilentServer(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	cluster := newFakeCluster(t, 3)
 	var feeds []*Feed
 	for _, given := range []int{1, 3} {
-		feeds = append(feeds, mustWatch(t, newTestClient(t, Config{Servers: cluster.addresses()[:given], Device: session.DeviceID{0, 1}}), WatchFrom{}))
+		feeds = append(feeds,
+			mustWatch(t, newTestClient(t, Config{Servers: cluster.addresses()[:given], Device: session.DeviceID{0, 1}}),
+				WatchFrom{}))
 	}
 	cluster.hang(0)
 	cluster.say("1", "2")
@@ -42,7 +45,8 @@ func TestFeedLeavesSilentServer(t *testing.T) {
 	}
 }
 
-// A client that was given one address takes its feed to another member when that server declines it, as with a full disk.
+// A client that was given one address takes its feed to another member when that server declines it, as
+// with a full disk.
 func TestFeedLeavesServerThatDeclinesIt(t *testing.T) {
 	t.Parallel()
 	cluster := newFakeCluster(t, 3)
@@ -74,12 +78,13 @@ func TestFeedStaysIfAllAreSilent(t *testing.T) {
 	})
 	var feeds []*Feed
 	for i := range byte(20) {
-		feeds = append(feeds, mustWatch(t, newTestClient(t, Config{Servers: cluster.addresses(), Device: session.DeviceID{0, 1, i}, Pool: pool,
-			Record: func(o Observation) {
-				if o.Kind == FeedClosed {
-					closed.Add(1)
-				}
-			}}), WatchFrom{}))
+		feeds = append(feeds, mustWatch(t,
+			newTestClient(t, Config{Servers: cluster.addresses(), Device: session.DeviceID{0, 1, i}, Pool: pool,
+				Record: func(o Observation) {
+					if o.Kind == FeedClosed {
+						closed.Add(1)
+					}
+				}}), WatchFrom{}))
 	}
 	a := <-probed
 	b := <-probed

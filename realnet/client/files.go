@@ -28,14 +28,17 @@ type Upload struct {
 	Size    int64
 	Content io.ReaderAt // it is read again for each server that is tried
 
-	// Key names the upload; 0: one is drawn. Uploads with the same key, name and bytes give the same file, until a message names it.
+	// Key names the upload; 0: one is drawn. Uploads with the same key, name and bytes give the same file, until a
+	// message names it.
 	Key uint64
 
-	// Progress, if set, is told how many bytes have left, on the caller's goroutine. It begins at 0 again with another server.
+	// Progress, if set, is told how many bytes have left, on the caller's goroutine. It begins at 0 again
+	// with another server.
 	Progress func(sent int64)
 
-	// ForEmoji says that the file is for a chat.AddEmoji, and Name is the emoji's. The server then refuses a name that is not valid or
-	// belongs to a standard emoji, and anything but a whole PNG, GIF, JPEG or WebP within chat.MaxEmojiBytes and chat.MaxEmojiSide.
+	// ForEmoji says that the file is for a chat.AddEmoji, and Name is the emoji's. The server then refuses a name that
+	// is not valid or belongs to a standard emoji, and anything but a whole PNG, GIF, JPEG or WebP within
+	// chat.MaxEmojiBytes and chat.MaxEmojiSide.
 	ForEmoji bool
 }
 
@@ -51,7 +54,8 @@ type Download struct {
 
 // FileError is the refusal of an upload or a download.
 type FileError struct {
-	Code  string // E_EMPTY, E_TOO_LARGE, E_QUOTA, E_NO_SPACE, E_BUCKET, E_NO_SUCH_FILE, E_FILE_LOST, E_OLDER_SERVER, E_NO_SESSION …
+	// E_EMPTY, E_TOO_LARGE, E_QUOTA, E_NO_SPACE, E_BUCKET, E_NO_SUCH_FILE, E_FILE_LOST, E_OLDER_SERVER, E_NO_SESSION …
+	Code  string
 	Label string // the limit that was reached, such as "max-file=100MiB"
 	Why   string // the server's reason, if it gave one
 
@@ -77,7 +81,8 @@ func (e *FileError) Error() string {
 func refusalOf(r *wire.Reply) *FileError {
 	e := &FileError{Code: r.GetCode(), Label: r.GetResult().GetLabel(), Why: r.GetWhy()}
 	switch {
-	case r.GetClass() == wire.Class_CLASS_REJECTED, slices.Contains([]string{string(replica.OlderServer), string(session.NoSession), string(chat.Fenced)}, e.Code):
+	case r.GetClass() == wire.Class_CLASS_REJECTED,
+		slices.Contains([]string{string(replica.OlderServer), string(session.NoSession), string(chat.Fenced)}, e.Code):
 	case e.Code == string(replica.NoSpace), e.Code == string(replica.BucketFailed):
 		e.scope = ofServer
 	default:
@@ -87,18 +92,18 @@ func refusalOf(r *wire.Reply) *FileError {
 }
 
 var (
-	// ErrFileChanged says that the content of an upload ended before its size, or had other bytes when it was read again.
-	// If the content has a Stat method, as an *os.File has, a new size or time of modification also counts.
+	// ErrFileChanged says that the content of an upload ended before its size, or had other bytes when it was read
+	// again. If the content has a Stat method, as an *os.File has, a new size or time of modification also counts.
 	ErrFileChanged = errors.New("the file changed while it was uploaded")
 	// ErrWrongBytes says that a download does not have the SHA-256 that was asked for. Discard what was written.
 	ErrWrongBytes = errors.New("the downloaded bytes have another SHA-256 than the file")
 )
 
-// Upload stores a file, and returns when it is as safe as a message. Name it in a message with Attach, or in a chat.SetPhoto,
-// within a day. If the server fails, the upload starts again at another.
+// Upload stores a file, and returns when it is as safe as a message. Name it in a message with Attach, or in a
+// chat.SetPhoto, within a day. If the server fails, the upload starts again at another.
 //
-// A refusal is a *FileError; size and quota are refused before a byte is read. A *NotAppliedError says that no server has
-// brought the upload further for Config.Timeout. Only ctx limits the whole time.
+// A refusal is a *FileError; size and quota are refused before a byte is read. A *NotAppliedError says that no server
+// has brought the upload further for Config.Timeout. Only ctx limits the whole time.
 func (c *Client) Upload(ctx context.Context, u Upload) (chat.File, error) {
 	for u.Key == 0 {
 		var b [8]byte
@@ -139,7 +144,8 @@ func (u *uploading) try(ctx context.Context, a *attempt) error {
 	}
 	a.opened(stream)
 	cfg := &a.client.cfg
-	head := &wire.UploadHead{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: u.Key, Name: chat.FileName(u.Name), Size: u.Size,
+	head := &wire.UploadHead{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: u.Key,
+		Name: chat.FileName(u.Name), Size: u.Size,
 		ForEmoji: u.ForEmoji}
 	if err := stream.Send(&wire.UploadPart{Head: head}); err != nil && err != io.EOF { // after EOF, Recv tells why
 		return err
@@ -191,7 +197,8 @@ func (u *uploading) send(a *attempt, stream uploadStream) error {
 	}
 	a.reached(u.Size)
 	sum := h.Sum(nil)
-	if (u.sum != nil && !bytes.Equal(sum, u.sum)) || versionOf(u.Content) != u.version { // without the sum, the server keeps nothing
+	// without the sum, the server keeps nothing
+	if (u.sum != nil && !bytes.Equal(sum, u.sum)) || versionOf(u.Content) != u.version {
 		return finalError{ErrFileChanged}
 	}
 	u.sum = sum
@@ -212,7 +219,8 @@ func (u *uploading) read(part []byte, at int64) error {
 	}
 }
 
-// Attach makes a message name uploaded files, at most chat.MaxFiles. The body, which may be empty, gets a line for each.
+// Attach makes a message name uploaded files, at most chat.MaxFiles. The body, which may be empty, gets a
+// line for each.
 func Attach(message chat.Send, files ...chat.File) chat.Send {
 	ids := message.Files.List()
 	for _, f := range files {
@@ -223,8 +231,9 @@ func Attach(message chat.Send, files ...chat.File) chat.Send {
 	return message
 }
 
-// Download writes a file's bytes, and checks their SHA-256 at the end. If the server fails, it goes on at another from where it was.
-// Errors are those of Upload, and ErrWrongBytes. After any of them, a part of the file may have been written.
+// Download writes a file's bytes, and checks their SHA-256 at the end. If the server fails, it goes on at another from
+// where it was. Errors are those of Upload, and ErrWrongBytes. After any of them, a part of the file may have been
+// written.
 func (c *Client) Download(ctx context.Context, d Download) (chat.File, error) {
 	down := &downloading{Download: d, hash: sha256.New()}
 	if err := (&transfer{client: c, size: d.Size, progress: d.Progress}).run(ctx, down.try); err != nil {
@@ -294,7 +303,8 @@ func (d *downloading) write(a *attempt, data []byte) error {
 	return err
 }
 
-// LargestFile is how many bytes a file may have, as a server has said last. If it takes no files, the error is a *FileError.
+// LargestFile is how many bytes a file may have, as a server has said last. If it takes no files, the
+// error is a *FileError.
 func (c *Client) LargestFile(ctx context.Context) (int64, error) {
 	if err := c.awaitHello(ctx); err != nil {
 		return 0, err
@@ -310,7 +320,10 @@ func (c *Client) LargestFile(ctx context.Context) (int64, error) {
 func noFilesAt(h *wire.ServerHello) *FileError {
 	why := "files need feature level 7, which waits for parleyd upgrade on one of the servers"
 	if h.GetLevel() < uint32(chat.Teams) {
-		why = fmt.Sprintf("n%d runs an older version, without files: upgrade it first; new features then wait for parleyd upgrade", h.GetId())
+		why = fmt.Sprintf(
+			"n%d runs an older version, without files: upgrade it first; new features then wait for parleyd upgrade",
+			h.GetId(),
+		)
 	}
 	return &FileError{Code: string(replica.OlderServer), Why: why}
 }

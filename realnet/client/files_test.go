@@ -160,7 +160,8 @@ func TestDownloadResumesAtAnotherServer(t *testing.T) {
 	eachFailure(t, func(t *testing.T, f *fakeFiles, c *Client) {
 		var got bytes.Buffer
 		_, err := c.Download(t.Context(), Download{File: fileOf(f.content).Key(), To: &got})
-		if err != nil || !bytes.Equal(got.Bytes(), f.content) || !slices.Equal(f.offsets, []int64{0, 2 * wire.PartSize}) {
+		if err != nil || !bytes.Equal(got.Bytes(), f.content) ||
+			!slices.Equal(f.offsets, []int64{0, 2 * wire.PartSize}) {
 			t.Errorf("error %v, %d bytes, offsets %v", err, got.Len(), f.offsets)
 		}
 	})
@@ -186,7 +187,8 @@ func TestUploadRefusals(t *testing.T) {
 	} {
 		f, c := withFile(t, func(context.Context, *fakeServer, int, int64) error { return row.answer })
 		_, err := c.Upload(t.Context(), Upload{Size: 2, Content: brokenDisk{}})
-		if e, ok := errors.AsType[*FileError](err); !ok || e.Code != row.code || e.Label != row.label || len(f.keys) != row.attempts {
+		if e, ok := errors.AsType[*FileError](err); !ok || e.Code != row.code || e.Label != row.label ||
+			len(f.keys) != row.attempts {
 			t.Errorf("%s: error %v after %d attempts", row.code, err, len(f.keys))
 		}
 	}

@@ -10,8 +10,9 @@ import (
 	"parley/realnet/trust"
 )
 
-// forwarding is the state of a client that was redirected. While connections to the leader fail, the client asks followers to
-// forward its commands (Call.forward_to), and tries the leader in the background. To core/session, such a follower is the leader.
+// forwarding is the state of a client that was redirected. While connections to the leader fail, the client asks
+// followers to forward its commands (Call.forward_to), and tries the leader in the background. To core/session, such a
+// follower is the leader.
 type forwarding struct {
 	leader  raft.ID // named by the last redirect; 0: a server has decided a command itself since then
 	address string  // at which this client dials the leader
@@ -25,8 +26,8 @@ const (
 	checkLeaderFor   = 15 * time.Second // longer than any step of a connection may take
 )
 
-// forwardTo returns the value for Call.forward_to. A leader that has rejected this client, or that the client distrusts, is not
-// bypassed, because the user needs to see that error.
+// forwardTo returns the value for Call.forward_to. A leader that has rejected this client, or that the client
+// distrusts, is not bypassed, because the user needs to see that error.
 func (c *Client) forwardTo() raft.ID {
 	f := &c.forwarding
 	if f.check != nil && f.check.hello != nil {
@@ -42,8 +43,8 @@ func (c *Client) forwardTo() raft.ID {
 	return f.leader
 }
 
-// redirectTarget is Client.leader, but returns -1 for a leader that could not be dialled a moment ago. The next attempt then goes
-// to another follower, which matters if this one is too old to forward.
+// redirectTarget is Client.leader, but returns -1 for a leader that could not be dialled a moment ago. The next attempt
+// then goes to another follower, which matters if this one is too old to forward.
 func (c *Client) redirectTarget(l *clientLink, node raft.ID, address string) int {
 	if node != 0 {
 		f := &c.forwarding

@@ -9,7 +9,8 @@ import (
 	"parley/internal/tier"
 )
 
-// serverParts lists what a package links of the server and of SQLite. Of the packages below realnet, it allows those named here.
+// serverParts lists what a package links of the server and of SQLite. Of the packages below realnet, it
+// allows those named here.
 func serverParts(t *testing.T, pkg string) []string {
 	t.Helper()
 	list := exec.Command("go", "list", "-deps", pkg)

@@ -26,15 +26,19 @@ func TestLaterCallsAreKeptFromAnOlderServer(t *testing.T) {
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
 	wantRefused := func(_ replica.Reply, err error) {
 		t.Helper()
-		if e := (*NotAppliedError)(nil); !errors.As(err, &e) || e.Code != string(replica.OlderServer) || !strings.Contains(err.Error(), "n1 runs an older version") {
+		if e := (*NotAppliedError)(nil); !errors.As(err, &e) || e.Code != string(replica.OlderServer) ||
+			!strings.Contains(err.Error(), "n1 runs an older version") {
 			t.Errorf("got %v, want E_OLDER_SERVER with the server's name", err)
 		}
 	}
-	for _, cmd := range []chat.Command{chat.Block{Name: "eve"}, chat.Suspend{Name: "eve"}, chat.Unsend{Seq: 1}, chat.Send{To: "#ops", Body: "hi"},
+	for _, cmd := range []chat.Command{chat.Block{Name: "eve"}, chat.Suspend{Name: "eve"}, chat.Unsend{Seq: 1},
+		chat.Send{To: "#ops", Body: "hi"},
 		chat.DeleteAccount{Erase: true}, chat.RemoveMessage{Seq: 1}} {
 		wantRefused(c.Do(t.Context(), cmd))
 	}
-	for _, q := range []replica.Query{replica.ListBlocked{}, replica.Search{Words: "hi"}, replica.ListRooms{}, replica.ListErased{}} {
+	for _, q := range []replica.Query{
+		replica.ListBlocked{}, replica.Search{Words: "hi"}, replica.ListRooms{}, replica.ListErased{},
+	} {
 		wantRefused(c.Ask(t.Context(), q, false))
 	}
 	mustDo(t, c, send("after"))
@@ -51,8 +55,8 @@ func (c *fakeCluster) sayUnknown() {
 	c.event(chat.Event{N: uint64(len(c.events) + 1), Kind: 200})
 }
 
-// wantAcked waits until event n is acknowledged, and demands that no later one is. The reply to a query comes behind all that the
-// server has pushed, and an acknowledgement leaves with the next query at the latest.
+// wantAcked waits until event n is acknowledged, and demands that no later one is. The reply to a query comes behind
+// all that the server has pushed, and an acknowledgement leaves with the next query at the latest.
 func wantAcked(t *testing.T, cluster *fakeCluster, c *Client, n uint64) {
 	t.Helper()
 	for range 3 {
@@ -67,7 +71,8 @@ func wantAcked(t *testing.T, cluster *fakeCluster, c *Client, n uint64) {
 	}
 }
 
-// An unknown event is counted, skipped and acknowledged, but never before the events ahead of it are. The stream goes on.
+// An unknown event is counted, skipped and acknowledged, but never before the events ahead of it are. The
+// stream goes on.
 func TestUnknownEventIsSkipped(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
@@ -95,7 +100,8 @@ func TestSkippedEventAcknowledgesNothingBeforeTheBeginning(t *testing.T) {
 	wantAcked(t, cluster, c, 3)
 }
 
-// A reader that names its level gets the number of an unknown event, so that the place which it stores stays that of the feed.
+// A reader that names its level gets the number of an unknown event, so that the place which it stores
+// stays that of the feed.
 func TestReaderWithALevelGetsTheNumberOfAnUnknownEvent(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})

@@ -2,8 +2,8 @@ package client
 
 import "parley/realnet/internal/filelock"
 
-// FileLock is an advisory lock between processes, on a file that is never removed. The system frees it when its holder dies.
-// Only Unix has such locks: elsewhere none can be opened.
+// FileLock is an advisory lock between processes, on a file that is never removed. The system frees it when its holder
+// dies. Only Unix has such locks: elsewhere none can be opened.
 type FileLock filelock.Lock
 
 // OpenFileLock opens or makes the lock file. It does not lock.
@@ -12,8 +12,8 @@ func OpenFileLock(path string) (*FileLock, error) {
 	return (*FileLock)(l), err
 }
 
-// OpenFileLocks is OpenFileLock for a lock that has other files too, where older programs look for it. Those that cannot be
-// opened are left out. All who use the lock name path first, so nobody waits in a circle.
+// OpenFileLocks is OpenFileLock for a lock that has other files too, where older programs look for it. Those that
+// cannot be opened are left out. All who use the lock name path first, so nobody waits in a circle.
 func OpenFileLocks(path string, also ...string) (*FileLock, error) {
 	l, err := filelock.OpenAll(path, also...)
 	return (*FileLock)(l), err

@@ -31,7 +31,9 @@ func buildManualClient(t *testing.T) string {
 	if err := os.WriteFile(program+".go", []byte(source), 0o666); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, program+".go").CombinedOutput(); err != nil {
+	if out, err := exec.Command(
+		"go", "build", "-ldflags=-s -w", "-o", program, program+".go",
+	).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return program

@@ -12,8 +12,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// Servers come, go and move. Each says hello again when that happens, and a client keeps one connection to hear it. The client
-// has as many places as it was given addresses. Other members are spare, and take the place of a server that is of no use.
+// Servers come, go and move. Each says hello again when that happens, and a client keeps one connection to hear it. The
+// client has as many places as it was given addresses. Other members are spare, and take the place of a server that is
+// of no use.
 
 // learnMembers takes in the members that a server names, unless newer ones are known.
 func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
@@ -120,7 +121,9 @@ func (c *Client) redial(now time.Duration) {
 		return
 	}
 	c.redialAt = 0
-	if len(c.feeds) == 0 && c.machine.Idle() && !slices.ContainsFunc(c.servers, func(s place) bool { return s.link != nil }) {
+	if len(c.feeds) == 0 && c.machine.Idle() && !slices.ContainsFunc(c.servers, func(s place) bool {
+		return s.link != nil
+	}) {
 		c.redials++
 		c.useLink(c.machine.Server())
 	} else if len(c.feeds) > 0 || !c.machine.Idle() {

@@ -29,7 +29,8 @@ func TestClientFollowsMovingServers(t *testing.T) {
 			t.Run(fmt.Sprintf("%d addresses, writes %t", given, writes), func(t *testing.T) {
 				cluster := newFakeCluster(t, 3)
 				told := make(chan []string, 8)
-				c := newTestClient(t, Config{Servers: cluster.addresses()[:given], MembersChanged: func(list []string) { told <- list }})
+				c := newTestClient(t,
+					Config{Servers: cluster.addresses()[:given], MembersChanged: func(list []string) { told <- list }})
 				mustDo(t, c, send("before"))
 				for _, s := range cluster.servers {
 					was := s.address
@@ -59,7 +60,8 @@ func TestClientTriesSpareServers(t *testing.T) {
 	cluster.setLeader(1)
 	cluster.servers[0].kill()
 	mustDo(t, c, send("after"))
-	if lost, back := <-c.Events(), <-c.Events(); lost.Kind != ServerLost || lost.Server != cluster.servers[0].address || back.Kind != ServerBack {
+	if lost, back := <-c.Events(), <-c.Events(); lost.Kind != ServerLost || lost.Server != cluster.servers[0].address ||
+		back.Kind != ServerBack {
 		t.Errorf("told %+v, then %+v", lost, back)
 	}
 	cluster.servers[2].kill()

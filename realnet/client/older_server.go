@@ -9,8 +9,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// A server of version 0.1 or 0.2 ends the stream at a call that it does not know, again at every reconnect. So calls of a later
-// level than the first wait for the server's hello, and are answered here if it is too old.
+// A server of version 0.1 or 0.2 ends the stream at a call that it does not know, again at every reconnect. So calls of
+// a later level than the first wait for the server's hello, and are answered here if it is too old.
 
 // awaitsHello says whether a call must not leave yet.
 func (t *trunk) awaitsHello(w *wire.Call) bool {

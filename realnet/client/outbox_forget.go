@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// The outbox only appends, so a command's text outlasts its answer there. The message may be taken back, removed or erased later, and
-// this device need not hear of that. So the file is written anew soon after any command is settled: after forgetAfter, or at Close.
-// A key keeps only a hash of its command.
+// The outbox only appends, so a command's text outlasts its answer there. The message may be taken back, removed or
+// erased later, and this device need not hear of that. So the file is written anew soon after any command is settled:
+// after forgetAfter, or at Close. A key keeps only a hash of its command.
 
 // forgetAfter bounds how often a busy client writes its file anew for this reason.
 const forgetAfter = time.Minute
@@ -28,8 +28,8 @@ func (s *OutboxFile) forgetLater() {
 	})
 }
 
-// forgetSettled writes the file anew, unless another process needs it as it is. It never waits for one. A failure loses nothing, and
-// the next use of the outbox tries again. The caller holds mu.
+// forgetSettled writes the file anew, unless another process needs it as it is. It never waits for one. A failure loses
+// nothing, and the next use of the outbox tries again. The caller holds mu.
 func (s *OutboxFile) forgetSettled() {
 	if !s.box.spent {
 		return
@@ -46,7 +46,8 @@ func (s *OutboxFile) forgetSettled() {
 	}
 }
 
-// RetireOutbox removes the outbox of a device that is closed. Of all that it held, only the keys are kept, in a file for InheritKeys.
+// RetireOutbox removes the outbox of a device that is closed. Of all that it held, only the keys are kept, in a file
+// for InheritKeys.
 func RetireOutbox(path, keysPath string) error {
 	data, err := os.ReadFile(path)
 	if err != nil {

@@ -23,8 +23,10 @@ func wantText(t *testing.T, path, text string, want bool) {
 // At Close the file loses the commands that are answered, withdrawn or voided. It keeps the open ones, and the answers.
 func TestOutboxForgetsSettledTextsAtClose(t *testing.T) {
 	for name, settle := range map[string]func() (*session.Save, map[uint64][]byte){
-		"answered":  func() (*session.Save, map[uint64][]byte) { return step(3, []uint64{2}) },
-		"withdrawn": func() (*session.Save, map[uint64][]byte) { return &session.Save{Settle: []uint64{2}, Next: 2}, nil },
+		"answered": func() (*session.Save, map[uint64][]byte) { return step(3, []uint64{2}) },
+		"withdrawn": func() (*session.Save, map[uint64][]byte) {
+			return &session.Save{Settle: []uint64{2}, Next: 2}, nil
+		},
 		"voided": func() (*session.Save, map[uint64][]byte) {
 			return &session.Save{Add: []session.Line{{DSeq: 2, Void: true, Command: []byte("void")}}, Next: 3}, nil
 		},
@@ -49,7 +51,8 @@ func TestOutboxForgetsSettledTextsAtClose(t *testing.T) {
 	}
 }
 
-// A client that stays open forgets after a minute, also what a killed process has settled. It waits while they share a line.
+// A client that stays open forgets after a minute, also what a killed process has settled. It waits while
+// they share a line.
 func TestOutboxForgetsSettledTextsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		aMinute := func() {
@@ -112,7 +115,8 @@ func TestRetireOutbox(t *testing.T) {
 	if err := next.InheritKeys(keys); err != nil {
 		t.Fatal(err)
 	}
-	if a, b := next.box.keys["answered"].answer, next.box.keys["open"].answer; string(a) != "answer 1" || !bytes.Equal(b, doubt) {
+	if a, b := next.box.keys["answered"].answer, next.box.keys["open"].answer; string(a) != "answer 1" ||
+		!bytes.Equal(b, doubt) {
 		t.Errorf("the keys have the answers %q and %q", a, b)
 	}
 }

@@ -28,8 +28,9 @@ func (d *OutboxDamage) Error() string {
 func (d *OutboxDamage) Unwrap() error { return d.Err }
 
 // RepairOutbox makes a new outbox of all that can still be read of a damaged or missing one, for a device that was in
-// use. The damaged file is kept: aside is its new name. The new one may not know all numbers that were drawn. The client
-// finds out (core/session), so nothing is sent twice; a command that stands only in what cannot be read is not sent.
+// use. The damaged file is kept: aside is its new name. The new one may not know all numbers that were drawn. The
+// client finds out (core/session), so nothing is sent twice; a command that stands only in what cannot be read is not
+// sent.
 func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside string, err error) {
 	s := &OutboxFile{path: path, device: device, lock: lock}
 	err = s.locked(func() error {
@@ -77,7 +78,8 @@ func CreateOutbox(lock *FileLock, path string, device session.DeviceID) error {
 func (b *outboxState) salvage(data []byte) {
 	for len(data) >= 8 {
 		n := int64(binary.BigEndian.Uint32(data))
-		if n == 0 || n+8 > int64(len(data)) || crc32.Checksum(data[8:8+n], castagnoli) != binary.BigEndian.Uint32(data[4:]) ||
+		if n == 0 || n+8 > int64(len(data)) ||
+			crc32.Checksum(data[8:8+n], castagnoli) != binary.BigEndian.Uint32(data[4:]) ||
 			b.readPayload(data[8:8+n]) != nil {
 			data = data[1:]
 			continue

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// A damaged outbox is kept, and all that can be read of it goes on: lines, keys and numbers on both sides of the damage.
+// A damaged outbox is kept, and all that can be read of it goes on: lines, keys and numbers on both sides
+// of the damage.
 func TestRepairOutbox(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "outbox")

@@ -8,8 +8,9 @@ import (
 	"parley/core/session"
 )
 
-// Processes that share an outbox send each other's lines. One of them may stand still for any time, while another settles its
-// lines and goes on. The cluster forgets those answers, and a compacted file has only the last few. Two rules keep them:
+// Processes that share an outbox send each other's lines. One of them may stand still for any time, while another
+// settles its lines and goes on. The cluster forgets those answers, and a compacted file has only the last few. Two
+// rules keep them:
 //
 //   - A process keeps the answers to the lines it knows as it reads them. It reads a replaced file to its end.
 //   - A file is not replaced while it has a line that another process may know.
@@ -17,8 +18,8 @@ import (
 // outboxLargest is the size at which a file is compacted even so. Two processes that never pause always share a line.
 const outboxLargest = 64 * outboxCompact
 
-// awaited has an entry for each line that this process has loaded or added, and has not settled itself. The value is the answer
-// that another process saved, or nil.
+// awaited has an entry for each line that this process has loaded or added, and has not settled itself. The value is
+// the answer that another process saved, or nil.
 type awaited map[uint64][]byte
 
 func (a awaited) add(lines []session.Line) {
@@ -36,7 +37,8 @@ func (b *outboxState) answer(dseq uint64) ([]byte, bool) {
 	return answer, ok
 }
 
-// await begins to wait for the lines of a Load. Answers to earlier lines stay until the next Load, for the client to fetch.
+// await begins to wait for the lines of a Load. Answers to earlier lines stay until the next Load, for
+// the client to fetch.
 func (s *OutboxFile) await(lines []session.Line) {
 	for _, n := range s.fetched {
 		if _, open := s.box.lines[n]; !open {

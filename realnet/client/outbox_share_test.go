@@ -40,7 +40,8 @@ func TestSlowProcessGetsItsAnswer(t *testing.T) {
 	}
 }
 
-// Whenever the file is compacted, a process finds the answer that another one got for its line. It cannot give that line up.
+// Whenever the file is compacted, a process finds the answer that another one got for its line. It cannot
+// give that line up.
 func TestOutboxKeepsAwaitedAnswer(t *testing.T) {
 	for _, settleAt := range []uint64{2, 6, 7, 20} {
 		t.Run(fmt.Sprint(settleAt), func(t *testing.T) {

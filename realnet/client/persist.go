@@ -14,8 +14,8 @@ import (
 	"parley/core/watch"
 )
 
-// The client's machine and its Store: the machine begins with what the store holds, and each of its steps is saved there. It
-// begins again when another process has used the store. All of this runs on the client's owner.
+// The client's machine and its Store: the machine begins with what the store holds, and each of its steps is saved
+// there. It begins again when another process has used the store. All of this runs on the client's owner.
 
 // load makes a machine: the first, or another because a second process has used the outbox.
 func (c *Client) load(hold bool) error {
@@ -37,7 +37,8 @@ func (c *Client) load(hold bool) error {
 	c.opened = c.opened || rec.NextDSeq > 1
 	c.machine = session.NewClient(session.ClientConfig{
 		Servers: len(c.servers), Seed: binary.LittleEndian.Uint64(seed[:]), Window: c.cfg.Window, Adaptive: true,
-		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore, Date: time.Now().UnixMilli(),
+		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore,
+		Date: time.Now().UnixMilli(),
 		BoundToHistory: func(command []byte) bool {
 			cmd, _ := chat.DecodeCommand(command) // one that cannot be read is never sent
 			return boundToHistory(cmd)

@@ -32,7 +32,8 @@ func (c *Client) target(address string) transport.Target {
 	if c.cfg.TLS != nil {
 		return transport.Target{Address: address, TLS: c.cfg.TLS, Network: c.cfg.Network}
 	}
-	return transport.Target{Address: address, Keys: transport.KeysOf(c.cfg.Keys), Insecure: c.cfg.Insecure, Network: c.cfg.Network}
+	return transport.Target{Address: address, Keys: transport.KeysOf(c.cfg.Keys), Insecure: c.cfg.Insecure,
+		Network: c.cfg.Network}
 }
 
 // keyring is for clients that bring none. Those of the same servers have the same, so that they share connections.
@@ -77,7 +78,8 @@ func NewPool(owners, perConn int) *Pool {
 	if perConn <= 0 {
 		perConn = 64
 	}
-	p := &Pool{perConn: min(perConn, mostPerConn), conns: map[transport.Target][]*sharedConn{}, keyrings: map[string]*trust.Keyring{}}
+	p := &Pool{perConn: min(perConn, mostPerConn), conns: map[transport.Target][]*sharedConn{},
+		keyrings: map[string]*trust.Keyring{}}
 	for range max(owners, 1) {
 		p.owners = append(p.owners, newOwner())
 	}
@@ -119,8 +121,8 @@ func (p *Pool) owner() *owner {
 	return p.owners[p.next%len(p.owners)]
 }
 
-// trunkConn finds a connection that no trunk or transfer uses, or dials one, which does not wait. free gives it back: it is
-// kept, as whoever lost a stream on it is about to open another.
+// trunkConn finds a connection that no trunk or transfer uses, or dials one, which does not wait. free gives it back:
+// it is kept, as whoever lost a stream on it is about to open another.
 func (p *Pool) trunkConn(key transport.Target) (cc *grpc.ClientConn, free func(), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -2,12 +2,12 @@ package client
 
 import "time"
 
-// prober decides when a connection is probed, and when its server is suspect. It has no clock and no socket: failover.go tells it
-// what happens, and sends what it asks for.
+// prober decides when a connection is probed, and when its server is suspect. It has no clock and no socket:
+// failover.go tells it what happens, and sends what it asks for.
 //
-// A probe is a linearizable read. A server that answers it runs, reaches a majority and has applied all that was acknowledged
-// before. Suspicion alone moves no feed: another server must answer a probe that was sent later. So a line that is slow or down
-// for all servers moves none.
+// A probe is a linearizable read. A server that answers it runs, reaches a majority and has applied all that was
+// acknowledged before. Suspicion alone moves no feed: another server must answer a probe that was sent later. So a line
+// that is slow or down for all servers moves none.
 type prober struct {
 	sentAt      time.Duration // of the probe that has no answer yet; 0: none
 	nextAt      time.Duration // when the next probe is due
@@ -53,8 +53,8 @@ const (
 	slowestRecheck = probeEvery / 2
 )
 
-// tick takes the demand and the count of bytes that the connection has received. send says that a probe is to leave now.
-// leave says that feeds are to go to any server that replaces this one.
+// tick takes the demand and the count of bytes that the connection has received. send says that a probe is to leave
+// now. leave says that feeds are to go to any server that replaces this one.
 func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave bool) {
 	if d == noDemand {
 		p.quietSince = 0
@@ -65,7 +65,8 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 		p.late = false
 		return false, false
 	}
-	// After a pause of this process, what has arrived meanwhile is read first. Only once: a busy process is always late.
+	// After a pause of this process, what has arrived meanwhile is read first. Only once: a busy process
+	// is always late.
 	p.waited = !p.waited && p.wakeAt != 0 && now > p.wakeAt+lateTick
 	if send = d == following && p.sentAt == 0 && now >= p.nextAt; send {
 		p.sentAt = now
@@ -133,7 +134,8 @@ func (p *prober) answered(now time.Duration, current bool) {
 	p.refused = !current
 }
 
-// beat takes a beat. One that is current does for a probe, once a probe has measured the round trip. A tick must follow.
+// beat takes a beat. One that is current does for a probe, once a probe has measured the round trip. A
+// tick must follow.
 func (p *prober) beat(now time.Duration, current bool) {
 	switch {
 	case p.confirmedAt == 0 || p.refused:
@@ -155,9 +157,9 @@ func (p *prober) granted(now time.Duration) {
 	}
 }
 
-// replaces says whether feeds are to come here from a suspect server. This server must have answered a probe that was sent since
-// the suspicion began; if it has not, such a probe is due at once, and a tick must follow. A connection that is still being made
-// gets the three round trips that this takes.
+// replaces says whether feeds are to come here from a suspect server. This server must have answered a probe that was
+// sent since the suspicion began; if it has not, such a probe is due at once, and a tick must follow. A connection that
+// is still being made gets the three round trips that this takes.
 func (p *prober) replaces(now time.Duration, suspect *prober) bool {
 	switch {
 	case p.refused:

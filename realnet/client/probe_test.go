@@ -10,7 +10,8 @@ const (
 	forever = 1000 * time.Hour
 )
 
-// virtualLine is a connection on a virtual clock, from the moment at which a feed is granted. Zero functions mean a server that is well.
+// virtualLine is a connection on a virtual clock, from the moment at which a feed is granted. Zero functions mean a
+// server that is well.
 type virtualLine struct {
 	answer func(sent time.Duration) (after time.Duration, current bool)
 	bytes  func(now time.Duration) uint64        // received, beside answers
@@ -67,7 +68,9 @@ func changing(before, at, later time.Duration) func(time.Duration) (time.Duratio
 
 // Whenever a server falls silent, feeds are to leave about 2 s later; on a slow line, a few round trips more.
 func TestSilentServerBecomesSuspect(t *testing.T) {
-	for roundTrip, within := range map[time.Duration]time.Duration{milli: 2010 * milli, 100 * milli: 2200 * milli, 700 * milli: 3400 * milli} {
+	for roundTrip, within := range map[time.Duration]time.Duration{
+		milli: 2010 * milli, 100 * milli: 2200 * milli, 700 * milli: 3400 * milli,
+	} {
 		for at := 10 * time.Second; at < 12*time.Second; at += 10 * milli {
 			_, left := virtualLine{answer: changing(roundTrip, at, forever)}.run()
 			if left < at || left > at+within {
@@ -103,12 +106,15 @@ func TestSlowIsNotSuspect(t *testing.T) {
 	}
 }
 
-// A server that says it is not current is suspect, however much else it sends. So is a silent one for a client that is always late.
+// A server that says it is not current is suspect, however much else it sends. So is a silent one for a
+// client that is always late.
 func TestSuspectDespiteBytesOrLateTicks(t *testing.T) {
 	for name, l := range map[string]virtualLine{
 		"refused": {answer: func(time.Duration) (time.Duration, bool) { return time.Second, false },
 			bytes: func(now time.Duration) uint64 { return uint64(now) }},
-		"late": {answer: changing(0, 0, forever), awake: func(due time.Duration) time.Duration { return due + 300*milli }},
+		"late": {answer: changing(0, 0, forever), awake: func(due time.Duration) time.Duration {
+			return due + 300*milli
+		}},
 	} {
 		if _, left := l.run(); left == 0 || left > 3*time.Second {
 			t.Errorf("%s: left at %v", name, left)
@@ -116,7 +122,8 @@ func TestSuspectDespiteBytesOrLateTicks(t *testing.T) {
 	}
 }
 
-// No probe leaves without feeds, or before the first is granted. A server that grants none becomes suspect all the same.
+// No probe leaves without feeds, or before the first is granted. A server that grants none becomes
+// suspect all the same.
 func TestNoProbeBeforeAFeedRuns(t *testing.T) {
 	var p prober
 	if send, leave := p.tick(milli, noDemand, 0); send || leave || p.wakeAt != 0 {

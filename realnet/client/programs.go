@@ -8,12 +8,15 @@ import (
 	"parley/realnet/trust"
 )
 
-// These methods draw a token and give the command that has its hash. Reply and error are those of Do. The token is returned in every
-// case, because a command without an answer may still be applied, and nobody can show the token again.
+// These methods draw a token and give the command that has its hash. Reply and error are those of Do. The token is
+// returned in every case, because a command without an answer may still be applied, and nobody can show the token
+// again.
 
-// CreateHook makes a webhook in a room that the account manages. Its id is Reply.Result.UID, and its URL is /hooks/TOKEN at the page
-// of any server. replica.ListHooks lists webhooks, and chat.RevokeHook ends one.
-func (c *Client) CreateHook(ctx context.Context, room chat.Where, name string) (token string, r replica.Reply, err error) {
+// CreateHook makes a webhook in a room that the account manages. Its id is Reply.Result.UID, and its URL is
+// /hooks/TOKEN at the page of any server. replica.ListHooks lists webhooks, and chat.RevokeHook ends one.
+func (c *Client) CreateHook(
+	ctx context.Context, room chat.Where, name string,
+) (token string, r replica.Reply, err error) {
 	token, hash := trust.NewToken()
 	r, err = c.Do(ctx, chat.CreateHook{Room: room, Name: name, Hash: hash})
 	return token, r, err
@@ -26,8 +29,8 @@ func (c *Client) CreateBot(ctx context.Context, name string) (token string, r re
 	return token, r, err
 }
 
-// ReplaceBotToken gives a bot a new token, and closes its devices. It is for administrators. chat.SetBotToken without a hash only
-// revokes the token.
+// ReplaceBotToken gives a bot a new token, and closes its devices. It is for administrators. chat.SetBotToken without a
+// hash only revokes the token.
 func (c *Client) ReplaceBotToken(ctx context.Context, name string) (token string, r replica.Reply, err error) {
 	token, hash := trust.NewToken()
 	r, err = c.Do(ctx, chat.SetBotToken{Name: name, Hash: hash})

@@ -34,7 +34,9 @@ func TestTokensOfBotsAndHooks(t *testing.T) {
 		cfg := newDevice(invitation)
 		robot := must(client.New(cfg))
 		defer robot.Close()
-		if r, err := robot.Do(ctx, chat.Login{Name: "robot", Token: sha256.Sum256(cfg.Secret[:])}, token); (err == nil) != (code == "") || r.Code != code {
+		if r, err := robot.Do(
+			ctx, chat.Login{Name: "robot", Token: sha256.Sum256(cfg.Secret[:])}, token,
+		); (err == nil) != (code == "") || r.Code != code {
 			t.Fatalf("a login: %q, %v; want %q", r.Code, err, code)
 		}
 	}
@@ -45,10 +47,13 @@ func TestTokensOfBotsAndHooks(t *testing.T) {
 	logsIn(second, "")
 
 	token, id := made(ada.CreateHook(ctx, chat.Where{Name: chat.General}, "alerts"))
-	if list := must(ada.Ask(ctx, replica.ListHooks{}, false)).Hooks.Hooks; len(list) != 1 || list[0].ID != id || list[0].Maker != "ada" {
+	if list := must(ada.Ask(ctx, replica.ListHooks{}, false)).Hooks.Hooks; len(list) != 1 || list[0].ID != id ||
+		list[0].Maker != "ada" {
 		t.Errorf("the webhooks are %+v, want number %d by ada", list, id)
 	}
-	if r := must(ada.Do(ctx, chat.CreateBot{Name: "other", Hash: sha256.Sum256([]byte(token))})); r.Code != string(chat.BadToken) {
+	if r := must(
+		ada.Do(ctx, chat.CreateBot{Name: "other", Hash: sha256.Sum256([]byte(token))}),
+	); r.Code != string(chat.BadToken) {
 		t.Errorf("a bot with the webhook's token: %q, so the servers do not know that token", r.Code)
 	}
 }

@@ -31,7 +31,8 @@ func (c *Client) unreachable() (list []Unreachable) {
 	return list
 }
 
-// LeaderError says that the cluster has a leader, and that this client cannot reach the address which the others give for it.
+// LeaderError says that the cluster has a leader, and that this client cannot reach the address which the
+// others give for it.
 type LeaderError Unreachable
 
 func (e *LeaderError) Error() string {
@@ -91,11 +92,12 @@ func (c *Client) cause(code string) error {
 	return c.trouble
 }
 
-// askAgain waits a moment and says yes if no server has answered, one of them was too slow, and the caller has given more time.
-// The next connection to that server has a longer deadline.
+// askAgain waits a moment and says yes if no server has answered, one of them was too slow, and the caller has given
+// more time. The next connection to that server has a longer deadline.
 func askAgain(ctx context.Context, list ...ServerStatus) bool {
 	end, _ := ctx.Deadline()
-	if time.Until(end) < transport.MaxBackoff || slices.ContainsFunc(list, func(s ServerStatus) bool { return s.Err == nil }) ||
+	if time.Until(end) < transport.MaxBackoff ||
+		slices.ContainsFunc(list, func(s ServerStatus) bool { return s.Err == nil }) ||
 		!slices.ContainsFunc(list, func(s ServerStatus) bool { return transport.TimedOut(s.Err) }) {
 		return false
 	}

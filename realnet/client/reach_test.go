@@ -39,7 +39,8 @@ func TestStatusIsAskedAgain(t *testing.T) {
 		refused := ServerStatus{Err: errors.New("connection refused")}
 		long, stop := context.WithTimeout(t.Context(), time.Minute)
 		defer stop()
-		if !askAgain(long, refused, slow) || askAgain(long, refused) || askAgain(long, slow, ServerStatus{}) || askAgain(t.Context(), slow) {
+		if !askAgain(long, refused, slow) || askAgain(long, refused) || askAgain(long, slow, ServerStatus{}) ||
+			askAgain(t.Context(), slow) {
 			t.Error("want another round for a slow server alone")
 		}
 	})

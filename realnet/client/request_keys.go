@@ -171,8 +171,8 @@ func (s *OutboxFile) named(key string, command []byte) (k keyed, open, ok bool, 
 	return k, open, ok, err
 }
 
-// HasKey says whether a command was given under a key, and was not refused. A program asks before work that only a new command
-// needs, such as an upload.
+// HasKey says whether a command was given under a key, and was not refused. A program asks before work that only a new
+// command needs, such as an upload.
 func (s *OutboxFile) HasKey(key string) (ok bool, err error) {
 	err = s.locked(func() error {
 		err := s.refresh()
@@ -196,8 +196,9 @@ func (b *outboxState) taken(key string) (k keyed, open, ok bool) {
 	return k, open, open || err != nil || r.Code == "" // of what was refused, nothing could be done twice
 }
 
-// InheritKeys takes over the keys of another outbox: that of an earlier device of the same account, which is closed. What that
-// device left without an answer may have been done before it was closed. So its key is not free, and the answer is doubt.
+// InheritKeys takes over the keys of another outbox: that of an earlier device of the same account, which is closed.
+// What that device left without an answer may have been done before it was closed. So its key is not free, and the
+// answer is doubt.
 func (s *OutboxFile) InheritKeys(path string) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -227,7 +228,9 @@ func (s *OutboxFile) InheritKeys(path string) error {
 func keysToInherit(data []byte) (list []keyed) {
 	old := newOutboxState()
 	old.salvage(data[min(len(data), outboxHeader):])
-	for _, k := range slices.SortedFunc(maps.Values(old.keys), func(a, b keyed) int { return cmp.Compare(a.age, b.age) }) {
+	for _, k := range slices.SortedFunc(maps.Values(old.keys), func(a, b keyed) int {
+		return cmp.Compare(a.age, b.age)
+	}) {
 		if _, open := old.lines[k.dseq]; open && k.answer == nil {
 			k.answer = doubt
 		}
@@ -269,7 +272,8 @@ func (c *Client) startNamed(o *op) (done bool, err error) {
 		return true, nil
 	}
 	for _, other := range c.ops {
-		if other.request.Void == 0 && max(other.kept, other.request.Retry) == k.dseq { // somebody here waits for it already
+		// somebody here waits for it already
+		if other.request.Void == 0 && max(other.kept, other.request.Retry) == k.dseq {
 			first := other.request
 			other.request.Done = func(out Outcome) {
 				first.done(out)

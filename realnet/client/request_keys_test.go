@@ -121,7 +121,8 @@ func TestKeyCutAtEveryByte(t *testing.T) {
 		s := openOutbox(t, other)
 		k, there := s.box.keys["k"]
 		_, open := s.box.lines[1]
-		if there != (int64(cut) >= drawn) || open != (there && int64(cut) < settled) || (k.answer != nil) != (there && !open) {
+		if there != (int64(cut) >= drawn) || open != (there && int64(cut) < settled) ||
+			(k.answer != nil) != (there && !open) {
 			t.Fatalf("cut at %d of %d: key %t, line %t, answer %q", cut, len(whole), there, open, k.answer)
 		}
 	}
@@ -183,8 +184,8 @@ func TestKeyTwiceInOneClient(t *testing.T) {
 	wantSaid(t, cluster, "one")
 }
 
-// Where nobody can say any more whether the command under a key was done, it is not given again, however often somebody tries:
-// its device was closed before the answer came, or the outbox comes from a backup.
+// Where nobody can say any more whether the command under a key was done, it is not given again, however often somebody
+// tries: its device was closed before the answer came, or the outbox comes from a backup.
 func TestKeyInDoubt(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	dir := t.TempDir()
@@ -220,7 +221,8 @@ func TestKeyInDoubt(t *testing.T) {
 		c := client(box)
 		for range 2 {
 			var unknown *UnknownError
-			if o := under(t, c, "k", send("one")); !errors.As(o.Err, &unknown) || unknown.Code != string(session.Window) {
+			if o := under(t, c, "k", send("one")); !errors.As(o.Err, &unknown) ||
+				unknown.Code != string(session.Window) {
 				t.Errorf("%+v", o)
 			}
 		}

@@ -10,20 +10,22 @@ import (
 // A cluster whose servers were all put back to an older copy keeps its epoch, and refuses the anchors that it lacks
 // (core/replica/rollback.go). This file stores the anchors of commands and of feeds in the outbox.
 
-// Crossings counts how often this device has gone on with another history, after a restore or a rollback. With an OutboxFile
-// that is since the device was made.
+// Crossings counts how often this device has gone on with another history, after a restore or a rollback. With an
+// OutboxFile that is since the device was made.
 func (c *Client) Crossings() uint64 {
 	return inspect(c, func(c *Client) uint64 { return c.watcher.Crossings() })
 }
 
-// Anchor names the history of all events that the feed has given. Store it with the cursor, and give both to the next Watch.
+// Anchor names the history of all events that the feed has given. Store it with the cursor, and give both
+// to the next Watch.
 func (f *Feed) Anchor() session.Anchor {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.anchor
 }
 
-// The outbox file keeps what a device knows of its history as the answer to a number that no command has, as it keeps keys.
+// The outbox file keeps what a device knows of its history as the answer to a number that no command has,
+// as it keeps keys.
 const historyNumber = keyNumbers - keyStep/2 - 1
 
 // storedHistory is that record.
@@ -105,8 +107,8 @@ func (s *OutboxFile) lastFed() session.Anchor {
 	return s.box.currentHistory().lastFed
 }
 
-// keepAnchors stores what a client has seen since its last Save. A zero anchor changes nothing. It does not sync: with older
-// anchors a device notices less, but does nothing wrong.
+// keepAnchors stores what a client has seen since its last Save. A zero anchor changes nothing. It does not sync: with
+// older anchors a device notices less, but does nothing wrong.
 func (s *OutboxFile) keepAnchors(pos session.Pos, own, fed session.Anchor) error {
 	return s.locked(func() error {
 		if err := s.refresh(); err != nil || s.crossedElsewhere() || pos.Epoch != s.box.pos.Epoch {

@@ -27,7 +27,8 @@ type device struct {
 }
 
 func startDevice(t *testing.T, c *realnettest.Cluster, name string, follow bool) *device {
-	d := &device{t: t, dir: t.TempDir(), cfg: client.Config{Servers: c.Addresses(), Timeout: realnettest.Patience, FollowRestore: follow}}
+	d := &device{t: t, dir: t.TempDir(),
+		cfg: client.Config{Servers: c.Addresses(), Timeout: realnettest.Patience, FollowRestore: follow}}
 	rand.Read(d.cfg.Device[:])
 	rand.Read(d.cfg.Secret[:])
 	d.start()
@@ -92,7 +93,8 @@ func wentBack(err error) bool {
 	return errors.As(err, &ended) && ended.WentBack
 }
 
-// Every kind of device notices that the cluster went back in time, wherever the cluster stands by then, and misses nothing new.
+// Every kind of device notices that the cluster went back in time, wherever the cluster stands by then,
+// and misses nothing new.
 func TestDevicesNoticeARollback(t *testing.T) {
 	for name, after := range map[string]struct{ messages, keepEntries int }{
 		"behind": {1, 0}, "passed": {20, 0}, "compacted": {20, 1},
@@ -100,7 +102,8 @@ func TestDevicesNoticeARollback(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ctx := t.Context()
-			c := realnettest.Start(t, realnettest.Options{Size: 1, Tuning: replica.Config{KeepEntries: after.keepEntries}})
+			c := realnettest.Start(t,
+				realnettest.Options{Size: 1, Tuning: replica.Config{KeepEntries: after.keepEntries}})
 			sender := startDevice(t, c, "sender", true)
 			reader := startDevice(t, c, "reader", true)
 			looker := startDevice(t, c, "looker", true)
@@ -137,7 +140,9 @@ func TestDevicesNoticeARollback(t *testing.T) {
 					t.Errorf("a feed from %+v: %v", from, err)
 				}
 			}
-			if got, _ := reader.read(must(reader.Watch(ctx, client.WatchFrom{Cursor: true, Rooms: true})), "again"); !slices.Equal(got, append(want, "again")) {
+			if got, _ := reader.read(
+				must(reader.Watch(ctx, client.WatchFrom{Cursor: true, Rooms: true})), "again",
+			); !slices.Equal(got, append(want, "again")) {
 				t.Errorf("read %q", got)
 			}
 
@@ -155,7 +160,8 @@ func TestDevicesNoticeARollback(t *testing.T) {
 			}
 			slices.Sort(reporters)
 			if !slices.Equal(reporters, []string{"looker", "reader", "sender", "strict"}) || other.Crossings() != 0 {
-				t.Errorf("status names %q; a device that saw nothing has crossed %d times", reporters, other.Crossings())
+				t.Errorf("status names %q; a device that saw nothing has crossed %d times",
+					reporters, other.Crossings())
 			}
 		})
 	}
@@ -176,7 +182,8 @@ func TestFalseRollbackReportChangesNothing(t *testing.T) {
 	liar.say("ada", "hello")
 	ada.read(f, "hello")
 	status := c.Status(0)
-	if reports := status.GetRollbackReports(); len(reports) != 1 || reports[0].GetAccount() != "liar" || len(status.GetWarnings()) > 0 || ada.Crossings() != 0 {
+	if reports := status.GetRollbackReports(); len(reports) != 1 || reports[0].GetAccount() != "liar" ||
+		len(status.GetWarnings()) > 0 || ada.Crossings() != 0 {
 		t.Errorf("reports %v, warnings %q", reports, status.GetWarnings())
 	}
 }

@@ -21,15 +21,17 @@ import (
 	"parley/realnet/wire"
 )
 
-// A transfer is an upload or a download. It runs on its caller's goroutine, and on a connection that carries no session meanwhile,
-// so messages do not wait behind its bytes. This file decides at which server it is tried, and when it leaves one or gives up.
+// A transfer is an upload or a download. It runs on its caller's goroutine, and on a connection that carries no session
+// meanwhile, so messages do not wait behind its bytes. This file decides at which server it is tried, and when it
+// leaves one or gives up.
 
 const (
-	stalledAfter = time.Second     // without a byte; then the server is asked how it is
-	statusWithin = 2 * time.Second // doubles whenever a transfer leaves a server, so a bad line does not move it for ever
+	stalledAfter = time.Second // without a byte; then the server is asked how it is
+	// doubles whenever a transfer leaves a server, so a bad line does not move it for ever
+	statusWithin = 2 * time.Second
 
-	// A server that seems well, and moves no byte, is left after stuckAfter. It gets more time for a large file, which it may
-	// have to fetch, hash or pass on to the others. That time doubles like statusWithin.
+	// A server that seems well, and moves no byte, is left after stuckAfter. It gets more time for a large file, which
+	// it may have to fetch, hash or pass on to the others. That time doubles like statusWithin.
 	stuckAfter          = time.Minute
 	stuckBytesPerSecond = 4 << 20
 )
@@ -57,8 +59,8 @@ type attempt struct {
 // finalError ends a transfer: another server would not do better.
 type finalError struct{ error }
 
-// run calls try for one server after the other, until one succeeds. It gives up when all were tried, and the transfer has got no
-// further for Config.Timeout. The time in which bytes move does not count.
+// run calls try for one server after the other, until one succeeds. It gives up when all were tried, and the transfer
+// has got no further for Config.Timeout. The time in which bytes move does not count.
 func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) error) error {
 	if err := t.client.awaitHello(ctx); err != nil {
 		return err
@@ -92,7 +94,9 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 }
 
 // at makes one attempt. idle is the time that it has cost without moving bytes.
-func (t *transfer) at(ctx context.Context, address string, try func(context.Context, *attempt) error) (idle time.Duration, err error) {
+func (t *transfer) at(
+	ctx context.Context, address string, try func(context.Context, *attempt) error,
+) (idle time.Duration, err error) {
 	a := &attempt{transfer: t, target: t.client.target(address)}
 	a.movedAt.Store(int64(t.client.owner.clock()))
 	conn, free, err := t.client.pool.trunkConn(a.target)
@@ -139,7 +143,8 @@ func (a *attempt) explain(err error) error {
 			return finalError{noFilesAt(h)}
 		}
 		return &FileError{Code: string(replica.OlderServer), scope: ofServer,
-			Why: a.target.Address + " takes no files: it runs an older version, or a proxy before it does not pass them on"}
+			Why: a.target.Address +
+				" takes no files: it runs an older version, or a proxy before it does not pass them on"}
 	}
 	if err = a.target.Explain(err); errors.As(err, new(*trust.TLSError)) {
 		a.client.pool.askForKeys(a.target)
@@ -194,7 +199,8 @@ func (a *attempt) idle() time.Duration {
 	return max(a.client.owner.clock()-time.Duration(a.movedAt.Load()), 0)
 }
 
-// whileLocal runs a call that waits for this machine, such as a write to a full pipe. No server is to blame for that time.
+// whileLocal runs a call that waits for this machine, such as a write to a full pipe. No server is to
+// blame for that time.
 func (a *attempt) whileLocal(call func() error) error {
 	a.movedAt.Store(int64(session.Never))
 	defer func() { a.movedAt.Store(int64(a.client.owner.clock())) }()
@@ -206,8 +212,8 @@ func (a *attempt) whileLocal(call func() error) error {
 
 var errStuck = errors.New("it answers, but the file does not move")
 
-// watch returns why the attempt is to end, or nil when it has. As with feeds, suspicion alone moves no transfer: the server must
-// fail twice, and another one must be well after that.
+// watch returns why the attempt is to end, or nil when it has. As with feeds, suspicion alone moves no transfer: the
+// server must fail twice, and another one must be well after that.
 func (a *attempt) watch(ctx context.Context) error {
 	stuck := (stuckAfter + time.Duration(a.size/stuckBytesPerSecond)*time.Second) << min(a.left, 4)
 	within := statusWithin << min(a.left, 4)
@@ -228,7 +234,8 @@ func (a *attempt) watch(ctx context.Context) error {
 	}
 }
 
-// isWell says whether the attempt's server runs and knows a leader. On a slow line, any byte from it does for an answer.
+// isWell says whether the attempt's server runs and knows a leader. On a slow line, any byte from it does
+// for an answer.
 func (a *attempt) isWell(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

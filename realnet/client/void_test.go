@@ -11,8 +11,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// A command is given up and voided, and then its own answer arrives. The Void brings the command's result, also to a client
-// without a Store.
+// A command is given up and voided, and then its own answer arrives. The Void brings the command's result, also to a
+// client without a Store.
 func TestVoidOvertakenByTheAnswerHasTheResult(t *testing.T) {
 	t.Parallel()
 	cluster := newFakeCluster(t, 1)

@@ -39,7 +39,8 @@ func TestWithdrawnMessageNeverArrives(t *testing.T) {
 			network := gatedNetwork{open: make(chan struct{})}
 			dir := t.TempDir()
 			start := func() *Client {
-				return newTestClient(t, Config{Servers: cluster.addresses(), Store: openOutbox(t, dir), Network: network})
+				return newTestClient(t,
+					Config{Servers: cluster.addresses(), Store: openOutbox(t, dir), Network: network})
 			}
 			author := start()
 			author.Submit(send("regretted"))

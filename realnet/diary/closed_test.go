@@ -22,8 +22,8 @@ const (
 // firstDescribed is the oldest format with a golden file.
 const firstDescribed format = 5
 
-// A released format does not grow. Its types keep their fields, a new type in an input log needs a new format, and a new table or
-// column needs a new feature level too.
+// A released format does not grow. Its types keep their fields, a new type in an input log needs a new format, and a
+// new table or column needs a new feature level too.
 //
 // A newly released format begins with an empty file in testdata, and this test prints its lines.
 func TestReleasedFormatIsClosed(t *testing.T) {
@@ -55,7 +55,8 @@ func (f format) compareWithGolden(t *testing.T) (added []string) {
 	return slices.Sorted(maps.Keys(today))
 }
 
-// describe has a line for each column of today's tables, and for each struct in an input log with the fields that it has in f.
+// describe has a line for each column of today's tables, and for each struct in an input log with the
+// fields that it has in f.
 func (f format) describe() map[string]bool {
 	lines := map[string]bool{}
 	seen := map[reflect.Type]bool{tableType: true}

@@ -21,15 +21,17 @@ import (
 	"parley/realnet/trust"
 )
 
-// No password, device secret, token, invite code or cluster secret is in a server's log, store or input log, in any usual notation.
+// No password, device secret, token, invite code or cluster secret is in a server's log, store or input log, in any
+// usual notation.
 func TestServersKeepNoSecrets(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	inputs := t.TempDir()
 	settings := realnettest.Settings()
 	settings.InviteOnly = true
-	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings, Diary: func(int) realnet.Diary { return New(inputs) },
-		Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
+	c := realnettest.Start(t,
+		realnettest.Options{Size: 1, Settings: &settings, Diary: func(int) realnet.Diary { return New(inputs) },
+			Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
 	do := func(p *realnettest.Person, cmd chat.Command, want string) {
 		t.Helper()
 		if r, err := p.Command(t.Context(), cmd); err != nil || r.Code != want {
@@ -73,13 +75,19 @@ func TestServersKeepNoSecrets(t *testing.T) {
 	do(robot, chat.Login{Name: "robot"}, "")
 	c.Stop(0)
 
-	secrets := map[string][]byte{"the cluster's secret": c.Birth.Secret, "ada's device secret": ada.Secrets.Device[:], "bob's device secret": bob.Secrets.Device[:],
+	secrets := map[string][]byte{"the cluster's secret": c.Birth.Secret, "ada's device secret": ada.Secrets.Device[:],
+		"bob's device secret": bob.Secrets.Device[:],
 		"the founding invite": c.Birth.FirstInvite(), "ada's invite": code, "the operator's invite": operators,
 		"the bot's token": []byte(botToken), "the webhook's token": []byte(hookToken)}
-	for _, password := range []string{"adalovelace-first", "bob-first", "eve-first", "changed", "mistyped", "assigned"} {
+	for _, password := range []string{
+		"adalovelace-first", "bob-first", "eve-first", "changed", "mistyped", "assigned",
+	} {
 		secrets["the password "+password] = []byte(password + "-password")
 	}
-	for place, text := range map[string]string{"log": log.String(), "store": contentsOf(t, filepath.Join(c.Dir(0), "store")), "input log": contentsOf(t, inputs)} {
+	for place, text := range map[string]string{
+		"log": log.String(), "store": contentsOf(t, filepath.Join(c.Dir(0), "store")),
+		"input log": contentsOf(t, inputs),
+	} {
 		if !strings.Contains(text, "adalovelace") {
 			t.Errorf("the %s does not even have a name: this search proves nothing", place)
 		}
@@ -98,8 +106,10 @@ func notationsOf(secret []byte) []string {
 	for _, b := range secret {
 		varints = binary.AppendUvarint(varints, uint64(b))
 	}
-	return []string{string(secret), string(varints), hex.EncodeToString(secret), strings.Trim(strconv.Quote(string(secret)), `"`),
-		strings.Trim(fmt.Sprint(secret), "[]"), base64.RawStdEncoding.EncodeToString(secret), base64.RawURLEncoding.EncodeToString(secret)}
+	return []string{string(secret), string(varints), hex.EncodeToString(secret),
+		strings.Trim(strconv.Quote(string(secret)), `"`),
+		strings.Trim(fmt.Sprint(secret), "[]"), base64.RawStdEncoding.EncodeToString(secret),
+		base64.RawURLEncoding.EncodeToString(secret)}
 }
 
 func contentsOf(t *testing.T, dir string) string {

@@ -41,7 +41,8 @@ var theTable = sync.OnceValue(func() table {
 			t.people = append(t.people, first)
 			continue
 		}
-		if key := bare(emoji); len(emoji) > len(fullest[key]) || (len(emoji) == len(fullest[key]) && emoji < fullest[key]) {
+		if key := bare(emoji); len(emoji) > len(fullest[key]) ||
+			(len(emoji) == len(fullest[key]) && emoji < fullest[key]) {
 			fullest[key] = emoji
 		}
 		if country, ok := strings.CutPrefix(name, "flag_"); ok && len(country) == 2 {
@@ -84,7 +85,8 @@ func IsStandard(name string) bool {
 	return Typed(code) != code || skinTone.MatchString(name)
 }
 
-// named gives the emoji of a name, or "". tone is 0, or the number in :skin-tone-2: to :skin-tone-6:. page/chat/emoji.js does the same.
+// named gives the emoji of a name, or "". tone is 0, or the number in :skin-tone-2: to :skin-tone-6:.
+// page/chat/emoji.js does the same.
 func named(name string, tone int) string {
 	t := theTable()
 	emoji := t.byName[name]
@@ -99,8 +101,8 @@ func named(name string, tone int) string {
 	return emoji[:size] + skin + strings.TrimPrefix(emoji[size:], asPicture)
 }
 
-// Code is the reverse of Typed: it gives :name: or :name::skin-tone-N: with Slack's name, or the same text if it has no name.
-// Of several skin tones it keeps the first.
+// Code is the reverse of Typed: it gives :name: or :name::skin-tone-N: with Slack's name, or the same text if it has no
+// name. Of several skin tones it keeps the first.
 func Code(emoji string) string {
 	tone := ""
 	plain := strings.Map(func(r rune) rune {

@@ -9,9 +9,11 @@ func TestSlackNames(t *testing.T) {
 		tone int
 		want string
 	}{
-		{"tada", 0, "🎉"}, {"+1", 0, "👍"}, {"thumbsup", 0, "👍"}, {"thinking_face", 0, "🤔"}, {"large_green_circle", 0, "🟢"},
+		{"tada", 0, "🎉"}, {"+1", 0, "👍"}, {"thumbsup", 0, "👍"}, {"thinking_face", 0, "🤔"},
+		{"large_green_circle", 0, "🟢"},
 		{"flag-de", 0, "🇩🇪"}, {"flag-br", 0, "🇧🇷"}, {"satellite", 0, "🛰\ufe0f"}, {"pencil", 0, "📝"},
-		{"+1", 2, "👍🏻"}, {"v", 6, "✌🏿"}, {"woman-shrugging", 4, "🤷🏽\u200d♀\ufe0f"}, {"heart_hands", 3, "🫶🏼"}, {"flag-de", 2, "🇩🇪🏻"},
+		{"+1", 2, "👍🏻"}, {"v", 6, "✌🏿"}, {"woman-shrugging", 4, "🤷🏽\u200d♀\ufe0f"}, {"heart_hands", 3, "🫶🏼"},
+		{"flag-de", 2, "🇩🇪🏻"},
 		{"", 0, ""}, {"nothing", 3, ""}, {"Cancer", 0, ""}, {"wave_tone3", 0, ""},
 	} {
 		if got := named(c.name, c.tone); got != c.want {
@@ -23,8 +25,10 @@ func TestSlackNames(t *testing.T) {
 // Code gives the name that Slack has, among those of GitHub and Unicode, and Typed finds the same emoji by it.
 func TestCodeIsSlacksName(t *testing.T) {
 	for emoji, want := range map[string]string{
-		"👍": ":+1:", "🤔": ":thinking_face:", "✅": ":white_check_mark:", "❤": ":heart:", "❤\ufe0f": ":heart:", "🇧🇷": ":flag-br:", "🤯": ":exploding_head:",
-		"👏🏽": ":clap::skin-tone-4:", "🦸🏿\u200d♀\ufe0f": ":female_superhero::skin-tone-6:", "no emoji": "no emoji", "": "",
+		"👍": ":+1:", "🤔": ":thinking_face:", "✅": ":white_check_mark:", "❤": ":heart:", "❤\ufe0f": ":heart:",
+		"🇧🇷": ":flag-br:", "🤯": ":exploding_head:",
+		"👏🏽": ":clap::skin-tone-4:", "🦸🏿\u200d♀\ufe0f": ":female_superhero::skin-tone-6:",
+		"no emoji": "no emoji", "": "",
 	} {
 		if got := Code(emoji); got != want || bare(Typed(got)) != bare(emoji) {
 			t.Errorf("%+q has the code %s, want %s; that is %+q", emoji, got, want, Typed(got))

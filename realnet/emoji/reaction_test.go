@@ -35,7 +35,9 @@ func TestEveryEmojiIsAReaction(t *testing.T) {
 		}
 	}
 	for emoji, name := range all {
-		if code := apply(chat.React{In: chat.Where{Name: "ada"}, Seq: 1, Emoji: emoji}, chat.Evidence{Message: said}).Result.Code; code != chat.OK {
+		if code := apply(
+			chat.React{In: chat.Where{Name: "ada"}, Seq: 1, Emoji: emoji}, chat.Evidence{Message: said},
+		).Result.Code; code != chat.OK {
 			t.Errorf("%s, %+q: %s", name, emoji, code)
 		}
 	}

@@ -1,9 +1,10 @@
 package emoji
 
-// Where the module's names differ from Slack's. Both lists come from a comparison with version 16 of iamcal/emoji-data (MIT), the
-// table that Slack uses.
+// Where the module's names differ from Slack's. Both lists come from a comparison with version 16 of iamcal/emoji-data
+// (MIT), the table that Slack uses.
 
-// slackAliases are names that the module lacks or gives to another emoji, each with a name that it has for the same one.
+// slackAliases are names that the module lacks or gives to another emoji, each with a name that it has
+// for the same one.
 const slackAliases = `
 face_with_finger_covering_closed_lips=shushing_face face_with_one_eyebrow_raised=face_with_raised_eyebrow
 face_with_open_mouth_vomiting=face_vomiting grinning_face_with_one_large_and_one_small_eye=zany_face

@@ -14,8 +14,8 @@ const (
 	ports     = 5000
 )
 
-// Reserve finds n addresses that nobody listens on. Until release is called, no other call in any process gets one of them,
-// also while its server is down: the UDP port of the same number is held.
+// Reserve finds n addresses that nobody listens on. Until release is called, no other call in any process gets one of
+// them, also while its server is down: the UDP port of the same number is held.
 func Reserve(n int) (addresses []string, release func(), err error) {
 	var held []net.PacketConn
 	release = func() {

@@ -17,8 +17,8 @@ import (
 	"parley/internal/tier"
 )
 
-// series has the values of metrics in promtool's notation, one for each minute of half an hour. A key is a metric without
-// "parley_", and perhaps labels. Before it stand the servers that it is for: "23 has_leader".
+// series has the values of metrics in promtool's notation, one for each minute of half an hour. A key is a metric
+// without "parley_", and perhaps labels. Before it stand the servers that it is for: "23 has_leader".
 type series map[string]string
 
 const (
@@ -38,11 +38,14 @@ const (
 
 // healthy is a cluster of three. An empty value in a case removes a series.
 var healthy = series{
-	"123 up": yes, "123 running": yes, "123 has_leader": yes, "1 is_leader": yes, "123 is_voter": yes, "123 voters": "3x30",
-	"123 voters_linked": "3x30", "123 disk_stalled_seconds": no, "123 save_p99_seconds": "0.9x30", "1 backup_age_seconds": "60x30",
+	"123 up": yes, "123 running": yes, "123 has_leader": yes, "1 is_leader": yes, "123 is_voter": yes,
+	"123 voters":        "3x30",
+	"123 voters_linked": "3x30", "123 disk_stalled_seconds": no, "123 save_p99_seconds": "0.9x30",
+	"1 backup_age_seconds":     "60x30",
 	`23 peer_linked peer="n1"`: yes, `13 peer_linked peer="n2"`: yes, `12 peer_linked peer="n3"`: yes,
 	"123 disk_free_bytes": "2e9x30", "1 backup_interval_seconds": "60x30",
-	"1 " + stored: "0+9x30", "1 " + quickSends: "0+9x30", "1 " + failed: no, "1 " + delivered: "0+9x30", "1 " + quickly: "0+9x30",
+	"1 " + stored: "0+9x30", "1 " + quickSends: "0+9x30", "1 " + failed: no, "1 " + delivered: "0+9x30",
+	"1 " + quickly: "0+9x30",
 }
 
 var alertCases = []struct {
@@ -55,9 +58,12 @@ var alertCases = []struct {
 	{name: "all down", gone: "123", series: series{"123 up": falls}, fire: "ClusterDown! ServerDown"},
 	{name: "all vanish", gone: "123", fire: "ClusterDown!"},
 	{name: "never a target", gone: "123", series: series{"123 up": "", "123 running": ""}, fire: "ClusterDown!"},
-	{name: "no store is open", gone: "123", series: series{"123 up": yes, "123 running": falls}, fire: "ClusterDown! ServerDown"},
-	{name: "one of two clusters vanishes", gone: "123", series: series{"4 up": yes, "4 running": yes}, fire: "ClusterDown!"},
-	{name: "a single server is down", series: series{"4 up": falls, "4 running": vanishes}, fire: "ClusterDown! ServerDown"},
+	{name: "no store is open", gone: "123", series: series{"123 up": yes, "123 running": falls},
+		fire: "ClusterDown! ServerDown"},
+	{name: "one of two clusters vanishes", gone: "123", series: series{"4 up": yes, "4 running": yes},
+		fire: "ClusterDown!"},
+	{name: "a single server is down", series: series{"4 up": falls, "4 running": vanishes},
+		fire: "ClusterDown! ServerDown"},
 	{name: "all restart", series: series{"123 up": "1x4 0 1x24", "123 running": "1x4 stale 1x24"}},
 	{name: "one down", gone: "3", series: series{"3 up": falls, `12 peer_linked peer="n3"`: falls}, fire: "ServerDown"},
 	{name: "one vanishes", gone: "3", series: series{`12 peer_linked peer="n3"`: falls}, fire: "ServerMissing"},
@@ -67,18 +73,24 @@ var alertCases = []struct {
 
 	{name: "one stalls", series: series{"3 disk_stalled_seconds": stalls, "3 has_leader": falls}, fire: "DiskStalled"},
 	{name: "two stall", series: series{"23 disk_stalled_seconds": stalls}, fire: "DiskStalled MajorityStalled!"},
-	{name: "a voter and a learner stall", series: series{"23 disk_stalled_seconds": stalls, "3 is_voter": no}, fire: "DiskStalled"},
-	{name: "one stalls, and one is gone", gone: "3", series: series{"2 disk_stalled_seconds": stalls, "12 voters_linked": "3x4 2x25"},
-		fire: "DiskStalled MajorityStalled!"},
+	{name: "a voter and a learner stall", series: series{"23 disk_stalled_seconds": stalls, "3 is_voter": no},
+		fire: "DiskStalled"},
+	{name: "one stalls, and one is gone", gone: "3",
+		series: series{"2 disk_stalled_seconds": stalls, "12 voters_linked": "3x4 2x25"},
+		fire:   "DiskStalled MajorityStalled!"},
 	{name: "a single server stalls", fire: "DiskStalled MajorityStalled!",
-		series: series{"4 disk_stalled_seconds": stalls, "4 is_voter": yes, "4 voters": yes, "4 voters_linked": yes, "4 has_leader": falls}},
-	{name: "all stall for a moment", series: series{"123 disk_stalled_seconds": "0x4 25 0x24", "123 save_p99_seconds": "0x5 25 25 0x22"}},
+		series: series{"4 disk_stalled_seconds": stalls, "4 is_voter": yes, "4 voters": yes, "4 voters_linked": yes,
+			"4 has_leader": falls}},
+	{name: "all stall for a moment",
+		series: series{"123 disk_stalled_seconds": "0x4 25 0x24", "123 save_p99_seconds": "0x5 25 25 0x22"}},
 	{name: "slow disk", series: series{"2 save_p99_seconds": "1.1x30"}, fire: "DiskSlow"},
 
 	{name: "sends fail", series: series{"1 " + failed: "0+2x30"}, fire: "SendsFail!"},
-	{name: "few sends of many fail", series: series{"1 " + failed: "0+2x30", "1 " + stored: "0+99x30", "1 " + quickSends: "0+99x30"}},
-	{name: "a stalled server sends clients away", series: series{"3 " + failed: "0+9x30", "3 disk_stalled_seconds": stalls},
-		fire: "DiskStalled"},
+	{name: "few sends of many fail",
+		series: series{"1 " + failed: "0+2x30", "1 " + stored: "0+99x30", "1 " + quickSends: "0+99x30"}},
+	{name: "a stalled server sends clients away",
+		series: series{"3 " + failed: "0+9x30", "3 disk_stalled_seconds": stalls},
+		fire:   "DiskStalled"},
 	{name: "a bot is limited", series: series{"1 " + sends + ` outcome="limited"`: "0+999x30"}},
 	{name: "slow sends", series: series{"1 " + quickSends: "0+7x30"}, fire: "SendsSlow"},
 	{name: "slow in Prometheus 3", fire: "SendsSlow DeliveriesSlow", series: series{
@@ -86,27 +98,38 @@ var alertCases = []struct {
 		"1 " + quickly: "", `1 delivery_duration_seconds_bucket le="1.0"`: no}},
 	{name: "slow deliveries", series: series{"1 " + quickly: "0+7x30"}, fire: "DeliveriesSlow"},
 	{name: "few of many are slow", series: series{
-		"1 " + stored: "0+99x30", "1 " + quickSends: "0+97x30", "1 " + delivered: "0+99x30", "1 " + quickly: "0+97x30"}},
+		"1 " + stored: "0+99x30", "1 " + quickSends: "0+97x30", "1 " + delivered: "0+99x30",
+		"1 " + quickly: "0+97x30"}},
 	{name: "one slow burst", series: series{
 		"1 " + stored: "0x4 500x25", "1 " + quickSends: no, "1 " + delivered: "0x4 500x25", "1 " + quickly: no}},
 	{name: "a quiet team", series: series{
-		"1 " + stored: "0+0.3x30", "1 " + quickSends: no, "1 " + failed: "0+0.3x30", "1 " + delivered: "0+0.3x30", "1 " + quickly: no}},
-	{name: "nobody writes", series: series{"1 " + stored: no, "1 " + quickSends: no, "1 " + delivered: no, "1 " + quickly: no}},
+		"1 " + stored: "0+0.3x30", "1 " + quickSends: no, "1 " + failed: "0+0.3x30", "1 " + delivered: "0+0.3x30",
+		"1 " + quickly: no}},
+	{name: "nobody writes",
+		series: series{"1 " + stored: no, "1 " + quickSends: no, "1 " + delivered: no, "1 " + quickly: no}},
 
 	{name: "disks", series: series{"1 disk_short": rises, "2 damaged": rises}, fire: "DiskFillsUp DataDamaged!"},
-	{name: "backups", series: series{"1 backup_failed": "1x70", "1 up": "1x70", "1 running": "1x70"}, fire: "BackupMissing"},
-	{name: "files", fire: "FilesLacking FilesLost! FilesDiskFillsUp FilesDiskFails! FileQuotaFillsUp NoRoomForFiles BucketFails!",
-		series: series{"1 files_stalled_seconds": "61x30", "1 files_lost": rises, "1 files_given_up": no, "1 files_disk_low": rises,
-			"1 files_disk_failing": rises, "1 files_quota_used_ratio": rises, "1 files_no_room": rises, "1 bucket_failing": rises}},
+	{name: "backups", series: series{"1 backup_failed": "1x70", "1 up": "1x70", "1 running": "1x70"},
+		fire: "BackupMissing"},
+	{name: "files",
+		fire: "FilesLacking FilesLost! FilesDiskFillsUp FilesDiskFails! FileQuotaFillsUp NoRoomForFiles BucketFails!",
+		series: series{"1 files_stalled_seconds": "61x30", "1 files_lost": rises, "1 files_given_up": no,
+			"1 files_disk_low":     rises,
+			"1 files_disk_failing": rises, "1 files_quota_used_ratio": rises, "1 files_no_room": rises,
+			"1 bucket_failing": rises}},
 	{name: "certificates", fire: "CertificateNotRenewed CertificateEnds! OldNameInUse", series: series{
 		"1 certificate_order_failed": "1x70", "1 up": "1x70", "1 running": "1x70", "1 certificate_old_name_in_use": yes,
 		"1 certificate_expiry_timestamp_seconds": "86400x30", "1 certificate_lifetime_seconds": "7776000x30"}},
-	{name: "push and erasure", series: series{"1 push_failing_seconds": "601x30", "1 erasure_waiting_seconds": "601x30"},
-		fire: "PushServiceFails ErasureOverdue"},
+	{name: "push and erasure",
+		series: series{"1 push_failing_seconds": "601x30", "1 erasure_waiting_seconds": "601x30"},
+		fire:   "PushServiceFails ErasureOverdue"},
 	{name: "just within the limits", series: series{
-		"1 disk_short": no, "1 damaged": no, "1 backup_failed": no, "1 files_stalled_seconds": "60x30", "1 files_lost": yes,
-		"1 files_given_up": yes, "1 files_disk_low": no, "1 files_disk_failing": no, "1 files_quota_used_ratio": "0.89x30",
-		"1 files_no_room": no, "1 bucket_failing": no, "1 certificate_order_failed": no, "1 certificate_old_name_in_use": no,
+		"1 disk_short": no, "1 damaged": no, "1 backup_failed": no, "1 files_stalled_seconds": "60x30",
+		"1 files_lost":     yes,
+		"1 files_given_up": yes, "1 files_disk_low": no, "1 files_disk_failing": no,
+		"1 files_quota_used_ratio": "0.89x30",
+		"1 files_no_room":          no, "1 bucket_failing": no, "1 certificate_order_failed": no,
+		"1 certificate_old_name_in_use":          no,
 		"1 certificate_expiry_timestamp_seconds": "1300000x30", "1 certificate_lifetime_seconds": "7776000x30",
 		"1 push_failing_seconds": "600x30", "1 erasure_waiting_seconds": "600x30"}},
 }
@@ -155,7 +178,8 @@ func TestAlertRules(t *testing.T) {
 		input := series{}
 		add := func(_ rune, name, values string) { input[name] = values }
 		series{"123 up": vanishes, "123 running": vanishes}.byServer("parley", add)
-		series{"123 up": "_x5 1x25", "123 running": "_x5 1x25", "1 backup_age_seconds": "60x30", "45 up": no}.byServer("pods", add)
+		series{"123 up": "_x5 1x25", "123 running": "_x5 1x25", "1 backup_age_seconds": "60x30",
+			"45 up": no}.byServer("pods", add)
 		runPromtool(t, promtool, rules, input, nil)
 	})
 	for _, m := range regexp.MustCompile(`alert: Parley(\w+)`).FindAllStringSubmatch(string(rules), -1) {
@@ -186,7 +210,8 @@ func runPromtool(t *testing.T, promtool string, rules []byte, input series, fire
 	}
 	const fired = `max by (alertname, severity) (max_over_time(ALERTS{alertstate="firing"}[2h]))`
 	test, _ := json.Marshal(object{"rule_files": []string{"alerts.yml"}, "tests": []object{{ // JSON is YAML
-		"interval": "1m", "input_series": inputs, "promql_expr_test": []object{{"expr": fired, "eval_time": end, "exp_samples": samples}},
+		"interval": "1m", "input_series": inputs,
+		"promql_expr_test": []object{{"expr": fired, "eval_time": end, "exp_samples": samples}},
 	}}})
 	cmd := exec.Command(promtool, "test", "rules", "test.yml")
 	cmd.Dir = t.TempDir()

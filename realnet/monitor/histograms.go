@@ -6,7 +6,8 @@ import (
 	"parley/internal/latency"
 )
 
-// histograms collects how long sends, saves and deliveries take. It does not ask the server, so it also works while that restarts.
+// histograms collects how long sends, saves and deliveries take. It does not ask the server, so it also works while
+// that restarts.
 type histograms struct{ set *latency.Set }
 
 var (

@@ -14,7 +14,9 @@ func (Source) Describe(chan<- *prometheus.Desc) {}
 // Collect makes metrics of one status.
 func (s Source) Collect(to chan<- prometheus.Metric) {
 	put := func(kind prometheus.ValueType, name, help string, value float64, labels prometheus.Labels) {
-		if m, err := prometheus.NewConstMetric(prometheus.NewDesc("parley_"+name, help, nil, labels), kind, value); err == nil {
+		if m, err := prometheus.NewConstMetric(
+			prometheus.NewDesc("parley_"+name, help, nil, labels), kind, value,
+		); err == nil {
 			to <- m
 		}
 	}
@@ -28,12 +30,14 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 		return
 	}
 	put(prometheus.GaugeValue, "info", "Always 1. The labels identify the server.", 1,
-		prometheus.Labels{"cluster": r.GetClusterName(), "node": raft.ID(r.GetId()).String(), "version": r.GetVersion()})
+		prometheus.Labels{"cluster": r.GetClusterName(), "node": raft.ID(r.GetId()).String(),
+			"version": r.GetVersion()})
 	gauge("has_leader", "1 if this server knows the current leader.", one(r.GetLeader() != 0))
 	gauge("is_leader", "1 if this server is the leader.", one(r.GetRole() == wire.Role_ROLE_LEADER))
 	collectVoters(r, gauge)
 	gauge("term", "The current Raft term, which increases with each election.", float64(r.GetTerm()))
-	gauge("commit_index", "The index of the last log entry that this server knows to be committed.", float64(r.GetCommit()))
+	gauge("commit_index", "The index of the last log entry that this server knows to be committed.",
+		float64(r.GetCommit()))
 	gauge("applied_index", "The index of the last log entry that this server has applied.", float64(r.GetApplied()))
 	gauge("feature_level", "The cluster's current feature level.", float64(r.GetLevel()))
 	gauge("accounts", "Accounts in the cluster.", float64(r.GetAccounts()))
@@ -41,11 +45,14 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	gauge("feeds", "Devices receiving messages from this server.", float64(r.GetFeeds()))
 	counter("wrong_passwords_total",
 		"Wrong passwords, bot tokens and reset codes that this server rejected as leader.", r.GetWrongPasswords())
-	counter("refused_guesses_total", "Authentication attempts rejected without a check after too many failures.", r.GetRefusedGuesses())
+	counter("refused_guesses_total", "Authentication attempts rejected without a check after too many failures.",
+		r.GetRefusedGuesses())
 	counter("saves_total", "Transactions that this server has synced to its disk.", r.GetSaves())
-	gauge("save_p99_seconds", "99th percentile of disk sync time over the last minute, or the latest sync time if idle.",
+	gauge("save_p99_seconds",
+		"99th percentile of disk sync time over the last minute, or the latest sync time if idle.",
 		float64(r.GetFsyncP99Us())/1e6)
-	gauge("disk_stalled_seconds", "How long the disk has been stalled, once the server has stopped serving; otherwise 0.",
+	gauge("disk_stalled_seconds",
+		"How long the disk has been stalled, once the server has stopped serving; otherwise 0.",
 		float64(r.GetStalledMs())/1e3)
 	gauge("disk_free_bytes", "Free disk space, excluding the server's reserved space (ballast).", float64(r.GetFree()))
 	gauge("disk_short", "1 if this server is rejecting messages because disk space is low.", one(r.GetShortOfSpace()))
@@ -53,9 +60,11 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 		one(r.GetMending() != "" || r.GetAside() || (r.GetQuarantine() != "" && r.GetQuarantine() != replica.Joining)))
 	gauge("diverged", "1 if writes have stopped because servers hold different data.", one(r.GetDiverged()))
 	if b := r.GetBackups(); b != nil {
-		gauge("backup_interval_seconds", "The interval between this server's automatic backups.", float64(b.GetEveryMs())/1e3)
+		gauge("backup_interval_seconds", "The interval between this server's automatic backups.",
+			float64(b.GetEveryMs())/1e3)
 		gauge("backup_failed",
-			"1 if the last backup failed or was lost, or its destination is missing or unresponsive.", one(b.GetError() != ""))
+			"1 if the last backup failed or was lost, or its destination is missing or unresponsive.",
+			one(b.GetError() != ""))
 		if b.GetAgeMs() >= 0 {
 			gauge("backup_age_seconds", "Time since the last good backup.", float64(b.GetAgeMs())/1e3)
 		}
@@ -71,7 +80,9 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 		collectErasure(e, gauge)
 	}
 	if p := r.GetPosts(); p != nil {
-		for outcome, n := range map[string]uint64{"stored": p.GetStored(), "repeated": p.GetRepeated(), "refused": p.GetRefused(), "failed": p.GetFailed()} {
+		for outcome, n := range map[string]uint64{
+			"stored": p.GetStored(), "repeated": p.GetRepeated(), "refused": p.GetRefused(), "failed": p.GetFailed(),
+		} {
 			put(prometheus.CounterValue, "posts_total",
 				"Webhook and bot posts received over HTTP. The outcome is stored, repeated (a duplicate), "+
 					"refused (rejected by a chat rule) or failed (timed out).", float64(n),
@@ -80,11 +91,13 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	}
 	for _, c := range r.GetCertificates() {
 		name := prometheus.Labels{"name": c.GetName()}
-		put(prometheus.GaugeValue, "certificate_expiry_timestamp_seconds", "When the HTTPS certificate expires, or 0 if there is none yet.",
+		put(prometheus.GaugeValue, "certificate_expiry_timestamp_seconds",
+			"When the HTTPS certificate expires, or 0 if there is none yet.",
 			float64(c.GetNotAfterMs())/1e3, name)
 		put(prometheus.GaugeValue, "certificate_lifetime_seconds",
 			"The length of the certificate's validity period.", float64(c.GetNotAfterMs()-c.GetNotBeforeMs())/1e3, name)
-		put(prometheus.GaugeValue, "certificate_order_failed", "1 if the last certificate order failed.", one(c.GetError() != ""), name)
+		put(prometheus.GaugeValue, "certificate_order_failed", "1 if the last certificate order failed.",
+			one(c.GetError() != ""), name)
 	}
 	for _, old := range r.GetDomain().GetOldNames() {
 		put(prometheus.GaugeValue, "certificate_old_name_in_use",
@@ -93,7 +106,8 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	}
 	for _, m := range r.GetMembers() {
 		if m.GetId() != r.GetId() {
-			put(prometheus.GaugeValue, "peer_linked", "1 if the peer is directly connected to this server.", one(m.GetLinked()),
+			put(prometheus.GaugeValue, "peer_linked", "1 if the peer is directly connected to this server.",
+				one(m.GetLinked()),
 				prometheus.Labels{"peer": raft.ID(m.GetId()).String()})
 		}
 	}
@@ -127,20 +141,26 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 	gauge("files_lost", "Files with no known copy.", float64(lost.GetFiles()))
 	gauge("files_given_up", "Files that an operator has marked as lost.", float64(f.GetGivenUp().GetFiles()))
 	gauge("files_no_room", "1 if this server has no disk space for more files.", one(f.GetNoRoom()))
-	gauge("files_disk_low", "1 if the separate attachment disk has less than 1 GiB and less than 20% free.", one(f.GetDiskLow()))
-	gauge("files_disk_failing", "1 if the attachment disk is unmounted, unwritable or stalled.", one(f.GetDiskAway() || f.GetDiskFailing()))
+	gauge("files_disk_low", "1 if the separate attachment disk has less than 1 GiB and less than 20% free.",
+		one(f.GetDiskLow()))
+	gauge("files_disk_failing", "1 if the attachment disk is unmounted, unwritable or stalled.",
+		one(f.GetDiskAway() || f.GetDiskFailing()))
 	if f.GetDiskFree() > 0 || f.GetDiskLow() {
-		gauge("files_disk_free_bytes", "Free space on the separate attachment disk, if there is one.", float64(f.GetDiskFree()))
+		gauge("files_disk_free_bytes", "Free space on the separate attachment disk, if there is one.",
+			float64(f.GetDiskFree()))
 	}
 	if f.GetQuota() > 0 {
 		gauge("files_quota_used_ratio", "The fraction of file-quota-cluster in use, if a quota is set.",
 			float64(all.GetBytes())/float64(f.GetQuota()))
 	}
-	gauge("files_change_waits", "1 on the leader while a membership change is waiting for files.", one(f.GetChangeWaits() != ""))
-	gauge("bucket_failing", "1 if this server's last request to the attachment bucket failed.", one(f.GetBucketError() != ""))
+	gauge("files_change_waits", "1 on the leader while a membership change is waiting for files.",
+		one(f.GetChangeWaits() != ""))
+	gauge("bucket_failing", "1 if this server's last request to the attachment bucket failed.",
+		one(f.GetBucketError() != ""))
 	if f.GetScanned() {
 		count("files_held", "Files stored on this server's disk.", f.GetHeld().GetFiles(), f.GetHeld().GetBytes())
-		count("files_lacking", "Files that are missing from this server.", f.GetLacking().GetFiles(), f.GetLacking().GetBytes())
+		count("files_lacking", "Files that are missing from this server.",
+			f.GetLacking().GetFiles(), f.GetLacking().GetBytes())
 		gauge("files_damaged", "Files whose copy on this server is corrupt.", float64(f.GetDamaged()))
 		gauge("files_stalled_seconds",
 			"How long this server has made no progress in fetching missing files.", float64(f.GetLackingForMs())/1e3)
@@ -149,27 +169,36 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 
 func collectErasure(e *wire.ErasureStatus, gauge func(name, help string, value float64)) {
 	gauge("erasure_last_index", "The index of the last applied log entry that erased data.", float64(e.GetLast()))
-	gauge("erasure_purged_index", "The log index up to which this server has purged its database and search index.", float64(e.GetPurged()))
+	gauge("erasure_purged_index", "The log index up to which this server has purged its database and search index.",
+		float64(e.GetPurged()))
 	gauge("erasure_waiting_seconds",
 		"How long the oldest erasure has been waiting for a purge on this server.", float64(e.GetWaitingMs())/1e3)
 	gauge("erasure_sweeping_seconds",
 		"How long there has been a continuous backlog of erased rows to delete.", float64(e.GetSweepingMs())/1e3)
 	gauge("erasure_messages_left", "Erased messages whose rows have not been deleted yet.", float64(e.GetToDelete()))
-	gauge("erasure_files_left", "Erased or abandoned files that this server has not deleted yet.", float64(e.GetFiles()))
-	gauge("retention_seconds", "The cluster's retention period, or 0 if messages are kept forever.", float64(e.GetRetentionSec()))
+	gauge("erasure_files_left", "Erased or abandoned files that this server has not deleted yet.",
+		float64(e.GetFiles()))
+	gauge("retention_seconds", "The cluster's retention period, or 0 if messages are kept forever.",
+		float64(e.GetRetentionSec()))
 	gauge("reports_open", "Message reports awaiting review by an administrator.", float64(e.GetReports()))
 }
 
 func collectScheduled(s *wire.ScheduledStatus, gauge func(name, help string, value float64)) {
 	gauge("scheduled_waiting", "Pending scheduled messages, reminders and status expirations.", float64(s.GetWaiting()))
-	gauge("scheduled_failed", "Scheduled messages and reminders that could not be sent when due.", float64(s.GetFailed()))
+	gauge("scheduled_failed", "Scheduled messages and reminders that could not be sent when due.",
+		float64(s.GetFailed()))
 	gauge("scheduled_held", "Scheduled messages and reminders that are held after a restore.", float64(s.GetHeld()))
-	gauge("scheduled_unconfirmed", "1 if scheduled messages are on hold until you run parleyd confirm-restore.", one(s.GetUnconfirmed()))
-	gauge("scheduled_overdue_seconds", "How overdue the oldest scheduled message is, by the leader's clock; 0 on followers.",
+	gauge("scheduled_unconfirmed", "1 if scheduled messages are on hold until you run parleyd confirm-restore.",
+		one(s.GetUnconfirmed()))
+	gauge("scheduled_overdue_seconds",
+		"How overdue the oldest scheduled message is, by the leader's clock; 0 on followers.",
 		float64(s.GetOverdueMs())/1e3)
 }
 
-func collectPush(p *wire.WebPushStatus, put func(kind prometheus.ValueType, name, help string, value float64, labels prometheus.Labels)) {
+func collectPush(
+	p *wire.WebPushStatus,
+	put func(kind prometheus.ValueType, name, help string, value float64, labels prometheus.Labels),
+) {
 	const (
 		gauge   = prometheus.GaugeValue
 		counter = prometheus.CounterValue
@@ -181,10 +210,14 @@ func collectPush(p *wire.WebPushStatus, put func(kind prometheus.ValueType, name
 		float64(p.GetWaiting()), nil)
 	for _, s := range p.GetServices() {
 		service := prometheus.Labels{"service": s.GetName()}
-		put(gauge, "push_subscriptions", "Devices subscribed through the push service.", float64(s.GetSubscriptions()), service)
-		put(gauge, "push_failing_seconds", "Time between the first and latest consecutive failed requests to the push service.",
+		put(gauge, "push_subscriptions", "Devices subscribed through the push service.",
+			float64(s.GetSubscriptions()), service)
+		put(gauge, "push_failing_seconds",
+			"Time between the first and latest consecutive failed requests to the push service.",
 			float64(s.GetFailingForMs())/1e3, service)
-		for outcome, n := range map[string]uint64{"accepted": s.GetAccepted(), "gone": s.GetGone(), "failed": s.GetFailed()} {
+		for outcome, n := range map[string]uint64{
+			"accepted": s.GetAccepted(), "gone": s.GetGone(), "failed": s.GetFailed(),
+		} {
 			put(counter, "push_requests_total",
 				"Requests from this server to the push service. The outcome is accepted, gone (subscription expired) or failed.",
 				float64(n),

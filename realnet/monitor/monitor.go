@@ -38,7 +38,8 @@ func (s Source) ask() (*wire.StatusReply, error) {
 
 // Serve answers on l until ctx ends.
 func Serve(ctx context.Context, l net.Listener, h http.Handler) {
-	server := &http.Server{Handler: h, ReadTimeout: answerWithin, WriteTimeout: 2 * answerWithin, MaxHeaderBytes: 8 << 10}
+	server := &http.Server{Handler: h, ReadTimeout: answerWithin, WriteTimeout: 2 * answerWithin,
+		MaxHeaderBytes: 8 << 10}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	_ = server.Serve(netutil.LimitListener(l, mostConnections))
 }
@@ -48,14 +49,15 @@ func Handler(source Source, profiles bool) http.Handler {
 	return HandlerWithLatencies(source, nil, profiles)
 }
 
-// HandlerWithLatencies is Handler with the histograms that a server fills as its ServerConfig.Latencies. With nil there are none.
-// It is for parleyd: other programs use Handler.
+// HandlerWithLatencies is Handler with the histograms that a server fills as its ServerConfig.Latencies. With nil there
+// are none. It is for parleyd: other programs use Handler.
 func HandlerWithLatencies(source Source, latencies *latency.Set, profiles bool) http.Handler {
 	registry := prometheus.NewRegistry()
 	if latencies != nil {
 		registry.MustRegister(histograms{latencies})
 	}
-	registry.MustRegister(source, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(source, collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	mux.Handle("GET /healthz", check(source.healthy))

@@ -21,7 +21,8 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference/metrics.md anew")
 
-// fill gives each flag, number and list in a message a value that is not zero. Numbers differ, so a member is not the server itself.
+// fill gives each flag, number and list in a message a value that is not zero. Numbers differ, so a member is not the
+// server itself.
 func fill(v reflect.Value, next *int64) {
 	*next++
 	switch {
@@ -50,8 +51,8 @@ func fill(v reflect.Value, next *int64) {
 // namedMetric matches the name of a metric in the source: a string before its help text.
 var namedMetric = regexp.MustCompile(`(?:gauge|counter|count|put)\((?:[\w.]+, )?"(\w+)",`)
 
-// metricsReference writes the table of what c collects. Its faults are metrics without a help text, and those that source
-// names and c lacks.
+// metricsReference writes the table of what c collects. Its faults are metrics without a help text, and those that
+// source names and c lacks.
 func metricsReference(t *testing.T, source string, c ...prometheus.Collector) (table string, faults []string) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(c...)
@@ -70,7 +71,8 @@ func metricsReference(t *testing.T, source string, c ...prometheus.Collector) (t
 			faults = append(faults, f.GetName()+" has no help text")
 		}
 		names = append(names, f.GetName())
-		rows = append(rows, []string{refpage.Code(f.GetName()), strings.ToLower(f.GetType().String()), strings.Join(labels, ", "), refpage.Escape(f.GetHelp())})
+		rows = append(rows, []string{refpage.Code(f.GetName()), strings.ToLower(f.GetType().String()),
+			strings.Join(labels, ", "), refpage.Escape(f.GetHelp())})
 	}
 	for _, m := range namedMetric.FindAllStringSubmatch(source, -1) {
 		if !slices.Contains(names, "parley_"+m[1]) {
@@ -93,13 +95,16 @@ func TestMetricsReference(t *testing.T) {
 	for _, fault := range faults {
 		t.Error(fault)
 	}
-	refpage.Check(t, "../../docs/reference/metrics.md", "go test -tags slow ./realnet/monitor -run Reference -rewrite", table, *rewrite)
+	refpage.Check(t, "../../docs/reference/metrics.md", "go test -tags slow ./realnet/monitor -run Reference -rewrite",
+		table, *rewrite)
 }
 
 // A metric without a help text is found, and so is one that the test's status does not cause.
 func TestUnexplainedMetricsAreFound(t *testing.T) {
-	_, faults := metricsReference(t, `gauge("rare", "Seldom there.", 1)`, prometheus.NewGauge(prometheus.GaugeOpts{Name: "parley_bare"}))
-	if want := []string{"parley_bare has no help text", "parley_rare is not collected from a status that has everything"}; !slices.Equal(faults, want) {
+	_, faults := metricsReference(t, `gauge("rare", "Seldom there.", 1)`,
+		prometheus.NewGauge(prometheus.GaugeOpts{Name: "parley_bare"}))
+	if want := []string{"parley_bare has no help text",
+		"parley_rare is not collected from a status that has everything"}; !slices.Equal(faults, want) {
 		t.Errorf("found %q, want %q", faults, want)
 	}
 }

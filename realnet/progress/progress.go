@@ -27,7 +27,8 @@ type Line struct {
 // redrawEvery is also how long a step takes before it is shown.
 const redrawEvery = 250 * time.Millisecond
 
-// New returns the Line of w, or nil unless w is a terminal that can erase one. A writer with a method Columns counts as one.
+// New returns the Line of w, or nil unless w is a terminal that can erase one. A writer with a method
+// Columns counts as one.
 func New(w io.Writer) *Line {
 	if t, ok := w.(interface{ Columns() int }); ok {
 		return &Line{terminal: w, columns: t.Columns}

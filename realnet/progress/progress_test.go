@@ -35,7 +35,8 @@ func TestTextOfStep(t *testing.T) {
 	}
 }
 
-// Short steps are not shown. Long ones fit the terminal, make way for other output and for inner steps, and leave nothing.
+// Short steps are not shown. Long ones fit the terminal, make way for other output and for inner steps,
+// and leave nothing.
 func TestLineOnTerminal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var screen strings.Builder
@@ -54,7 +55,8 @@ func TestLineOnTerminal(t *testing.T) {
 		end()
 		end()
 		tick()
-		if got, want := strings.ReplaceAll(screen.String(), eraseLine, "|"), "|outer: 25%|news\n|inner: 50%||outer: 75%|"; got != want {
+		if got, want := strings.ReplaceAll(screen.String(), eraseLine, "|"),
+			"|outer: 25%|news\n|inner: 50%||outer: 75%|"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

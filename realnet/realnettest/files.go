@@ -35,8 +35,11 @@ func filesAt(ctx context.Context, address string) (wire.FilesClient, error) {
 	return wire.NewFilesClient(cc), nil
 }
 
-// BeginUpload sends the head of an upload, and waits for the go-ahead. Like the other calls here, it may fail with Refused.
-func (p *Person) BeginUpload(ctx context.Context, address string, key uint64, name string, size int) (*Uploading, error) {
+// BeginUpload sends the head of an upload, and waits for the go-ahead. Like the other calls here, it may
+// fail with Refused.
+func (p *Person) BeginUpload(
+	ctx context.Context, address string, key uint64, name string, size int,
+) (*Uploading, error) {
 	files, err := filesAt(ctx, address)
 	if err != nil {
 		return nil, err
@@ -46,7 +49,8 @@ func (p *Person) BeginUpload(ctx context.Context, address string, key uint64, na
 		return nil, err
 	}
 	u := &Uploading{stream}
-	_ = stream.Send(&wire.UploadPart{Head: &wire.UploadHead{Device: p.Device[:], Secret: p.Secrets.Device[:], Key: key, Name: name, Size: int64(size)}})
+	_ = stream.Send(&wire.UploadPart{Head: &wire.UploadHead{Device: p.Device[:], Secret: p.Secrets.Device[:], Key: key,
+		Name: name, Size: int64(size)}})
 	_, err = u.Answer()
 	return u, err
 }
@@ -89,14 +93,17 @@ func (p *Person) Upload(ctx context.Context, address string, key uint64, name st
 }
 
 // Download makes one attempt to read a file at a server. After an error it gives the bytes that came before.
-func (p *Person) Download(ctx context.Context, address string, key chat.FileKey, offset int64) (data []byte, err error) {
+func (p *Person) Download(
+	ctx context.Context, address string, key chat.FileKey, offset int64,
+) (data []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	files, err := filesAt(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	stream, err := files.Download(ctx, &wire.DownloadRequest{Device: p.Device[:], Secret: p.Secrets.Device[:], Key: key.String(), Offset: offset})
+	stream, err := files.Download(ctx,
+		&wire.DownloadRequest{Device: p.Device[:], Secret: p.Secrets.Device[:], Key: key.String(), Offset: offset})
 	for err == nil {
 		var part *wire.DownloadPart
 		if part, err = stream.Recv(); part.GetRefusal() != nil {

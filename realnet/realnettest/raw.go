@@ -11,8 +11,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Raw is a connection that writes HTTP/2 by hand, for what no gRPC client does: it can stop in the middle of a message, and it
-// takes no answers after the first 64 KiB. A write that fails shows in Ended.
+// Raw is a connection that writes HTTP/2 by hand, for what no gRPC client does: it can stop in the middle of a message,
+// and it takes no answers after the first 64 KiB. A write that fails shows in Ended.
 type Raw struct {
 	net.Conn
 	Ended  <-chan struct{} // closed when the connection is
@@ -30,7 +30,8 @@ const (
 
 // DialRaw connects to a server with TLS, whatever its key.
 func DialRaw(address string) (*Raw, error) {
-	conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}})
+	conn, err := tls.Dial("tcp", address,
+		&tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}})
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +57,8 @@ func (r *Raw) KeepAlive() { r.frame(settingsFrame, 0, 0, nil) }
 // Open begins a stream, on which all goes that follows.
 func (r *Raw) Open(method string) {
 	var b []byte
-	for _, h := range [][2]string{{":method", "POST"}, {":scheme", "http"}, {":path", method}, {":authority", "test"}, {"content-type", "application/grpc"}} {
+	for _, h := range [][2]string{{":method", "POST"}, {":scheme", "http"}, {":path", method}, {":authority", "test"},
+		{"content-type", "application/grpc"}} {
 		b = append(append(b, 0, byte(len(h[0]))), h[0]...)
 		b = append(append(b, byte(len(h[1]))), h[1]...)
 	}
@@ -86,7 +88,8 @@ func (r *Raw) Session(f *wire.ClientFrame) {
 func (p *Person) Asking(n int, q replica.Query) *wire.ClientFrame {
 	f := &wire.ClientFrame{}
 	for id := range uint64(n) {
-		w, err := wire.EncodeCall(&replica.Call{ID: id + 1, Device: p.Device, Query: q}, &wire.Secrets{Device: p.Secrets.Device})
+		w, err := wire.EncodeCall(&replica.Call{ID: id + 1, Device: p.Device, Query: q},
+			&wire.Secrets{Device: p.Secrets.Device})
 		if err != nil {
 			panic(err) // the test asks what the wire does not know
 		}

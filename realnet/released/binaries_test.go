@@ -62,7 +62,8 @@ type person struct {
 
 func (p person) command(args ...string) *exec.Cmd {
 	cmd := p.version.command(p.t, "parley", args...)
-	cmd.Env = append(os.Environ(), "TZ=UTC", "NO_COLOR=1", "PARLEY_HOME="+p.home, "PARLEY_SERVER="+strings.Join(p.servers, ","),
+	cmd.Env = append(os.Environ(), "TZ=UTC", "NO_COLOR=1", "PARLEY_HOME="+p.home,
+		"PARLEY_SERVER="+strings.Join(p.servers, ","),
 		"PARLEY_PROFILE=", "PARLEY_COLOR=", "PARLEY_PASSWORD_FILE=")
 	return cmd
 }
@@ -84,7 +85,8 @@ func (p person) ends(code int, args ...string) proctest.Result {
 	p.t.Helper()
 	r := p.try(args...)
 	if r.Code != code {
-		p.t.Fatalf("%s: parley %s: exit code %d, want %d\n%s%s", filepath.Base(p.home), strings.Join(args, " "), r.Code, code, r.Stdout, r.Stderr)
+		p.t.Fatalf("%s: parley %s: exit code %d, want %d\n%s%s",
+			filepath.Base(p.home), strings.Join(args, " "), r.Code, code, r.Stdout, r.Stderr)
 	}
 	return r
 }
@@ -114,8 +116,8 @@ func newServers(t testing.TB, dirs, addresses []string) *servers {
 	return s
 }
 
-// found makes the directories of a new cluster of n servers with a command of parleyd: "init", say. Settings are flags of the
-// first founder.
+// found makes the directories of a new cluster of n servers with a command of parleyd: "init", say. Settings are flags
+// of the first founder.
 func found(t testing.TB, version binaries, n int, command string, settings ...string) *servers {
 	t.Helper()
 	s := newServers(t, proctest.ServerDirs(t, n), realnettest.FreeAddresses(t, n))
@@ -160,8 +162,8 @@ func (s *servers) person(version binaries, name string) person {
 	return person{t: s.t, version: version, home: filepath.Join(s.t.TempDir(), name), servers: s.Addresses}
 }
 
-// checkLogs fails the test if a server has logged an error. One that finds its data wrong fetches that of the others, and
-// then all hold the same again.
+// checkLogs fails the test if a server has logged an error. One that finds its data wrong fetches that of the others,
+// and then all hold the same again.
 func (s *servers) checkLogs() {
 	for i, p := range s.Servers {
 		if p == nil {
@@ -194,7 +196,8 @@ type status struct {
 
 func (s *servers) status(version binaries) (v status) {
 	s.t.Helper()
-	r := proctest.Run(s.t, version.command(s.t, "parleyd", "status", "--json", "--server", strings.Join(s.Addresses, ",")))
+	r := proctest.Run(s.t,
+		version.command(s.t, "parleyd", "status", "--json", "--server", strings.Join(s.Addresses, ",")))
 	if err := json.Unmarshal([]byte(r.Stdout), &v); err != nil {
 		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.Stdout, r.Stderr)
 	}
@@ -212,7 +215,8 @@ func (s *servers) accounts() uint64 {
 	return v.Members[0].Accounts
 }
 
-// level waits until n servers are up, follow one leader and hold the same, and fails the test if they hold different data.
+// level waits until n servers are up, follow one leader and hold the same, and fails the test if they
+// hold different data.
 func (s *servers) level(version binaries, n int) (v status) {
 	s.t.Helper()
 	realnettest.Until(s.t, fmt.Sprintf("%d servers that hold the same", n), func() bool {

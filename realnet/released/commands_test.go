@@ -23,7 +23,8 @@ type answer struct {
 	objects []map[string]any
 }
 
-// varying are the fields that two runs need not agree on: texts for people, times, positions, and what is drawn at random.
+// varying are the fields that two runs need not agree on: texts for people, times, positions, and what is
+// drawn at random.
 var varying = strings.Fields(`msg hint at chain device pos applied term server version uid meaning allowed indexed invite
 	address key cluster_id digest index durable commit behind sessions feeds leader_for_ms uptime_ms fsync_p99_us free_bytes feature_level
 	own_address url clock_ahead_ms heard_ms`)
@@ -32,8 +33,8 @@ var varying = strings.Fields(`msg hint at chain device pos applied term server v
 var varyingInTeams = slices.Concat(varying, strings.Fields(`id online last_reply_at token path file link position
 	paused_until expires_in_ms idle_ms since_ms`))
 
-// Scripts get the same answers from today's commands and today's servers, in every pairing with the released ones: the same exit
-// codes, and JSON objects with at least the same fields.
+// Scripts get the same answers from today's commands and today's servers, in every pairing with the released ones: the
+// same exit codes, and JSON objects with at least the same fields.
 func TestReleasedScripts(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
@@ -78,7 +79,8 @@ func compareScript(t *testing.T, r release, run func(*script) []answer, varying 
 			answers := run(newScript(t, pair[0], pair[1], settings...))
 			for i, got := range answers[:min(len(answers), len(want))] {
 				// Only who proves a directory is told the number of accounts, and the commands of 0.1 and 0.2 cannot.
-				lacksProof := got.command == "parleyd status" || (got.command == "parleyd members --json" && pair[0] != today)
+				lacksProof := got.command == "parleyd status" ||
+					(got.command == "parleyd members --json" && pair[0] != today)
 				if r.Level < chat.Teams && pair[1] == today && lacksProof {
 					got.compare(t, want[i], append(slices.Clone(varying), "accounts"))
 					continue
@@ -142,7 +144,8 @@ func (s *script) do(lines ...string) {
 		cmd.Env = append(cmd.Env, "PARLEY_PASSWORD_FILE="+s.password)
 		if name == "parleyd" {
 			version := s.commands
-			if strings.HasPrefix(args, "export ") && s.server == today { // it opens the data, whose level a release does not know
+			// it opens the data, whose level a release does not know
+			if strings.HasPrefix(args, "export ") && s.server == today {
 				version = today
 			}
 			cmd = version.command(s.t, "parleyd", append(strings.Fields(args), "--data", s.cluster.Dirs[0])...)
@@ -203,9 +206,11 @@ func (s *script) withoutUsageErrors() []answer {
 
 // directScript has people do all that parley offers in every release.
 func directScript(s *script) []answer {
-	s.do("ada signup ada --label desk", "bob signup bob --label desk", "cleo signup ada", "cleo whoami", "cleo login nobody",
+	s.do("ada signup ada --label desk", "bob signup bob --label desk",
+		"cleo signup ada", "cleo whoami", "cleo login nobody",
 		"ada send bob one", "ada send bob two --reply 1", "ada send nobody one", "ada send", "ada no-such-command",
-		"bob list", "bob list a", "bob read", "bob read", "bob send ada three", "bob history ada", "bob history ada --limit 1",
+		"bob list", "bob list a", "bob read", "bob read", "bob send ada three", "bob history ada",
+		"bob history ada --limit 1",
 		"bob outbox", "bob outbox retry", "bob outbox void", "bob whoami", "bob status", "bob version")
 	s.answers = append(s.answers, watch(s.t, s.who("ada"), 3))
 	s.do("ada whoami", "ada passwd", "bob logout", "bob whoami", "bob login bob --label desk", "bob history ada",
@@ -223,24 +228,33 @@ func directScript(s *script) []answer {
 // roomsScript has people, an administrator and an operator do all that came with 0.2.
 func roomsScript(s *script) []answer {
 	s.do("ada signup ada --label desk", "bob signup bob --label desk", "cleo signup cleo --label desk",
-		"parleyd user role ada admin", "parleyd user list --json", "parleyd set max-body 40", "parleyd set max-body 0", "parleyd set --json",
+		"parleyd user role ada admin", "parleyd user list --json", "parleyd set max-body 40", "parleyd set max-body 0",
+		"parleyd set --json",
 		"parleyd members --json", "parleyd upgrade", "parleyd invite",
-		"ada room create ops deploys and alarms", "bob room create ops", "ada room create secret --private", "bob room join ops",
-		"bob room join secret", "ada room invite secret bob", "ada room topic ops alarms", "bob room topic ops mine", "bob room topic ops",
+		"ada room create ops deploys and alarms", "bob room create ops", "ada room create secret --private",
+		"bob room join ops",
+		"bob room join secret", "ada room invite secret bob", "ada room topic ops alarms", "bob room topic ops mine",
+		"bob room topic ops",
 		"ada room role ops bob owner", "bob room members ops", "cleo room list", "bob room list --mine",
-		"ada send #ops frist @bob", "ada edit #ops last first @bob", "bob edit #ops 3 mine", "bob send --room ops --reply 3 a reply",
-		"ada send #secret a mistake", "ada unsend #secret last", "cleo send #secret hello", "ada send #ops "+strings.Repeat("x", 41),
+		"ada send #ops frist @bob", "ada edit #ops last first @bob", "bob edit #ops 3 mine",
+		"bob send --room ops --reply 3 a reply",
+		"ada send #secret a mistake", "ada unsend #secret last", "cleo send #secret hello",
+		"ada send #ops "+strings.Repeat("x", 41),
 		"ada send bob once --id key", "ada send bob once --id key", "ada send bob other --id key",
-		"bob unread", "bob mark read #ops", "bob mark unread #ops 3", "bob unread", "bob read", "bob mark all-read", "bob unread",
+		"bob unread", "bob mark read #ops", "bob mark unread #ops 3",
+		"bob unread", "bob read", "bob mark all-read", "bob unread",
 		"bob history #ops", "bob history #ops --before 4 --limit 1", "bob history #secret", "cleo history #secret")
 	s.keep("bob search first", proctest.Result{Stdout: s.who("bob").search("first")})
-	s.do("bob search first --in #secret", "cleo block bob", "cleo block", "cleo send bob hello", "cleo unblock bob", "cleo unblock bob",
+	s.do("bob search first --in #secret", "cleo block bob", "cleo block", "cleo send bob hello",
+		"cleo unblock bob", "cleo unblock bob",
 		"ada room remove secret bob", "bob room leave ops", "ada room archive ops", "ada room list --mine", "ada audit",
-		"bob invite", "ada invite --uses 2", "bob user suspend cleo", "ada user suspend cleo", "cleo list", "cleo login cleo",
+		"bob invite", "ada invite --uses 2", "bob user suspend cleo", "ada user suspend cleo",
+		"cleo list", "cleo login cleo",
 		"ada user resume cleo", "ada user passwd cleo --password-file "+s.password, "ada user role bob admin",
 		"ada2 login ada --label phone", "ada2 room list",
 		"parleyd user delete cleo --yes", "ada list", "parleyd set registration invite", "dan signup dan")
-	s.keep("parleyd status", proctest.Run(s.t, s.commands.command(s.t, "parleyd", "status", "--json", "--server", s.cluster.Addresses[0])))
+	s.keep("parleyd status",
+		proctest.Run(s.t, s.commands.command(s.t, "parleyd", "status", "--json", "--server", s.cluster.Addresses[0])))
 	return s.answers
 }
 

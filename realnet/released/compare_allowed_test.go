@@ -64,7 +64,8 @@ var allowances = allowanceTable{
 	}},
 	{"real warnings: somebody who leaves has a way back in, and a stopped server may lack what others have", []allowance{
 		{releases: "0.4", commands: offboarding, stderr: waysBackIn},
-		{releases: "0.1", commands: "parleyd backup create", stderr: `^the log of n2 ends .*\nn2 does not run, .*\n.*\n.*\n`},
+		{releases: "0.1", commands: "parleyd backup create",
+			stderr: `^the log of n2 ends .*\nn2 does not run, .*\n.*\n.*\n`},
 	}},
 	{"since 0.2, the steps of a recovery choose a server by this line, also where there is no terminal", []allowance{
 		{releases: "0.1", commands: "parleyd log inspect", stderr: `^the log of n2 ends with .*\n`},

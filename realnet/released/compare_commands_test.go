@@ -72,7 +72,8 @@ var readings = []struct {
 		"parleyd found check: --keep SERVERS",
 	}},
 	{since: "0.6", stopped: []reading{
-		"parleyd backup list: --data n1", "parleyd backup cat: nothing --data n1 => 1", "parleyd recover clean: --data n1",
+		"parleyd backup list: --data n1", "parleyd backup cat: nothing --data n1 => 1",
+		"parleyd recover clean: --data n1",
 		"wim outbox", "bob check: history-later.jsonl",
 	}, running: []reading{
 		"ugo later", "ugo history: ugo", "ugo history: #duty", "ugo mentions", "ugo emoji list",
@@ -85,7 +86,8 @@ var receiving = []reading{"cleo read: --peek", "cleo watch => 130"}
 
 const membersWithGuest reading = "gil room members: client"
 
-// notCompared has the commands that are neither among the readings nor in the story: by the reason, and then by the command above them.
+// notCompared has the commands that are neither among the readings nor in the story: by the reason, and then by the
+// command above them.
 var notCompared = map[string]map[string]string{
 	"it runs servers": {"parley": "demo", "parleyd": "dev found serve"},
 
@@ -172,8 +174,8 @@ func (b binaries) has(t *testing.T, command string) bool {
 	return last < 0 || (b.has(t, command[:last]) && slices.Contains(b.commandsBelow(t, command[:last]), command))
 }
 
-// Each command of today's programs is compared with the releases, as a reading or in the story, or has a reason why it is not.
-// A command that is only in the story must succeed there once.
+// Each command of today's programs is compared with the releases, as a reading or in the story, or has a reason why it
+// is not. A command that is only in the story must succeed there once.
 func TestEveryCommandIsCompared(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

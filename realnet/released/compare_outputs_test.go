@@ -48,8 +48,8 @@ func (o output) isOf(commands string) bool {
 
 // A mask hides what differs between two runs of the same programs. A masked field must still be there, with its type.
 //
-// To keep the identity of a value, write it as ‹KIND VALUE›. The two versions may then have different values, but those of
-// one kind must be equal in the same places: the message that is pinned is still the one that was sent.
+// To keep the identity of a value, write it as ‹KIND VALUE›. The two versions may then have different values, but those
+// of one kind must be equal in the same places: the message that is pinned is still the one that was sent.
 type mask struct{ commands, pattern, with string }
 
 // notesOfDelays are what parley says on standard error if a busy machine holds up a server.
@@ -110,7 +110,8 @@ func (table allowanceTable) of(release string) (list []allowance) {
 	return list
 }
 
-// No allowance escapes the check that it is needed by naming no release, or one that does not exist. None is for all commands.
+// No allowance escapes the check that it is needed by naming no release, or one that does not exist. None
+// is for all commands.
 func TestAllowancesNameReleases(t *testing.T) {
 	for _, group := range slices.Concat(allowances, storyAllowances) {
 		for _, a := range group.list {
@@ -132,7 +133,8 @@ func releaseNames() (names []string) {
 	return names
 }
 
-// compareOutputs returns the differences of masked outputs that are not allowed, and the allowances that are not needed.
+// compareOutputs returns the differences of masked outputs that are not allowed, and the allowances that
+// are not needed.
 func compareOutputs(was, is []output, allowed []allowance) []string {
 	found := differingOutputs(was, is, allowed)
 	for i, a := range allowed {
@@ -194,7 +196,8 @@ func (o output) changesSince(old output) (changes []string) {
 	}
 	if o.asJSON && len(was) == len(is) {
 		for i := range was {
-			changes = append(changes, differences(fmt.Sprintf("line %d: ", i+1), valueOfLine(is[i]), valueOfLine(was[i]))...)
+			changes = append(changes,
+				differences(fmt.Sprintf("line %d: ", i+1), valueOfLine(is[i]), valueOfLine(was[i]))...)
 		}
 		return changes
 	}
@@ -239,7 +242,8 @@ func (known identities) match(old, now output) (changes []string) {
 				known[then] = today.value
 				known[today] = then.value
 			} else if known[then] != today.value {
-				changes = append(changes, fmt.Sprintf("the %s is %s, want %s", m[1], today.value, cmp.Or(known[then], "a new one")))
+				changes = append(changes, fmt.Sprintf("the %s is %s, want %s",
+					m[1], today.value, cmp.Or(known[then], "a new one")))
 			}
 		}
 	}
@@ -250,7 +254,8 @@ func (known identities) match(old, now output) (changes []string) {
 	return changes
 }
 
-// eachPairOfStrings visits the strings of a JSON value, each with the one at its place in a value that may have more fields.
+// eachPairOfStrings visits the strings of a JSON value, each with the one at its place in a value that
+// may have more fields.
 func eachPairOfStrings(was, is any, visit func(was, is string)) {
 	switch was := was.(type) {
 	case string:

@@ -71,7 +71,8 @@ func (rd *reader) keep(r reading, asJSON bool, result proctest.Result) {
 		rd.t.Errorf("%s: exit code %d\n%s%s", r, result.Code, result.Stdout, result.Stderr)
 	}
 	text := strings.ReplaceAll(result.Stdout, rd.dir, "DIR")
-	rd.outputs = append(rd.outputs, output{reading: r, asJSON: asJSON, code: result.Code, text: text, stderr: result.Stderr})
+	rd.outputs = append(rd.outputs,
+		output{reading: r, asJSON: asJSON, code: result.Code, text: text, stderr: result.Stderr})
 }
 
 // expects also accounts for a warning in the archive, which makes parleyd status exit with 1.
@@ -201,7 +202,9 @@ func (rd *reader) serveFlags(backups string) []string {
 }
 
 // backgroundWork is what parleyd status --json says while a server catches up, purges, or makes its first backup.
-var backgroundWork = regexp.MustCompile(`"(behind|lacking|overdue_ms)":[1-9]|"scanning":true|"done":false|"age_ms":-1|"older":\["`)
+var backgroundWork = regexp.MustCompile(
+	`"(behind|lacking|overdue_ms)":[1-9]|"scanning":true|"done":false|"age_ms":-1|"older":\["`,
+)
 
 // settle waits until n1 leads and no server has work left.
 func (rd *reader) settle() {

@@ -56,7 +56,8 @@ func storedBot(t *testing.T, page, dir string, inAlerts, inBoard person) {
 	}
 	sameObjects(t, pager.call("files.info", `{"file":%q}`, storedFile("api-upload.json")["id"]),
 		`{"ok":true,"file":{"name":"disks.csv","title":"All disks"}}`)
-	pager.succeeds("chat.postMessage", `{"channel":%q,"text":"see %s"}`, alert["channel"], storedFile("api-waiting.json")["permalink"])
+	pager.succeeds("chat.postMessage", `{"channel":%q,"text":"see %s"}`,
+		alert["channel"], storedFile("api-waiting.json")["permalink"])
 	sameObjects(t, inAlerts.parley("history", "#alerts", "--limit", "4", "--json"), `
 		{"seq":3,"body":"the disk is full\n*db1*\n93 of 100 GB"}
 		{"seq":4}
@@ -64,10 +65,12 @@ func storedBot(t *testing.T, page, dir string, inAlerts, inBoard person) {
 		{"seq":6,"files":[{"name":"waiting.txt","size":13}]}`)
 
 	pager.succeeds("chat.postMessage", `{"channel":%q,"text":"by the old id"}`, lineOf(t, dir, "old-id-of-board.txt"))
-	sameObjects(t, inBoard.parley("history", "#board", "--limit", "1", "--json"), `{"from":"pager","body":"by the old id"}`)
+	sameObjects(t, inBoard.parley("history", "#board", "--limit", "1", "--json"),
+		`{"from":"pager","body":"by the old id"}`)
 }
 
-// Once the provider answers for uma again, her doubt ends. Each stored refresh token is renewed, and everybody stays signed in.
+// Once the provider answers for uma again, her doubt ends. Each stored refresh token is renewed, and
+// everybody stays signed in.
 func TestReleasedRefreshTokensAreRenewed(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
@@ -92,12 +95,14 @@ func TestReleasedRefreshTokensAreRenewed(t *testing.T) {
 		s.awaitEndOfDoubts(today)
 		sameObjects(t, linkedAccounts(t, ada), strings.ReplaceAll(linked, `"in_doubt":true`, `"in_doubt":null`))
 		for _, name := range []string{"sam", "uma", "vic"} {
-			sameObjects(t, askWithStoredCookie(t, s.page, dir, name, "whoami"), fmt.Sprintf(`{"identity":{"name":%q}}`, name))
+			sameObjects(t, askWithStoredCookie(t, s.page, dir, name, "whoami"),
+				fmt.Sprintf(`{"identity":{"name":%q}}`, name))
 		}
 	})
 }
 
-// linkedAccounts returns the name and the state of each account with company sign-in. A state that does not hold is null.
+// linkedAccounts returns the name and the state of each account with company sign-in. A state that does
+// not hold is null.
 func linkedAccounts(t *testing.T, administrator person) (list string) {
 	for _, account := range objectsOf(t, administrator.parley("user", "list", "--json")) {
 		if account["linked"] == true {
@@ -183,9 +188,11 @@ func TestReleasedPlans(t *testing.T) {
 // continuityScript has people, an administrator and an operator do what came with 0.5.
 func continuityScript(s *script) []answer {
 	s.do("ada signup ada --label desk", "lea signup lea --label desk", "parleyd user role ada admin",
-		"ada room create ops", "lea room join ops", "lea send #ops the deployment has failed", "ada send #ops --thread 2 looking",
+		"ada room create ops", "lea room join ops", "lea send #ops the deployment has failed",
+		"ada send #ops --thread 2 looking",
 		"lea send #ops @adaña is not ada", "ada mentions",
-		"ada bot create echo", "ada bot set echo repeat-window 2m", "lea bot set echo backlog 5m", "ada bot set nobody backlog 5m",
+		"ada bot create echo", "ada bot set echo repeat-window 2m", "lea bot set echo backlog 5m",
+		"ada bot set nobody backlog 5m",
 		"parleyd bot set echo edit-events on", "ada bot list", "ada settings unconfirmed-max 20d")
 	s.keep("ada search", proctest.Result{Stdout: s.who("ada").search("--forgiving", "deploy", "is:thread")})
 	s.do("ada search --forgiving deploy has:file", "ada search deploy",

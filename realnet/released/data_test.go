@@ -18,8 +18,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// unpack gives a directory with all that a release stored: three servers that were killed while people talked, the directories
-// of those people, a backup and a history.
+// unpack gives a directory with all that a release stored: three servers that were killed while people talked, the
+// directories of those people, a backup and a history.
 func (r release) unpack(t *testing.T) string {
 	t.Helper()
 	return r.Data(t)
@@ -57,7 +57,8 @@ func (r release) storedServers(t *testing.T, dir string) *servers {
 	for _, n := range r.servers {
 		l, err := net.Listen("tcp", r.address(n))
 		if errors.Is(err, syscall.EADDRINUSE) {
-			t.Fatalf("%s is in use: end the program that listens there. The released servers have this address in their data", r.address(n))
+			t.Fatalf("%s is in use: end the program that listens there. The released servers have this address in their data",
+				r.address(n))
 		} else if err != nil {
 			t.Fatal(err)
 		}
@@ -79,7 +80,8 @@ func (s *servers) storedPerson(dir, home string) person {
 	return person{t: s.t, version: today, home: filepath.Join(dir, home), servers: s.Addresses}
 }
 
-// Servers and people of a release go on with today's commands where they were killed: nothing is missing, twice or out of order.
+// Servers and people of a release go on with today's commands where they were killed: nothing is missing,
+// twice or out of order.
 func TestReleasedServersAndPeople(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
@@ -98,7 +100,8 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		if r.warning != "" {
 			health = "degraded"
 			realnettest.Until(t, "the stored warning", func() bool {
-				return r.hasOnlyStoredWarning(proctest.Run(t, today.command(t, "parleyd", "status", "--json", "--data", s.Dirs[0])))
+				return r.hasOnlyStoredWarning(proctest.Run(t,
+					today.command(t, "parleyd", "status", "--json", "--data", s.Dirs[0])))
 			})
 		}
 		if v := s.level(today, 3); v.Health != health || s.accounts() != r.accounts {
@@ -106,7 +109,8 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		}
 		who := func(home string) person { return s.storedPerson(dir, home) }
 		r.people(t, s, dir, who)
-		contains(t, who("judge").parley("check", filepath.Join(dir, "history.jsonl")), "PASS  412 operations, 0 unknown")
+		contains(t, who("judge").parley("check", filepath.Join(dir, "history.jsonl")),
+			"PASS  412 operations, 0 unknown")
 
 		// The cluster can lose one, which finds its place again.
 		ada := who("home-ada")
@@ -123,7 +127,8 @@ func TestReleasedServersAndPeople(t *testing.T) {
 	})
 }
 
-// hasOnlyStoredWarning reports whether parleyd status --json lists the problem stored in the archive, if any, and no other.
+// hasOnlyStoredWarning reports whether parleyd status --json lists the problem stored in the archive, if
+// any, and no other.
 func (r release) hasOnlyStoredWarning(result proctest.Result) bool {
 	if r.warning == "" {
 		return result.Code == 0
@@ -153,7 +158,8 @@ func peopleOf01(t *testing.T, _ *servers, dir string, who func(home string) pers
 
 	// Bob has what he had, object by object, and ada's last message once.
 	ada.settles("never answered in this life")
-	sameObjects(t, bob.parley("history", "ada", "--limit", "100", "--json"), textOf(t, dir, "bob-ada.json")+`{"body":"never answered in this life"}`)
+	sameObjects(t, bob.parley("history", "ada", "--limit", "100", "--json"),
+		textOf(t, dir, "bob-ada.json")+`{"body":"never answered in this life"}`)
 
 	// What came for cleo while she was away is printed once.
 	var missed strings.Builder
@@ -175,7 +181,8 @@ func peopleOf01(t *testing.T, _ *servers, dir string, who func(home string) pers
 	if got := dan.parley("whoami"); !strings.HasPrefix(got, "dan on ") {
 		t.Errorf("dan's second device is %s", got)
 	}
-	if got := dan.parley("history", "ada"); strings.Count(got, "\n") != 1 || !strings.HasSuffix(got, "S[ada] back again\n") {
+	if got := dan.parley("history", "ada"); strings.Count(got, "\n") != 1 ||
+		!strings.HasSuffix(got, "S[ada] back again\n") {
 		t.Errorf("dan has sent\n%swant one message: back again", got)
 	}
 }
@@ -195,20 +202,25 @@ func peopleOf02(t *testing.T, s *servers, dir string, who func(home string) pers
 
 	// Ada is administrator on two devices. Bob gets her last message once.
 	ada.settles("unsettled")
-	sameObjects(t, bob.parley("history", "ada", "--json"), `{"seq":1,"body":"recorded"} {"seq":2,"from":"ada","body":"unsettled"}`)
+	sameObjects(t, bob.parley("history", "ada", "--json"),
+		`{"seq":1,"body":"recorded"} {"seq":2,"from":"ada","body":"unsettled"}`)
 	sameObjects(t, ada.parley("whoami", "--json")+who("home-ada2").parley("whoami", "--json"), `
 		{"name":"ada","uid":10,"role":"admin","device":"39815aa56708a660eddc7deb2d9ea7af"}
 		{"name":"ada","uid":10,"role":"admin","device":"c97480dc779419b165ab8bf6aace25ab"}`)
 
-	// Bob has a room with a reply, an edit and a message that was taken back; a private one from his joining on; and an archived one.
+	// Bob has a room with a reply, an edit and a message that was taken back; a private one from his joining on; and an
+	// archived one.
 	sameObjects(t, bob.parley("history", "#ops", "--limit", "100", "--json"), textOf(t, dir, "bob-ops.json"))
 	sameObjects(t, bob.parley("history", "#secret", "--json"), textOf(t, dir, "bob-secret.json"))
-	sameObjects(t, bob.parley("history", "#old:25", "--json"), `{"body":"created the room"} {"from":"bob","body":"last words"} {"body":"archived the room"}`)
+	sameObjects(t, bob.parley("history", "#old:25", "--json"),
+		`{"body":"created the room"} {"from":"bob","body":"last words"} {"body":"archived the room"}`)
 
-	// Cleo has her read marks and her block, and finds the edited message. The search index may follow the log with a delay.
+	// Cleo has her read marks and her block, and finds the edited message. The search index may follow
+	// the log with a delay.
 	sameObjects(t, cleo.parley("unread", "--json"), textOf(t, dir, "cleo-unread.json"))
 	sameObjects(t, cleo.parley("block", "--json"), `{"name":"dan","state":"blocked"}`)
-	sameObjects(t, cleo.search("typo"), `{"conv":"#ops","seq":15,"body":"a *star*, an _underscore_ and a typo","edited":true} {"hits":1}`)
+	sameObjects(t, cleo.search("typo"),
+		`{"conv":"#ops","seq":15,"body":"a *star*, an _underscore_ and a typo","edited":true} {"hits":1}`)
 
 	// Dan is suspended. When he is let in again, his password works, and so does cleo's block.
 	dan := who("home-dan")
@@ -219,7 +231,8 @@ func peopleOf02(t *testing.T, s *servers, dir string, who func(home string) pers
 	sameObjects(t, cleo.try("send", "dan", "hello", "--json").Stdout, `{"code":"E_BLOCKED"}`)
 
 	// The invite admits one person.
-	join := []string{"join", strings.TrimSpace(textOf(t, dir, "invite.txt")), "--password-file", password, "--json", "--name"}
+	join := []string{"join", strings.TrimSpace(textOf(t, dir, "invite.txt")), "--password-file",
+		password, "--json", "--name"}
 	sameObjects(t, who("home-eve").parley(append(join, "eve")...), `{"name":"eve","state":"signed up"}`)
 	sameObjects(t, who("home-fay").ends(77, append(join, "fay")...).Stdout, `{"code":"E_NO_SUCH_INVITE"}`)
 

@@ -121,7 +121,8 @@ func TestReleasedDeviceAfterExpiry(t *testing.T) {
 	})
 }
 
-// A released device fetches by number what a catch-up names. It goes on, and repeats nothing, whether all of that is erased or a part.
+// A released device fetches by number what a catch-up names. It goes on, and repeats nothing, whether all of that is
+// erased or a part.
 func TestReleasedDeviceCatchesUpAfterExpiry(t *testing.T) {
 	tier.Nightly(t, "promises")
 	for name, more := range map[string]bool{"all": false, "a part": true} {
@@ -212,7 +213,8 @@ func TestReleasedDeviceAfterModeration(t *testing.T) {
 	})
 }
 
-// Everybody in a release's data reads the same before level Teams is in force and after its sweep and purge, with the released client.
+// Everybody in a release's data reads the same before level Teams is in force and after its sweep and purge, with the
+// released client.
 func TestUpgradeErasesNothingReadable(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
@@ -231,7 +233,8 @@ func TestUpgradeErasesNothingReadable(t *testing.T) {
 		readAll := func() (all string) {
 			for _, home := range []string{"home-ada", "home-bob", "home-cleo"} {
 				for _, with := range conversations {
-					all += person{t: t, version: old, home: filepath.Join(dir, home), servers: s.Addresses}.try("history", with, "--limit", "0").Stdout
+					all += person{t: t, version: old, home: filepath.Join(dir, home),
+						servers: s.Addresses}.try("history", with, "--limit", "0").Stdout
 				}
 			}
 			return all

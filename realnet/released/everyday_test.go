@@ -8,8 +8,8 @@ import (
 	"parley/internal/tier"
 )
 
-// To a released client, a scheduled message and one's own reminder are ordinary messages. It counts a mention through a user
-// group, and shows a custom emoji by its name.
+// To a released client, a scheduled message and one's own reminder are ordinary messages. It counts a mention through a
+// user group, and shows a custom emoji by its name.
 func TestReleasedClientsReadWhatIsScheduled(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")

@@ -13,7 +13,8 @@ import (
 	"parley/internal/tier"
 )
 
-// Every command and flag that the help of a release shows is still there, and each flag has its short form and its default.
+// Every command and flag that the help of a release shows is still there, and each flag has its short
+// form and its default.
 func TestReleasedCommandsAndFlags(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
@@ -48,7 +49,8 @@ func TestReleasedCommandsAndFlags(t *testing.T) {
 			compare(name)
 		}
 		if commands != r.commandCount || flags != r.flagCount {
-			t.Errorf("%d commands with %d flags were compared, want %d with %d", commands, flags, r.commandCount, r.flagCount)
+			t.Errorf("%d commands with %d flags were compared, want %d with %d",
+				commands, flags, r.commandCount, r.flagCount)
 		}
 	})
 }
@@ -142,7 +144,9 @@ func TestPlantedChangesOfHelp(t *testing.T) {
 		{"10s", "5s", `--timeout has the default "5s", want "10s"`},
 		{"256", "512", `-size has the default "512", want "256"`},
 	} {
-		if got := strings.Join(parseHelp(strings.Replace(text, c.from, c.to, 1)).lacks(parseHelp(text)), "; "); got != c.want {
+		if got := strings.Join(
+			parseHelp(strings.Replace(text, c.from, c.to, 1)).lacks(parseHelp(text)), "; ",
+		); got != c.want {
 			t.Errorf("%q for %q: found %q, want %q", c.to, c.from, got, c.want)
 		}
 	}

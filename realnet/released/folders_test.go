@@ -49,7 +49,8 @@ func TestReleasedFilesOnAnotherDisk(t *testing.T) {
 		s.Stop(0, syscall.SIGKILL)
 
 		check(t, errors.Join(os.Rename(disk, disk+"-away"), os.Mkdir(disk, 0o700)))
-		contains(t, proctest.Run(t, today.command(t, "parleyd", "verify", "--data", s.Dirs[0])).Stderr, "is not mounted")
+		contains(t, proctest.Run(t, today.command(t, "parleyd", "verify", "--data", s.Dirs[0])).Stderr,
+			"is not mounted")
 		check(t, errors.Join(os.Remove(disk), os.Rename(disk+"-away", disk)))
 		s.serve(today)
 		ada.parley("send", "#general", "--file", plan)

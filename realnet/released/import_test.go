@@ -16,8 +16,9 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A server of 0.2, and today's before the upgrade, refuse webhooks and imports in plain words. After it, a device of 0.2 shows what a
-// webhook posts, and reads imported conversations with their authors and dates. The data pass verify --deep, during the import and after it.
+// A server of 0.2, and today's before the upgrade, refuse webhooks and imports in plain words. After it, a device of
+// 0.2 shows what a webhook posts, and reads imported conversations with their authors and dates. The data pass verify
+// --deep, during the import and after it.
 func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	tier.Nightly(t, "promises")
 	t.Parallel()
@@ -29,7 +30,8 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	s.startAll(old)
 	s.leader(old)
 	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.Addresses}
-	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
+	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1},
+		Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +65,8 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 		_, batch := im.Messages(ctx, []chat.ImportMessage{{Conversation: 1, Seq: 1}})
 		_, upload := im.Upload(ctx, 1, "a", 1, strings.NewReader("a"))
 		for i, err := range []error{create, list, begin, batch, upload} {
-			if err == nil || !strings.Contains(err.Error(), words) || (i < 2 && !errors.As(err, new(*realnet.NotAppliedError))) {
+			if err == nil || !strings.Contains(err.Error(), words) ||
+				(i < 2 && !errors.As(err, new(*realnet.NotAppliedError))) {
 				t.Errorf("call %d: %v, want %q", i, err, words)
 			}
 		}
@@ -80,7 +83,8 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	token, made, err := bob.CreateHook(ctx, ops, "alerts")
 	must(made, err)
 	realnettest.Until(t, "the post", func() bool {
-		answer, err := http.Post("http://"+page+"/hooks/"+token, "application/json", strings.NewReader(`{"text":"disk full"}`))
+		answer, err := http.Post("http://"+page+"/hooks/"+token, "application/json",
+			strings.NewReader(`{"text":"disk full"}`))
 		if err != nil {
 			return false
 		}
@@ -103,7 +107,8 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	const date = 1551441600000 // 1 March 2019
 	_, err = im.Messages(ctx, []chat.ImportMessage{
 		{Conversation: room, Seq: 1, Author: gone, Date: date, Body: "the root", Edited: true, OpensThread: true},
-		{Conversation: room, Seq: 2, Author: cy, Date: date, Body: "a reply", Root: 1, Placement: chat.InThread, EndsThread: true},
+		{Conversation: room, Seq: 2, Author: cy, Date: date, Body: "a reply", Root: 1, Placement: chat.InThread,
+			EndsThread: true},
 		{Conversation: room, Seq: 3, Author: cy, Date: date},
 		{Conversation: direct, Seq: 1, Author: cy, Date: date, Body: "long ago"},
 	})
@@ -111,7 +116,9 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	verify := func() {
 		t.Helper()
 		s.Stop(0, syscall.SIGTERM)
-		if out := today.operate(t, "verify", "--deep", "--data", s.Dirs[0]); !strings.Contains(out, "an empty cluster") {
+		if out := today.operate(
+			t, "verify", "--deep", "--data", s.Dirs[0],
+		); !strings.Contains(out, "an empty cluster") {
 			t.Errorf("the log was not replayed:\n%s", out)
 		}
 		s.start(0, today)

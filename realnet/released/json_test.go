@@ -22,7 +22,8 @@ func objectsOf(t testing.TB, text string) (list []map[string]any) {
 	return list
 }
 
-// sameObjects demands as many JSON objects as want has. Each has the fields of its counterpart with their values, and may have more.
+// sameObjects demands as many JSON objects as want has. Each has the fields of its counterpart with their values, and
+// may have more.
 func sameObjects(t testing.TB, got, want string) {
 	t.Helper()
 	objects := objectsOf(t, got)
@@ -37,8 +38,8 @@ func sameObjects(t testing.TB, got, want string) {
 	}
 }
 
-// differences says what a JSON value lacks of an earlier one, at any depth. Objects may have gained fields. Fields whose names
-// are in varying must only keep their type.
+// differences says what a JSON value lacks of an earlier one, at any depth. Objects may have gained fields. Fields
+// whose names are in varying must only keep their type.
 func differences(path string, got, want any, varying ...string) (list []string) {
 	if fmt.Sprintf("%T", got) != fmt.Sprintf("%T", want) {
 		return []string{fmt.Sprintf("%s is %#v, want %#v", path, got, want)}

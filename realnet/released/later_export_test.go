@@ -11,10 +11,13 @@ import (
 	"parley/realnet"
 )
 
-// slackFolder writes an export of ada and bob, with the records of #ops and of their direct conversation. files are the paths of uploads.
+// slackFolder writes an export of ada and bob, with the records of #ops and of their direct conversation. files are the
+// paths of uploads.
 func slackFolder(t *testing.T, ops, direct string, files ...string) string {
 	folder := fstest.MapFS{
-		"users.json":          {Data: []byte(`[{"id":"U1","team_id":"T1","name":"ada"},{"id":"U2","team_id":"T1","name":"bob"}]`)},
+		"users.json": {Data: []byte(
+			`[{"id":"U1","team_id":"T1","name":"ada"},{"id":"U2","team_id":"T1","name":"bob"}]`,
+		)},
 		"channels.json":       {Data: []byte(`[{"id":"C1","name":"ops","members":["U1","U2"]}]`)},
 		"dms.json":            {Data: []byte(`[{"id":"D1","members":["U1","U2"]}]`)},
 		"ops/2023-11-14.json": {Data: []byte("[" + ops + "]")},
@@ -28,8 +31,9 @@ func slackFolder(t *testing.T, ops, direct string, files ...string) string {
 	return dir
 }
 
-// A release imports an export, and ada writes and takes back. After the upgrade, a later export continues the same conversations, once.
-// Her released device reads them. A release that knows later exports is killed just after it has begun with one.
+// A release imports an export, and ada writes and takes back. After the upgrade, a later export continues the same
+// conversations, once. Her released device reads them. A release that knows later exports is killed just after it has
+// begun with one.
 func TestLaterExportContinuesAReleasedImport(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Teams, continueImport)
@@ -39,7 +43,8 @@ func continueImport(t *testing.T, r release) {
 	const same = `{"ts":"1700000002.000100","user":"U1","text":"regret"},
 		{"ts":"1700000003.000100","user":"U2","text":"see","files":[{"id":"F1","name":"plan.txt"}]},
 		{"ts":"1700000004.000100","user":"U2","text":"first reply","thread_ts":"1700000001.000100"},`
-	trial := slackFolder(t, same+`{"ts":"1700000001.000100","user":"U2","text":"rot"}`, `{"ts":"1700000001.000100","user":"U2","text":"hello"}`)
+	trial := slackFolder(t, same+`{"ts":"1700000001.000100","user":"U2","text":"rot"}`,
+		`{"ts":"1700000001.000100","user":"U2","text":"hello"}`)
 	later := slackFolder(t, same+`
 		{"ts":"1700000001.000100","user":"U2","text":"root","edited":{"ts":"1700000005.0"},"reactions":[{"name":"tada","users":["U1"]}]},
 		{"ts":"1700000006.000100","user":"U2","text":"second reply","thread_ts":"1700000001.000100"},
@@ -51,7 +56,8 @@ func continueImport(t *testing.T, r release) {
 	s := found(t, old, 1, "init", "--auth", "open").serve(old)
 	imports := func(version binaries, want string, args ...string) {
 		t.Helper()
-		sameObjects(t, version.operate(t, append([]string{"import", "slack", "--json", "--data", s.Dirs[0]}, args...)...), want)
+		sameObjects(t,
+			version.operate(t, append([]string{"import", "slack", "--json", "--data", s.Dirs[0]}, args...)...), want)
 	}
 	ada := s.person(old, "ada")
 	ada.parley("signup", "ada")
@@ -86,5 +92,6 @@ func continueImport(t *testing.T, r release) {
 		{"seq":6,"body":"second reply","thread":1}
 		{"seq":7,"body":"news for @ada"}`)
 	s.Stop(0, syscall.SIGTERM)
-	contains(t, today.operate(t, "verify", "--deep", "--data", s.Dirs[0]), "an empty cluster") // from which it has replayed the log
+	// from which it has replayed the log
+	contains(t, today.operate(t, "verify", "--deep", "--data", s.Dirs[0]), "an empty cluster")
 }

@@ -11,8 +11,9 @@ import (
 	"parley/internal/tier"
 )
 
-// A feature level that a release knows gains no command, field, setting or event, and loses none. The release's servers would
-// claim to know it, and then apply the log by other rules. Tables have no level, so TestReleasedFormatIsClosed looks at those.
+// A feature level that a release knows gains no command, field, setting or event, and loses none. The release's servers
+// would claim to know it, and then apply the log by other rules. Tables have no level, so TestReleasedFormatIsClosed
+// looks at those.
 //
 // A new release begins with an empty levels.txt, and this test prints its lines.
 func TestReleasedLevelsAreClosed(t *testing.T) {
@@ -21,7 +22,8 @@ func TestReleasedLevelsAreClosed(t *testing.T) {
 		was := linesOf(t, "testdata", r.Commit, "levels.txt")
 		is := describeLevels(r.Level)
 		if added := without(is, was); len(added) > 0 {
-			t.Errorf("level %d is closed. Give these a higher one, as core/chat/level.go says:\n%s", r.Level, strings.Join(added, "\n"))
+			t.Errorf("level %d is closed. Give these a higher one, as core/chat/level.go says:\n%s",
+				r.Level, strings.Join(added, "\n"))
 		}
 		if lost := without(was, is); len(lost) > 0 {
 			t.Errorf("level %d is closed, but these have changed or are gone:\n%s", r.Level, strings.Join(lost, "\n"))
@@ -40,7 +42,8 @@ func describeLevels(highest uint8) (lines []string) {
 		v := reflect.New(reflect.TypeOf(c)).Elem()
 		note(chat.LevelOf(c), "command %s %d", v.Type().Name(), chat.InfoOf(c).Kind)
 		setEachField(v, v.Type().Name(), func(name string, field reflect.Value) {
-			isForReaders := strings.HasSuffix(name, ".Message.Mention") || strings.HasSuffix(name, ".Message.MentionedAs")
+			isForReaders := strings.HasSuffix(name, ".Message.Mention") ||
+				strings.HasSuffix(name, ".Message.MentionedAs")
 			if level := chat.LevelOf(v.Interface().(chat.Command)); !isForReaders || reachesLog(v, field) {
 				note(level, "field %s", name)
 			}
@@ -99,7 +102,8 @@ func setEachField(v reflect.Value, name string, visit func(name string, field re
 	visit(name, v)
 }
 
-// Each field of a release's wire protocol keeps its name, number and type. Package wire holds its golden file to the .proto.
+// Each field of a release's wire protocol keeps its name, number and type. Package wire holds its golden
+// file to the .proto.
 func TestReleasedWireFields(t *testing.T) {
 	tier.Slow(t)
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {

@@ -17,8 +17,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A release has seen its clock go back, and remembers which backup is dated ahead. Once that date has passed, nothing else
-// tells today's server that the later backup with the earlier date is no sign of a rollback.
+// A release has seen its clock go back, and remembers which backup is dated ahead. Once that date has passed, nothing
+// else tells today's server that the later backup with the earlier date is no sign of a rollback.
 func TestReleasedBackupDatedAhead(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
@@ -65,8 +65,8 @@ func TestReleasedBackupDatedAhead(t *testing.T) {
 	})
 }
 
-// redateBackup replaces a scheduled backup without files by the one that a clock at date would have made, and returns its name.
-// A test cannot set the clock of a released program. Package backup describes the layout.
+// redateBackup replaces a scheduled backup without files by the one that a clock at date would have made, and returns
+// its name. A test cannot set the clock of a released program. Package backup describes the layout.
 func redateBackup(t *testing.T, folder, name string, date time.Time) string {
 	const (
 		lengthAt = 9

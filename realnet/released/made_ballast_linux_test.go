@@ -17,8 +17,9 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A release has given up a part of its ballast, to erase on a full disk. Today's server keeps that room for erasing, and makes
-// the ballast whole when the disk has space again. The release's input log, which records the released part, replays.
+// A release has given up a part of its ballast, to erase on a full disk. Today's server keeps that room for erasing,
+// and makes the ballast whole when the disk has space again. The release's input log, which records the released part,
+// replays.
 func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 	tier.Nightly(t, "disks")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
@@ -57,7 +58,8 @@ func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 		s.Stop(0, syscall.SIGTERM)
 		left := ballast()
 		if released := replayReleasedBallast(t, awaitFile(t, logs, "*.diary")); left == 0 || released != whole-left {
-			t.Fatalf("%d of %d bytes of ballast are left, and the input log says that %d are released", left, whole, released)
+			t.Fatalf("%d of %d bytes of ballast are left, and the input log says that %d are released",
+				left, whole, released)
 		}
 
 		check(t, os.Remove(filler))
@@ -93,7 +95,8 @@ func fillDiskUpTo(t *testing.T, disk string, free int64) string {
 	return file.Name()
 }
 
-// replayReleasedBallast replays an input log to its end, and returns the most bytes of ballast that it records as released.
+// replayReleasedBallast replays an input log to its end, and returns the most bytes of ballast that it
+// records as released.
 func replayReleasedBallast(t *testing.T, path string) (released int64) {
 	player, err := diary.Play(strings.NewReader(textOf(t, path)))
 	check(t, err)

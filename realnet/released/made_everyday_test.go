@@ -80,7 +80,8 @@ func TestReleasedLateItemsWithoutNotice(t *testing.T) {
 		history := []string{"history", "bob", "--limit", "100", "--json"}
 		ada.awaitText("item 0", history...)
 		s.Stop(0, syscall.SIGTERM)
-		contains(t, s.rowCounts(old), fmt.Sprintf(" scheduled %d,", items)) // the notice deletes the items that were sent
+		// the notice deletes the items that were sent
+		contains(t, s.rowCounts(old), fmt.Sprintf(" scheduled %d,", items))
 
 		s.serve(today)
 		sameObjects(t, ada.awaitText(fmt.Sprint("item ", items-1), history...), want)

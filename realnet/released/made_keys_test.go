@@ -23,10 +23,11 @@ import (
 	"parley/realnet/wire"
 )
 
-// The tests of the files made_*_test.go have a release's programs make what its archive lacks. Here that is keys and tokens.
+// The tests of the files made_*_test.go have a release's programs make what its archive lacks. Here that
+// is keys and tokens.
 
-// A bot posts without keys at a released server, and repeats its posts at today's, within its repeat window. Today's server
-// must derive the keys that the release has stored, both before and after the feature level rises.
+// A bot posts without keys at a released server, and repeats its posts at today's, within its repeat window. Today's
+// server must derive the keys that the release has stored, both before and after the feature level rises.
 func TestReleasedKeysInARepeatWindow(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
@@ -44,8 +45,10 @@ func TestReleasedKeysInARepeatWindow(t *testing.T) {
 
 		postAll := func() []any {
 			root := bot.succeeds("chat.postMessage", `{"channel":"ops","text":"the build runs"}`)["ts"]
-			reply := bot.succeeds("chat.postMessage", `{"channel":"ops","thread_ts":%q,"text":"it took a minute"}`, root)["ts"]
-			alert := bot.succeeds("chat.postMessage", `{"channel":"ops","text":"alert","attachments":[{"text":"disk"}]}`)["ts"]
+			reply := bot.succeeds("chat.postMessage", `{"channel":"ops","thread_ts":%q,"text":"it took a minute"}`,
+				root)["ts"]
+			alert := bot.succeeds("chat.postMessage",
+				`{"channel":"ops","text":"alert","attachments":[{"text":"disk"}]}`)["ts"]
 			bot.request(200, "POST", bot.page+"/hooks/"+token, `{"channel":"#ops","text":"by webhook"}`)
 			return []any{root, reply, alert}
 		}
@@ -72,8 +75,9 @@ func TestReleasedKeysInARepeatWindow(t *testing.T) {
 	})
 }
 
-// A refresh token from below level 9 stays in provider_link until its next use, also after a release has raised the level.
-// Today's server renews it, moves it to provider_token, and goes on asking the provider whether its person may stay.
+// A refresh token from below level 9 stays in provider_link until its next use, also after a release has raised the
+// level. Today's server renews it, moves it to provider_token, and goes on asking the provider whether its person may
+// stay.
 func TestReleasedRefreshTokensFromBelowLevel9(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
@@ -82,8 +86,10 @@ func TestReleasedRefreshTokensFromBelowLevel9(t *testing.T) {
 		earlier := named("0.4").commands(t) // it founds a cluster at level 8
 		provider := startTokenRecorder(t)
 		s := found(t, earlier, 1, "init").serve(earlier)
-		earlier.operate(t, "sso", "set", "--data", s.Dirs[0], "--issuer", provider.Issuer, "--client-id", oidctest.ClientID,
-			"--client-secret-file", newFile(t, "secret", oidctest.ClientSecret), "--url", "http://localhost", "--allow-everybody")
+		earlier.operate(t, "sso", "set", "--data", s.Dirs[0], "--issuer", provider.Issuer,
+			"--client-id", oidctest.ClientID,
+			"--client-secret-file", newFile(t, "secret", oidctest.ClientSecret), "--url", "http://localhost",
+			"--allow-everybody")
 		sam := provider.signIn(t, s, "sam")
 		s.Stop(0, syscall.SIGTERM)
 		s.serve(old)
@@ -107,7 +113,9 @@ func TestReleasedRefreshTokensFromBelowLevel9(t *testing.T) {
 		today.operate(t, "upgrade", "--data", s.Dirs[0])
 		today.operate(t, "sso", "set", "--refresh-every", "2s", "--data", s.Dirs[0])
 		for _, what := range []string{"the stored tokens", "their replacements"} {
-			realnettest.Until(t, "the renewal of "+what, func() bool { return len(without(stored, provider.unspent())) == 2 })
+			realnettest.Until(t, "the renewal of "+what, func() bool {
+				return len(without(stored, provider.unspent())) == 2
+			})
 			stored = provider.unspent()
 		}
 		contains(t, rowsIn(today), " provider_token 2")

@@ -17,8 +17,8 @@ import (
 	"parley/sim/plan"
 )
 
-// shrinkCrowd prints a plan with moves. Only shrinking lists them, and it needs a failure, which a release's parleysim does not
-// find. So this program adds a check that fails at the third message of a conversation.
+// shrinkCrowd prints a plan with moves. Only shrinking lists them, and it needs a failure, which a release's parleysim
+// does not find. So this program adds a check that fails at the third message of a conversation.
 const shrinkCrowd = `package main
 
 import (
@@ -48,8 +48,9 @@ func main() {
 }
 `
 
-// Today's parleysim runs a plan that a release has shrunk, and saves it with the same moves. Its crowd makes moves of the list,
-// and leaves out others. A plan does not fix what servers do, so the two versions need not commit the same entries.
+// Today's parleysim runs a plan that a release has shrunk, and saves it with the same moves. Its crowd makes moves of
+// the list, and leaves out others. A plan does not fix what servers do, so the two versions need not commit the same
+// entries.
 func TestReleasedPlanWithMoves(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {

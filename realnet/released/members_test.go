@@ -12,7 +12,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A released cluster is upgraded while somebody writes with the released client. n3 dies before its turn, and is replaced.
+// A released cluster is upgraded while somebody writes with the released client. n3 dies before its turn,
+// and is replaced.
 func TestReplaceAfterUpgrade(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
@@ -39,13 +40,17 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 		for i := range 2 {
 			s.Stop(i, syscall.SIGTERM)
 			s.start(i, today)
-			realnettest.Until(t, "the new version", func() bool { return strings.Count(s.Log(i), "server started") == 2 })
+			realnettest.Until(t, "the new version", func() bool {
+				return strings.Count(s.Log(i), "server started") == 2
+			})
 			adas.more(20)
 		}
 		if r.Level < chat.Members {
 			parleyd("n3 runs an older version", "invite", "server", "--data", s.Dirs[0])
 		}
-		realnettest.Until(t, "bob to count as absent", func() bool { return strings.Contains(s.Log(0)+s.Log(1), "lease ended") })
+		realnettest.Until(t, "bob to count as absent", func() bool {
+			return strings.Contains(s.Log(0)+s.Log(1), "lease ended")
+		})
 		s.Stop(2, syscall.SIGKILL)
 		token := parleyd("parleyd://", "invite", "server", "--instead-of", "n3", "--data", s.Dirs[0])
 		s.Dirs[2] = filepath.Join(filepath.Dir(s.Dirs[2]), "n4")

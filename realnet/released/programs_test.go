@@ -15,7 +15,8 @@ import (
 
 // program is one in testdata/COMMIT/programs. Beside these each release has one called server, which runs meanwhile.
 //
-// In args, $NEW is an empty directory, $DATA has what the release stored, and $SERVER and $ADDRESS are the server's directory and address.
+// In args, $NEW is an empty directory, $DATA has what the release stored, and $SERVER and $ADDRESS are the server's
+// directory and address.
 type program struct{ name, args, want string }
 
 var programsOf01 = []program{
@@ -56,8 +57,12 @@ func TestReleasedPrograms(t *testing.T) {
 		r.promised(t, programsWork)
 		t.Run("built today", func(t *testing.T) { r.runPrograms(t, r.builtToday, r.builtToday) })
 		t.Run("built from the release", func(t *testing.T) { r.runPrograms(t, r.builtThen, r.builtThen) })
-		t.Run("built from the release, with today's server", func(t *testing.T) { r.runPrograms(t, r.builtThen, r.builtToday) })
-		t.Run("built today, with the release's server", func(t *testing.T) { r.runPrograms(t, r.builtToday, r.builtThen) })
+		t.Run("built from the release, with today's server", func(t *testing.T) {
+			r.runPrograms(t, r.builtThen, r.builtToday)
+		})
+		t.Run("built today, with the release's server", func(t *testing.T) {
+			r.runPrograms(t, r.builtToday, r.builtThen)
+		})
 	})
 }
 
@@ -75,7 +80,8 @@ func (r release) builtToday(t *testing.T, name string) string {
 
 // runPrograms takes the server from serverBuilt, and the others from built.
 func (r release) runPrograms(t *testing.T, built, serverBuilt func(*testing.T, string) string) {
-	values := map[string]string{"DATA": r.unpack(t), "SERVER": filepath.Join(t.TempDir(), "n1"), "ADDRESS": realnettest.FreeAddresses(t, 1)[0]}
+	values := map[string]string{"DATA": r.unpack(t), "SERVER": filepath.Join(t.TempDir(), "n1"),
+		"ADDRESS": realnettest.FreeAddresses(t, 1)[0]}
 	server := exec.Command(serverBuilt(t, "server"), values["SERVER"], values["ADDRESS"])
 	in, err := server.StdinPipe()
 	check(t, err)

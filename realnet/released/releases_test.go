@@ -39,31 +39,40 @@ func named(name string) (r release) {
 		r = release{port: 26100, servers: []int{1, 2, 3}, accounts: 4, backupRows: []string{"account 5", "message 49"},
 			people: peopleOf01, commandCount: 61, flagCount: 515, programs: programsOf01}
 	case "0.2":
-		r = release{port: 26110, servers: []int{1, 2, 4}, accounts: 4, backupRows: []string{"account 4", "message 29", "room 4", "edit 2"},
-			logs: []inputLog{{3363, 4}}, people: peopleOf02, commandCount: 107, flagCount: 1051, programs: programsOf02}
+		r = release{port: 26110, servers: []int{1, 2, 4}, accounts: 4,
+			backupRows: []string{"account 4", "message 29", "room 4", "edit 2"},
+			logs:       []inputLog{{3363, 4}}, people: peopleOf02, commandCount: 107, flagCount: 1051,
+			programs: programsOf02}
 	case "0.3":
-		r = release{port: 26120, servers: []int{1, 2, 4}, accounts: 7, backupRows: []string{"account 11", "message 43", "room 9", "file 5", "program 3"},
-			logs: []inputLog{{12102, 7}}, people: peopleOf03, commandCount: 195, flagCount: 1972, programs: programsOf03,
+		r = release{port: 26120, servers: []int{1, 2, 4}, accounts: 7,
+			backupRows: []string{"account 11", "message 43", "room 9", "file 5", "program 3"},
+			logs:       []inputLog{{12102, 7}}, people: peopleOf03, commandCount: 195, flagCount: 1972,
+			programs:       programsOf03,
 			scheduledFiles: 5, exported: `{"read":43,"imported":43,"files":{"imported":4}}`}
 	case "0.4":
 		r = release{port: 26140, servers: []int{1, 2, 4}, accounts: 76,
-			backupRows: []string{"account 81", "message 59", "room 14", "file 6", "program 5", "choice 3", "room_option 2",
+			backupRows: []string{"account 81", "message 59", "room 14", "file 6", "program 5",
+				"choice 3", "room_option 2",
 				"import_note 3", "shared_mention 1", "provider_link 1", "second_factor 2", "passkey 1"},
 			logs:   []inputLog{{4599, 10}, {4575, 76}},
 			people: peopleOf04, commandCount: 217, flagCount: 2248, programs: programsOf04,
 			scheduledFiles: 6, exported: `{"read":59,"imported":59,"files":{"imported":5}}`}
 	case "0.5":
 		r = release{port: 26160, servers: []int{1, 2, 4}, accounts: 80,
-			backupRows: []string{"account 85", "message 76", "room 19", "file 8", "program 6", "choice 3", "room_option 2",
-				"import_note 7", "shared_mention 1", "provider_link 3", "second_factor 2", "passkey 1", "refused_address 1",
+			backupRows: []string{"account 85", "message 76", "room 19", "file 8", "program 6",
+				"choice 3", "room_option 2",
+				"import_note 7", "shared_mention 1", "provider_link 3", "second_factor 2", "passkey 1",
+				"refused_address 1",
 				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3"},
 			logs:   []inputLog{{6711, 10}, {12506, 80}},
 			people: peopleOf05, commandCount: 225, flagCount: 2335, programs: programsOf05,
 			scheduledFiles: 8, exported: `{"read":76,"imported":76,"files":{"imported":6}}`}
 	case "0.6":
 		r = release{port: 26180, servers: []int{1, 2, 4}, accounts: 87,
-			backupRows: []string{"account 92", "message 92", "room 21", "file 12", "program 8", "choice 6", "room_option 2",
-				"import_note 7", "shared_mention 1", "provider_link 5", "second_factor 2", "passkey 1", "refused_address 1",
+			backupRows: []string{"account 92", "message 92", "room 21", "file 12", "program 8",
+				"choice 6", "room_option 2",
+				"import_note 7", "shared_mention 1", "provider_link 5", "second_factor 2", "passkey 1",
+				"refused_address 1",
 				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3",
 				"bot_option 3", "bot_delivery 1", "provider_standing 5", "scheduled 8", "user_group 1", "mentioned 5"},
 			logs:   []inputLog{{5892, 10}, {22896, 87}},
@@ -114,7 +123,9 @@ func TestEachReleaseIsListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dir := range dirs {
-		if !slices.ContainsFunc(proctest.Releases(chat.FirstLevel), func(r proctest.Release) bool { return r.Commit == dir.Name() }) {
+		if !slices.ContainsFunc(proctest.Releases(chat.FirstLevel), func(r proctest.Release) bool {
+			return r.Commit == dir.Name()
+		}) {
 			t.Errorf("testdata/%s is not among the releases: add it to internal/proctest/releases.txt", dir.Name())
 		}
 	}

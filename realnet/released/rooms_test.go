@@ -26,7 +26,8 @@ func TestRoomsAndReleasedPrograms(t *testing.T) {
 	s.leader(old)
 	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.Addresses}
 	ada.parley("signup", "ada")
-	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
+	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1},
+		Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +42,8 @@ func TestRoomsAndReleasedPrograms(t *testing.T) {
 	}
 	tooOld := func(_ replica.Reply, err error) {
 		t.Helper()
-		if !errors.As(err, new(*realnet.NotAppliedError)) || !strings.Contains(err.Error(), "n1 runs an older version") {
+		if !errors.As(err, new(*realnet.NotAppliedError)) ||
+			!strings.Contains(err.Error(), "n1 runs an older version") {
 			t.Fatalf("rooms on a released server: %v", err)
 		}
 	}
@@ -57,7 +59,8 @@ func TestRoomsAndReleasedPrograms(t *testing.T) {
 	must(create, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"}, chat.Send{To: "#ops", Body: "hello"},
 		chat.Unsend{In: chat.Where{Name: "ada"}, Seq: 1}, chat.Send{To: "ada", Body: "after"})
 	got := ada.parley("read")
-	for _, want := range []string{"[taken back]", "#ops", "you are a member now", "bob: hello [upgrade parley", "bob took back a message", "after"} {
+	for _, want := range []string{"[taken back]", "#ops", "you are a member now", "bob: hello [upgrade parley",
+		"bob took back a message", "after"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the released device does not show %q:\n%s", want, got)
 		}

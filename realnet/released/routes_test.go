@@ -18,8 +18,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Today's server answers each HTTP route of a release as that did: with the same status and content type, and with JSON that has
-// at least the same fields. So does the WebSocket. Each metric keeps its name, its type and its labels.
+// Today's server answers each HTTP route of a release as that did: with the same status and content type, and with JSON
+// that has at least the same fields. So does the WebSocket. Each metric keeps its name, its type and its labels.
 func TestReleasedRoutes(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
@@ -70,7 +70,8 @@ func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 	for _, path := range []string{"/", "/join", "/icon.svg", "/api/session"} {
 		v.request(200, "GET", page+path, "")
 	}
-	if text := v.request(200, "GET", page+"/api/servers", ""); !strings.HasPrefix(text, "parley://"+s.Addresses[0]+"/#") {
+	if text := v.request(200, "GET", page+"/api/servers", ""); !strings.HasPrefix(text,
+		"parley://"+s.Addresses[0]+"/#") {
 		t.Errorf("/api/servers says %s", text)
 	}
 	v.request(404, "GET", page+"/nothing", "")
@@ -99,7 +100,8 @@ func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 	}
 	if r.Level >= chat.Continuity {
 		v.request(200, "POST", page+"/api/signout", "")
-		v.request(200, "POST", page+"/api/filters", `{"words":"plan -draft has:file is:thread during:2020","forgiving":true}`)
+		v.request(200, "POST", page+"/api/filters",
+			`{"words":"plan -draft has:file is:thread during:2020","forgiving":true}`)
 		version.operate(t, "bot", "create", "echo", "--data", s.Dirs[0])
 		steps = slices.Concat(steps, continuityFrames)
 	}
@@ -134,7 +136,8 @@ func (v *visitor) teamsRoutes(page, hook, device, picture string) {
 
 	v.request(204, "POST", page+"/api/files/check?key=1&size=1", "")
 	v.request(413, "POST", page+"/api/files/check?key=1&size=100000000000", "")
-	file := fmt.Sprint(page, "/api/files/", objectsOf(v.t, v.request(200, "POST", page+"/api/files?key=1&name=graph.png", picture))[0]["key"])
+	file := fmt.Sprint(page, "/api/files/",
+		objectsOf(v.t, v.request(200, "POST", page+"/api/files?key=1&name=graph.png", picture))[0]["key"])
 	if uploaded := v.answers[len(v.answers)-1].objects[1]; uploaded["id"] != nil { // a position in the log
 		uploaded["id"] = fmt.Sprintf("%T", uploaded["id"])
 	}
@@ -157,7 +160,8 @@ func (v *visitor) upkeepRoutes() {
 	}
 	v.request(200, "POST", v.page+"/api/authenticator", `{"name":"ada"}`)
 	v.request(400, "POST", v.page+"/api/provider", `{}`)
-	v.request(403, "POST", v.page+"/api/provider", fmt.Sprintf(`{"state":%q,"challenge":%[1]q}`, strings.Repeat("A", 43)))
+	v.request(403, "POST", v.page+"/api/provider",
+		fmt.Sprintf(`{"state":%q,"challenge":%[1]q}`, strings.Repeat("A", 43)))
 	v.request(400, "POST", v.page+"/api/sso/logout", "")
 	v.request(400, "POST", v.page+"/api/challenge", "") // passkeys need a name
 	byName := newVisitor(v.t, strings.Replace(v.page, "127.0.0.1", "localhost", 1))
@@ -181,7 +185,8 @@ func (v *visitor) request(status int, method, url, body string) string {
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode != status {
-		v.t.Fatalf("%s %s: status %d, want %d: %v\n%s", method, request.URL.Path, response.StatusCode, status, err, text)
+		v.t.Fatalf("%s %s: status %d, want %d: %v\n%s",
+			method, request.URL.Path, response.StatusCode, status, err, text)
 	}
 	for _, c := range response.Cookies() {
 		v.header.Set("Cookie", c.Name+"="+c.Value)
@@ -202,7 +207,8 @@ var roomsFrames = []step{
 	{`{"calls":[{"id":1,"whoami":{}}]}`, "hello replies"},
 	{`{"attaches":[{"sub":1,"fromCursor":true,"rooms":true}]}`, "attached"},
 	{`{"calls":[{"id":2,"dseq":2,"through":1,"send":{"to":"#general","body":"ZnJpc3Q="}}]}`, "replies pushes"},
-	{`{"calls":[{"id":3,"dseq":3,"through":2,"edit":{"in":{"name":"#general"},"seq":1,"body":"Zmlyc3Q="}}]}`, "replies pushes"},
+	{`{"calls":[{"id":3,"dseq":3,"through":2,"edit":{"in":{"name":"#general"},"seq":1,"body":"Zmlyc3Q="}}]}`,
+		"replies pushes"},
 	{`{"calls":[{"id":4,"dseq":4,"through":3,"send":{"to":"nobody","body":"ZnJpc3Q="}}]}`, "replies"},
 	{`{"calls":[{"id":5,"history":{"with":"#general","limit":10}}]}`, "replies"},
 	{`{"calls":[{"id":6,"listConversations":{"limit":10}}]}`, "replies"},
@@ -211,7 +217,8 @@ var roomsFrames = []step{
 
 // teamsFrames follow roomsFrames.
 var teamsFrames = []step{
-	{`{"calls":[{"id":8,"dseq":5,"through":4,"send":{"to":"#general","body":"c2Vlbg==","replyTo":1,"placement":1}}]}`, "replies pushes"},
+	{`{"calls":[{"id":8,"dseq":5,"through":4,"send":{"to":"#general","body":"c2Vlbg==","replyTo":1,"placement":1}}]}`,
+		"replies pushes"},
 	{`{"calls":[{"id":9,"dseq":6,"through":5,"react":{"in":{"name":"#general"},"seq":1,"emoji":"🎉"}}]}`, "replies"},
 	{`{"calls":[{"id":10,"history":{"with":"#general","root":1,"limit":10}}]}`, "replies"},
 	{`{"calls":[{"id":11,"dseq":7,"through":6,"setNotifyLevel":{"in":{"name":"#general"},"level":1}}]}`, "replies"},
@@ -227,12 +234,14 @@ var upkeepFrames = []step{
 	{`{"calls":[{"id":17,"listChoices":{}}]}`, "replies"},
 	{`{"calls":[{"id":18,"dseq":11,"through":10,"prove":{},"password":"right"}]}`, "replies"},
 	{`{"calls":[{"id":19,"listFactors":{}}]}`, "replies"},
-	{`{"calls":[{"id":20,"dseq":12,"through":11,"setRoomOption":{"room":{"name":"#ops"},"option":2,"on":true}}]}`, "replies"},
+	{`{"calls":[{"id":20,"dseq":12,"through":11,"setRoomOption":{"room":{"name":"#ops"},"option":2,"on":true}}]}`,
+		"replies"},
 }
 
 // continuityFrames follow upkeepFrames.
 var continuityFrames = []step{
-	{`{"calls":[{"id":21,"dseq":13,"through":12,"markThread":{"in":{"name":"#general"},"root":1,"seq":1,"back":true}}]}`, "replies"},
+	{`{"calls":[{"id":21,"dseq":13,"through":12,"markThread":{"in":{"name":"#general"},"root":1,"seq":1,"back":true}}]}`,
+		"replies"},
 	{`{"calls":[{"id":22,"dseq":14,"through":13,"setBotOption":{"name":"echo","option":1,"value":60}}]}`, "replies"},
 	{`{"beats":{"everyMs":700}}`, "beat"},
 }

@@ -88,7 +88,8 @@ func TestReleasedBuckets(t *testing.T) {
 		s.Stop(0, syscall.SIGTERM)
 
 		s = newServers(t, []string{filepath.Join(t.TempDir(), "n1")}, realnettest.FreeAddresses(t, 1))
-		restore := today.command(t, "parleyd", "backup", "restore", backupURL, "--name", "n1", "--data", s.Dirs[0], "--peers", "n1="+s.Addresses[0])
+		restore := today.command(t, "parleyd", "backup", "restore", backupURL, "--name", "n1", "--data", s.Dirs[0],
+			"--peers", "n1="+s.Addresses[0])
 		restore.Env = []string{"AWS_SHARED_CREDENTIALS_FILE=" + credentials}
 		proctest.Output(t, restore)
 		check(t, os.Link(credentials, filepath.Join(s.Dirs[0], "bucket-credentials")))
@@ -98,8 +99,8 @@ func TestReleasedBuckets(t *testing.T) {
 	})
 }
 
-// A device that subscribed at a released server is notified by today's under the same key, also of a message that was still waiting.
-// The payload keeps its fields, because the release's service worker reads it.
+// A device that subscribed at a released server is notified by today's under the same key, also of a message that was
+// still waiting. The payload keeps its fields, because the release's service worker reads it.
 func TestReleasedPushSubscription(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
@@ -155,7 +156,8 @@ func (s *servers) killWithRowIn(table string) {
 
 // subscribe signs somebody up with a device that gets notifications. Names must differ in their first letter.
 func subscribe(t *testing.T, s *servers, service *pushtest.Service, name string) *pushtest.Device {
-	c, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{name[0]}, Secret: [32]byte{1},
+	c, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{name[0]},
+		Secret:  [32]byte{1},
 		Timeout: realnettest.Patience})
 	check(t, err)
 	defer c.Close()
@@ -190,6 +192,7 @@ func TestReleasedBotDirectory(t *testing.T) {
 		ada.parley("send", "echo", "two")
 		s.killAndUpgrade()
 		proctest.Output(t, exec.Command(r.builtToday(t, "echo"), dir, "", ""))
-		sameObjects(t, ada.parley("history", "echo", "--json"), `{"body":"one"} {"body":"you said one"} {"body":"two"} {"body":"you said two"}`)
+		sameObjects(t, ada.parley("history", "echo", "--json"),
+			`{"body":"one"} {"body":"you said one"} {"body":"two"} {"body":"you said two"}`)
 	})
 }

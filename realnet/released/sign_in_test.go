@@ -17,7 +17,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// wrongPassword is what a client says of one. If the hash took so long that it asked again, it cannot know what became of its first attempt.
+// wrongPassword is what a client says of one. If the hash took so long that it asked again, it cannot know what became
+// of its first attempt.
 const wrongPassword = "wrong password|may or may not have been applied"
 
 // A released client stays signed in when its account begins to demand more. Its password is then refused, and it
@@ -69,7 +70,8 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 		gives(chat.LinkProvider{}, chat.ByProvider, companyProof(t, s.Dirs[0], "ada"))
 		needsSinglePassword(wrongPassword)
 		if reply, err := page.Query(t.Context(), replica.ListDevices{}); err != nil || len(reply.Devices.Devices) != 4 {
-			t.Errorf("the devices are %+v, %v; want two from before, and one for each single-use password", reply.Devices, err)
+			t.Errorf("the devices are %+v, %v; want two from before, and one for each single-use password",
+				reply.Devices, err)
 		}
 	})
 }

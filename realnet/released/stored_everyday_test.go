@@ -32,7 +32,8 @@ func peopleOf06(t *testing.T, s *servers, dir string, who func(home string) pers
 		t.Errorf("the withdrawn message was delivered:\n%s", history)
 	}
 
-	relay.succeeds("chat.postMessage", `{"channel":"duty","text":"<!subteam^%s> wake up"}`, lineOf(t, dir, "id-of-oncall.txt"))
+	relay.succeeds("chat.postMessage", `{"channel":"duty","text":"<!subteam^%s> wake up"}`,
+		lineOf(t, dir, "id-of-oncall.txt"))
 	contains(t, wim.parley("mentions"), "@oncall wake up")
 	emoji := relay.succeeds("emoji.list", `{}`)["emoji"].(map[string]any)
 	if relay.request(200, "GET", emoji["shipit"].(string), "") != textOf(t, dir, "sent", "shipit.png") {
@@ -52,7 +53,9 @@ func storedSchedule(t *testing.T, dir string, tia, ugo person, relay *visitor) {
 	list := func(repeating bool) string {
 		lines := slices.Collect(strings.Lines(tia.parley("later", "--json")))
 		slices.Sort(lines) // by ID
-		return strings.Join(slices.DeleteFunc(lines, func(l string) bool { return strings.Contains(l, `"repeat":`) != repeating }), "")
+		return strings.Join(slices.DeleteFunc(lines, func(l string) bool {
+			return strings.Contains(l, `"repeat":`) != repeating
+		}), "")
 	}
 	tia.awaitText("was sent late", "history", "tia")
 	sameObjects(t, list(true), strings.ReplaceAll(textOf(t, dir, "expected", "repeating.json"), `"conv":null,`, ""))
@@ -61,7 +64,8 @@ func storedSchedule(t *testing.T, dir string, tia, ugo person, relay *visitor) {
 		sameObjects(t, list(false), waiting)
 		post := objectsOf(t, textOf(t, dir, "api-scheduled.json"))[0]
 		sameObjects(t, relay.call("chat.scheduledMessages.list", `{}`), fmt.Sprintf(
-			`{"scheduled_messages":[{"id":%q,"post_at":%d,"text":"renew the licence"}]}`, post["scheduled_message_id"], due.Unix()))
+			`{"scheduled_messages":[{"id":%q,"post_at":%d,"text":"renew the licence"}]}`,
+			post["scheduled_message_id"], due.Unix()))
 		for _, item := range objectsOf(t, waiting)[:2] { // the third item clears her status
 			tia.parley("later", "send", fmt.Sprint(item["id"]))
 		}
@@ -72,7 +76,8 @@ func storedSchedule(t *testing.T, dir string, tia, ugo person, relay *visitor) {
 	ugo.parley("room", "join", "later")
 	ugo.parley("later", "send", fmt.Sprint(objectsOf(t, textOf(t, dir, "expected", "later-of-ugo.json"))[0]["id"]))
 	for text, in := range map[string]string{
-		"due in the outage": "#later", "here is the agenda": "#later", "written before leaving": "#later", "book the room": "tia",
+		"due in the outage": "#later", "here is the agenda": "#later", "written before leaving": "#later",
+		"book the room": "tia",
 	} {
 		if history := tia.awaitText(text, "history", in, "--json"); strings.Count(history, text) != 1 {
 			t.Errorf("want %q once in\n%s", text, history)
@@ -93,7 +98,8 @@ func (p person) awaitText(text string, args ...string) (out string) {
 	return out
 }
 
-// storedEnvelopes checks that Socket Mode redelivers the open envelope, but neither the abandoned nor the acknowledged one.
+// storedEnvelopes checks that Socket Mode redelivers the open envelope, but neither the abandoned nor the
+// acknowledged one.
 func storedEnvelopes(t *testing.T, bot *visitor, sender person) {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
@@ -119,7 +125,8 @@ func TestReleasedHeldItems(t *testing.T) {
 		dir := r.unpack(t)
 		r.takePorts(t)
 		r.promised(t, dataOpens)
-		ugo := newServers(t, []string{filepath.Join(dir, "drill")}, []string{r.address(10)}).serve(today).person(today, "ugo")
+		ugo := newServers(t, []string{filepath.Join(dir, "drill")}, []string{r.address(10)}).serve(today).person(today,
+			"ugo")
 		ugo.parley("login", "ugo", "--password-file", filepath.Join(dir, "pw"))
 		ugo.awaitScheduler("wim")
 		sameObjects(t, ugo.parley("later", "--json"), strings.Repeat(`{"state":"held"}`, 3))

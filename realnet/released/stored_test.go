@@ -26,10 +26,12 @@ func TestReleasedStores(t *testing.T) {
 		replayed := 0
 		b := readBackup(t, dir)
 		for _, n := range r.servers {
-			check(t, realnet.ReadWhole(t.Context(), filepath.Join(dir, fmt.Sprint("n", n)), dir, func(w *realnet.Whole) error {
+			check(t, realnet.ReadWhole(t.Context(), filepath.Join(dir,
+				fmt.Sprint("n", n)), dir, func(w *realnet.Whole) error {
 				digest, err := w.Retrace(t.Context(), realnet.Origin{Scratch: dir})
 				if errors.As(err, new(*realnet.NoLog)) { // the log was compacted
-					digest, err = w.Retrace(t.Context(), realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Scratch: dir})
+					digest, err = w.Retrace(t.Context(),
+						realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Scratch: dir})
 				}
 				if errors.As(err, new(*realnet.NoLog)) { // also after the backup
 					return nil

@@ -38,7 +38,8 @@ func TestReleasedTUIDrafts(t *testing.T) {
 		const up = "\x1b[A"
 		press(up + up + "\r") // selects the question above the sent draft, and opens its thread
 		sends("halfanswered")
-		sameObjects(t, history(), question+`{"from":"kim","body":"halfwritten"} {"from":"kim","body":"halfanswered","thread":1}`)
+		sameObjects(t, history(),
+			question+`{"from":"kim","body":"halfwritten"} {"from":"kim","body":"halfanswered","thread":1}`)
 	})
 }
 
@@ -69,7 +70,8 @@ func TestReleasedTUIEditorAndKeys(t *testing.T) {
 	})
 }
 
-// startTUI runs parley tui in a terminal. shows waits for text on the screen, and done is closed when the process exits.
+// startTUI runs parley tui in a terminal. shows waits for text on the screen, and done is closed when the
+// process exits.
 func startTUI(t *testing.T, p person) (shows, press func(string), done <-chan struct{}) {
 	keyboard, terminal := proctest.OpenPTY(t)
 	cmd := p.command("tui")

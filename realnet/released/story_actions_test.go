@@ -95,9 +95,11 @@ func (s *storyRun) crash(r reading, text string) {
 	who, _, _, _ := r.split()
 	p := proctest.Start(s.t, s.command(r, false))
 	realnettest.Until(s.t, text+" in the outbox", func() (found bool) {
-		_ = filepath.WalkDir(s.homeOf(who), func(path string, _ fs.DirEntry, _ error) error { // the callback has no error
+		// the callback has no error
+		_ = filepath.WalkDir(s.homeOf(who), func(path string, _ fs.DirEntry, _ error) error {
 			content, _ := os.ReadFile(path) // a directory has no text
-			found = found || (strings.Contains(filepath.Base(path), "outbox") && strings.Contains(string(content), text))
+			found = found ||
+				(strings.Contains(filepath.Base(path), "outbox") && strings.Contains(string(content), text))
 			return nil
 		})
 		return found
@@ -112,7 +114,8 @@ func (s *storyRun) serverNamed(name string) int {
 // start runs a server with "parleyd serve" or "parleyd found", and waits until it listens.
 func (s *storyRun) start(command, name, flags string) {
 	i := s.serverNamed(name)
-	line := fmt.Sprintf("parleyd %s: --data %s %s %s", command, name, strings.Join(s.version.quietFlags(s.t), " "), flags)
+	line := fmt.Sprintf("parleyd %s: --data %s %s %s",
+		command, name, strings.Join(s.version.quietFlags(s.t), " "), flags)
 	cmd := s.command(reading(line), false)
 	cmd.Env = s.environment()
 	earlier := 0
@@ -173,7 +176,8 @@ func (s *storyRun) answerWithCode(cmd *exec.Cmd) proctest.Result {
 	shown, err := cmd.StderrPipe()
 	check(s.t, err)
 	check(s.t, cmd.Start())
-	hung := time.AfterFunc(2*realnettest.Patience, func() { _ = typed.Close() }) // if it shows no key, and waits for a code
+	// if it shows no key, and waits for a code
+	hung := time.AfterFunc(2*realnettest.Patience, func() { _ = typed.Close() })
 	defer hung.Stop()
 	for lines := bufio.NewScanner(io.TeeReader(shown, &stderr)); lines.Scan(); {
 		if authenticatorKey.MatchString(lines.Text()) {

@@ -10,12 +10,14 @@ var storyAllowances = allowanceTable{
 	}},
 	{"of an upload with a comment and blocks, 0.4 lost the comment and 0.5 the blocks. Readers get both", []allowance{
 		{releases: "0.4", commands: "parley history", is: `Nightly report(\n    |\\n)(3 of 40)`, with: "$2"},
-		{releases: "0.5", commands: "parley history", is: `(Nightly report)(\n    |\\n)3 of 40 jobs have \*failed\*`, with: "$1"},
+		{releases: "0.5", commands: "parley history", is: `(Nightly report)(\n    |\\n)3 of 40 jobs have \*failed\*`,
+			with: "$1"},
 		{releases: "0.5", commands: "files.completeUploadExternal",
 			was: `,"response_metadata":.*blocks is ignored.*_ignored"`},
 	}},
 	{"0.4 added marks to lists in a pipe, which broke scripts of 0.3. Only terminals and JSON keep them", []allowance{
-		{releases: "0.4", commands: "parley room info", was: ` \(suspended\)|, only owners begin messages, newcomers join`},
+		{releases: "0.4", commands: "parley room info",
+			was: ` \(suspended\)|, only owners begin messages, newcomers join`},
 	}},
 	{"0.4 replaced the @ of plain text even where it mentions nobody. It is as in 0.3 again", []allowance{
 		{releases: "0.4", commands: "parley history", was: `＠acme`, with: "@acme"},
@@ -26,7 +28,8 @@ var storyAllowances = allowanceTable{
 		{releases: "0.4", commands: "conversations.history", is: `"title":"Plan"`, with: `"title":"plan.txt"`},
 	}},
 	{"0.4 gave documents the mimetype of unknown bytes", []allowance{
-		{releases: "0.4", commands: "conversations.history, Socket", was: `application/octet-stream`, with: "text/plain"},
+		{releases: "0.4", commands: "conversations.history, Socket", was: `application/octet-stream`,
+			with: "text/plain"},
 	}},
 	{"a new cluster has the newest feature level, and the rows that this level keeps", []allowance{
 		{releases: "0.2 0.3 0.4 0.5 0.6", commands: "parleyd upgrade", both: `^feature level \d+`},
@@ -43,11 +46,13 @@ var storyAllowances = allowanceTable{
 	{"since 0.4, the summary of an import ends with what was read back", []allowance{
 		{releases: "0.3", commands: "parleyd import slack", is: `^Read back from the cluster\. .*\n`},
 	}},
-	{"since 0.4, deleting the old cluster's backups needs the confirmation too, so there is always something to confirm", []allowance{
-		{releases: "0.3", commands: "parleyd confirm-restore",
-			is: `^(nothing waits|confirmed:) .*`, with: "nothing waits for a confirmation"},
-		{releases: "0.3", commands: "parleyd confirm-restore", stderr: `^This cluster was made from another one\..*\n  - lets .*\n`},
-	}},
+	{"since 0.4, deleting the old cluster's backups needs the confirmation too, so there is always something to confirm",
+		[]allowance{
+			{releases: "0.3", commands: "parleyd confirm-restore",
+				is: `^(nothing waits|confirmed:) .*`, with: "nothing waits for a confirmation"},
+			{releases: "0.3", commands: "parleyd confirm-restore",
+				stderr: `^This cluster was made from another one\..*\n  - lets .*\n`},
+		}},
 	{"0.1 wrongly counted one's own messages among those that wait", []allowance{
 		{releases: "0.1", commands: "parley login", both: `,"queued":\d+`},
 	}},
@@ -68,14 +73,18 @@ var storyAllowances = allowanceTable{
 		{releases: "0.2 0.3 0.4", commands: "parleyd user suspend", stderr: waysBackIn},
 		{releases: "0.2 0.3", commands: "parleyd user delete", stderr: waysBackIn},
 		{releases: "0.4", commands: "parley user suspend", stderr: waysBackIn},
-		{releases: "0.2 0.3", commands: "parleyd user delete", stderr: `^parleyd: these rooms have no other owner: .*\n`},
+		{releases: "0.2 0.3", commands: "parleyd user delete",
+			stderr: `^parleyd: these rooms have no other owner: .*\n`},
 		{releases: "0.3", commands: "parley user suspend", stderr: `^parley: these rooms have no other owner: .*\n`},
 	}},
 	{"real warnings: a webhook has stopped working", []allowance{
 		{releases: "0.3", commands: "parley user suspend", stderr: `^parley: these webhooks stop .*\n`},
-		{releases: "0.3", commands: "parley hook list", stderr: `^parley: to take a webhook over from a suspended maker: .*\n`},
-		{releases: "0.3", commands: "parley room archive", stderr: `^parley: the webhook \w+ is refused from now on: .*\n`},
-		{releases: "0.3", commands: "parleyd domain off", stderr: `^webhooks and pages under its name no longer work\. .*\n`},
+		{releases: "0.3", commands: "parley hook list",
+			stderr: `^parley: to take a webhook over from a suspended maker: .*\n`},
+		{releases: "0.3", commands: "parley room archive",
+			stderr: `^parley: the webhook \w+ is refused from now on: .*\n`},
+		{releases: "0.3", commands: "parleyd domain off",
+			stderr: `^webhooks and pages under its name no longer work\. .*\n`},
 	}},
 }
 
@@ -102,7 +111,8 @@ var storyMasks = []mask{
 	{"", recentDate, "DATE"},
 	{"", `\b\w{3} \d+ \w{3} \d{4} \d\d:\d\d \(UTC\)`, "DAY DATE TIME (UTC)"},
 	{"", `(^ *\d+  |, |\blast |\bused )\d\d:\d\d\b`, "${1}TIME"},
-	{"parley pause, parley notifications", `\buntil .*(\d\d:\d\d|TIME)`, "until TIME"}, // with the day, if that is tomorrow
+	// with the day, if that is tomorrow
+	{"parley pause, parley notifications", `\buntil .*(\d\d:\d\d|TIME)`, "until TIME"},
 	{"", `("(since_ms|date_ms)":)\d{13}\b`, "${1}1000"},
 	{"", `("(created|timestamp|event_time|post_at|date_created?|date_update)":)\d{10}\b`, "${1}1"},
 	{"", `"\d{10}(\.\d{6})"`, `"SECONDS$1"`},
@@ -119,7 +129,8 @@ var storyMasks = []mask{
 	// Positions in the log, and the ids that are positions. Each election, and each lease that ends, takes one.
 	{"parley search", `"indexed":\d+,"pos":\d+`, `"indexed":0,"pos":0`},
 	{"parleyd export", `("position":|position )\d+`, "${1}0"},
-	{"parleyd recover", `^entr.* not known to be committed; .*\nINDEX .*\n(\d.*\n)+`, ""}, // if the kill came before it was saved
+	// if the kill came before it was saved
+	{"parleyd recover", `^entr.* not known to be committed; .*\nINDEX .*\n(\d.*\n)+`, ""},
 	{backupLines, `\b(index|term|entry|applied|log 1 to) \d+`, "$1 N"},
 	{"Socket", `("event_ts":"SECONDS\.)\d+(","hidden".*"ts":"SECONDS\.)\d+`, "${1}POSITION${2}POSITION"},
 	{"parley outbox, parley outbox void", `^ *(\d+)  `, "‹number $1›  "}, // a device also numbers what renews its lease

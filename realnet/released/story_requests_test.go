@@ -50,7 +50,8 @@ func (s *storyRun) request(r reading) proctest.Result {
 	return proctest.Result{Code: response.StatusCode, Stdout: s.linesOfResponse(response)}
 }
 
-var comparedHeaders = []string{"Allow", "Content-Disposition", "Content-Type", "Parley-Warning", "Retry-After", "X-Oauth-Scopes"}
+var comparedHeaders = []string{"Allow", "Content-Disposition", "Content-Type", "Parley-Warning",
+	"Retry-After", "X-Oauth-Scopes"}
 
 func (s *storyRun) linesOfResponse(response *http.Response) string {
 	headers := map[string]string{}
@@ -88,7 +89,8 @@ func (s *storyRun) connect(url string) {
 	})
 }
 
-// receiveFrames reads all the time, as libraries do, because the server's pings need an answer. It acknowledges each envelope.
+// receiveFrames reads all the time, as libraries do, because the server's pings need an answer. It
+// acknowledges each envelope.
 func receiveFrames(socket *websocket.Conn, frames chan<- string) {
 	defer close(frames)
 	for ctx := context.Background(); ; {
@@ -100,7 +102,8 @@ func receiveFrames(socket *websocket.Conn, frames chan<- string) {
 			ID string `json:"envelope_id"`
 		}
 		if json.Unmarshal(frame, &envelope) == nil && envelope.ID != "" {
-			_ = socket.Write(ctx, websocket.MessageText, fmt.Appendf(nil, `{"envelope_id":%q}`, envelope.ID)) // Read tells of an end
+			// Read tells of an end
+			_ = socket.Write(ctx, websocket.MessageText, fmt.Appendf(nil, `{"envelope_id":%q}`, envelope.ID))
 		}
 		frames <- string(frame)
 	}

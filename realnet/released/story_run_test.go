@@ -24,12 +24,13 @@ var printsStory = flag.Bool("story", false, "log what each step of the story pri
 // A transcript has the results of one version's compared steps: by the name of the run, and then by the step's number.
 type transcript map[string]map[int]proctest.Result
 
-// runsOf returns the runs for the comparison with a release. A write cannot be repeated, so each chapter has two: in a pipe,
-// and with --json.
+// runsOf returns the runs for the comparison with a release. A write cannot be repeated, so each chapter has two: in a
+// pipe, and with --json.
 func runsOf(release string) (runs []*storyRun) {
 	for _, c := range story {
 		if steps := c.stepsOf(release); len(steps) > 0 {
-			runs = append(runs, &storyRun{chapter: c.name, steps: steps}, &storyRun{chapter: c.name, steps: steps, asJSON: true})
+			runs = append(runs, &storyRun{chapter: c.name, steps: steps},
+				&storyRun{chapter: c.name, steps: steps, asJSON: true})
 		}
 	}
 	return runs
@@ -64,8 +65,9 @@ func (told transcript) outputs(release string) (list []output) {
 	for _, run := range runsOf(release) {
 		for _, step := range run.steps {
 			if result, compared := told[run.name()][step.number]; compared {
-				list = append(list, output{reading: step.line, chapter: run.chapter, step: step.number, asJSON: run.asJSON,
-					code: result.Code, text: result.Stdout, stderr: result.Stderr})
+				list = append(list,
+					output{reading: step.line, chapter: run.chapter, step: step.number, asJSON: run.asJSON,
+						code: result.Code, text: result.Stdout, stderr: result.Stderr})
 			}
 		}
 	}
@@ -221,8 +223,8 @@ func (s *storyRun) runWith(r reading, asJSON bool) (result proctest.Result) {
 	return proctest.Run(s.t, s.command(r, asJSON))
 }
 
-// loginUntilSettled repeats a login that was to be refused, and has no outcome. If the hash of a password takes long, as on
-// a busy machine, the client asks again, and then cannot know what became of its first attempt.
+// loginUntilSettled repeats a login that was to be refused, and has no outcome. If the hash of a password takes long,
+// as on a busy machine, the client asks again, and then cannot know what became of its first attempt.
 func (s *storyRun) loginUntilSettled(r reading, asJSON bool) (result proctest.Result) {
 	const unknownOutcome = 75
 	who, _, _, _ := r.split()

@@ -1,6 +1,7 @@
 package released
 
-// How the story is written. A chapter is a text with one step on each line, and a line that is indented further continues a step.
+// How the story is written. A chapter is a text with one step on each line, and a line that is indented further
+// continues a step.
 //
 // A command is written as a reading is, and may have quotes and standard input:
 //
@@ -8,8 +9,9 @@ package released
 //	bob send: ada --lines < lines.txt
 //	bob room join: nowhere => 67
 //
-// A request begins with the variable that has its token, or with "anybody". A method of the Web API takes JSON or a form,
-// and must succeed unless the step ends with its error. Any other request must get the status 200, or the one at the end:
+// A request begins with the variable that has its token, or with "anybody". A method of the Web API takes JSON or a
+// form, and must succeed unless the step ends with its error. Any other request must get the status 200, or the one at
+// the end:
 //
 //	echo chat.postMessage: {"channel":"ops","text":"hello"}
 //	echo conversations.info: channel=nowhere => channel_not_found
@@ -22,8 +24,8 @@ package released
 //	since 0.3                   what follows is for that release and later ones; a new command names the next
 //	today after 0.4             what follows is for today's programs alone, when they are compared with that release
 //
-// $NAME is a variable. $N1 to $N4 and $PAGE are free addresses, $TOMORROW is a time ahead in seconds since 1970, and the action "keep"
-// sets others.
+// $NAME is a variable. $N1 to $N4 and $PAGE are free addresses, $TOMORROW is a time ahead in seconds since 1970, and
+// the action "keep" sets others.
 
 import (
 	"regexp"

@@ -55,9 +55,9 @@ func storyFiles() fstest.MapFS {
 	return files
 }
 
-// One fixed story of writes, refusals, webhooks, the Web API and a socket gives a script the same with today's programs as
-// with a release's: the same exit codes, the same lines in a pipe, JSON with at least the same fields, and nothing on
-// standard error where there was nothing.
+// One fixed story of writes, refusals, webhooks, the Web API and a socket gives a script the same with today's programs
+// as with a release's: the same exit codes, the same lines in a pipe, JSON with at least the same fields, and nothing
+// on standard error where there was nothing.
 //
 // story_steps_test.go says how a chapter is written, and story_allowed_test.go what may differ.
 func TestReleasedStory(t *testing.T) {
@@ -102,7 +102,8 @@ func tellWithinOneDay(t *testing.T, release string, earlier, later binaries, kno
 	}
 }
 
-// transcriptFile is beside a release's programs. Those never change, so their transcript holds until the story or its tools do.
+// transcriptFile is beside a release's programs. Those never change, so their transcript holds until the
+// story or its tools do.
 func transcriptFile(t *testing.T, old binaries) string {
 	sum := sha256.New()
 	for _, pattern := range []string{"story*_test.go", "compare*_test.go", "../../internal/oidctest/*.go"} {
@@ -115,10 +116,12 @@ func transcriptFile(t *testing.T, old binaries) string {
 	return filepath.Join(string(old), fmt.Sprintf("story-%.8x.json", sum.Sum(nil)))
 }
 
-// loadTranscript returns that of the last passing comparison, which halves the time of the slow tier. At night it returns nil.
+// loadTranscript returns that of the last passing comparison, which halves the time of the slow tier. At
+// night it returns nil.
 func loadTranscript(t *testing.T, old binaries) (told transcript) {
 	text, err := os.ReadFile(transcriptFile(t, old))
-	if err != nil || tier.Size(*printsStory, true) || json.Unmarshal(text, &told) != nil { // another test may be writing it
+	// another test may be writing it
+	if err != nil || tier.Size(*printsStory, true) || json.Unmarshal(text, &told) != nil {
 		return nil
 	}
 	t.Log("the release's outputs are from", transcriptFile(t, old))
@@ -201,7 +204,8 @@ func TestStoryCallsEveryMethod(t *testing.T) {
 	}
 }
 
-// No step escapes all comparisons by naming a release that does not exist. That of a new command names the next release.
+// No step escapes all comparisons by naming a release that does not exist. That of a new command names
+// the next release.
 func TestStoryNamesReleases(t *testing.T) {
 	names := releaseNames()
 	var major, minor int
@@ -243,7 +247,8 @@ func TestStoryFindsWhat05Broke(t *testing.T) {
 	was, is := tellWithinOneDay(t, "0.4", named("0.4").commands(t), named("0.5").commands(t), nil)
 	found := differingOutputs(was.outputs("0.4"), is.outputs("0.4"), storyAllowances.of("0.4"))
 	for _, broken := range []struct{ promise, step, change string }{
-		{"an upload keeps its blocks", "bob history: #ops --limit 1 (api", `- "   8  TIME  R[#ops echo] 3 of 40 jobs have *failed*`},
+		{"an upload keeps its blocks", "bob history: #ops --limit 1 (api",
+			`- "   8  TIME  R[#ops echo] 3 of 40 jobs have *failed*`},
 		{"a good backup is verified in silence", "parleyd backup verify: chat.backup", "standard error was silent"},
 		{"a pipe says who is suspended", "ada people (", `- "bob   member  suspended`},
 		{"a pipe says that a webhook is stopped", "ada hook list (", "stopped: maker suspended"},

@@ -37,9 +37,11 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 	if n := bob.downloadsAll(filepath.Join(dir, "sent"), "#ops", "#legacy", "ada,cleo", "#secret"); n != 5 {
 		t.Errorf("bob has %d files, want 5", n)
 	}
-	awaitFile(t, s.Dirs[2], "files", "*", fmt.Sprintf("*-%x", sha256.Sum256([]byte(textOf(t, dir, "sent", "late.txt")))))
+	awaitFile(t, s.Dirs[2], "files", "*",
+		fmt.Sprintf("*-%x", sha256.Sum256([]byte(textOf(t, dir, "sent", "late.txt")))))
 
-	// Ada is administrator on two devices. Her last message has arrived once, and her profile knows what she has sent under an id.
+	// Ada is administrator on two devices. Her last message has arrived once, and her profile knows what
+	// she has sent under an id.
 	fromAda := `{"from":"ada","body":"unsettled"}`
 	if s.storedLevel >= chat.Continuity {
 		fromAda = `{"from":"ada","body":"one moment"}` + fromAda
@@ -47,13 +49,15 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 	sameObjects(t, bob.parley("history", "ada", "--json"), fromAda)
 	ada.parley("send", "bob,cleo", "--id", "plan", "--file", filepath.Join(dir, "sent", "plan.bin"))
 	bob.printsExpected(t, dir, "group", "history", "ada,cleo")
-	sameObjects(t, ada.parley("whoami", "--json")+who("home-ada2").parley("whoami", "--json"), strings.Repeat(`{"name":"ada","role":"admin"}`, 2))
+	sameObjects(t, ada.parley("whoami", "--json")+who("home-ada2").parley("whoami", "--json"),
+		strings.Repeat(`{"name":"ada","role":"admin"}`, 2))
 
 	// Cleo blocks dan, who is suspended. Gil is a guest, and eve is erased.
 	sameObjects(t, cleo.parley("block", "--json"), `{"name":"dan","state":"blocked"}`)
 	sameObjects(t, cleo.search("typo"), `{"conv":"#ops","edited":true} {"hits":1}`)
 	who("home-dan").ends(77, "whoami")
-	sameObjects(t, who("home-dan").ends(77, "login", "dan", "--password-file", password, "--json").Stdout, `{"code":"E_SUSPENDED"}`)
+	sameObjects(t, who("home-dan").ends(77, "login", "dan", "--password-file", password, "--json").Stdout,
+		`{"code":"E_SUSPENDED"}`)
 	sameObjects(t, who("home-gil").parley("whoami", "--json"), `{"name":"gil","role":"guest"}`)
 	sameObjects(t, who("home-gil").try("history", "#ops", "--json").Stdout, `{"code":"E_NO_SUCH_ROOM"}`)
 	who("home-eve").ends(77, "whoami")
@@ -61,7 +65,8 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 
 	storedTokens(t, dir, who)
 	s.hasSettings(map[string]string{"registration": "invite", "login-policy": "multi", "min-password": "10",
-		"backup-every": "1d", "max-body": "20000", "max-file": "5MiB", "take-back": "always", "contact": "Ada, ada@example.com"})
+		"backup-every": "1d", "max-body": "20000", "max-file": "5MiB", "take-back": "always",
+		"contact": "Ada, ada@example.com"})
 }
 
 // knowsImport imports an export again, which must change nothing in #legacy. That replaces the invites of unclaimed
@@ -76,7 +81,9 @@ func (s *servers) knowsImport(dir, export string, records int, bob person) {
 func (s *servers) hasSettings(wanted map[string]string) {
 	t := s.t
 	settings := map[any]any{}
-	for _, setting := range objectsOf(t, today.operate(t, "set", "--json", "--data", s.Dirs[0]))[0]["settings"].([]any) {
+	for _, setting := range objectsOf(
+		t, today.operate(t, "set", "--json", "--data", s.Dirs[0]),
+	)[0]["settings"].([]any) {
 		settings[setting.(map[string]any)["name"]] = setting.(map[string]any)["value"]
 	}
 	for name, want := range wanted {
@@ -96,14 +103,17 @@ func storedTokens(t *testing.T, dir string, who func(home string) person) {
 	post(200, "hook.txt", "first") // it has posted under this key before
 	post(200, "hook.txt", "second")
 	contains(t, post(404, "hook-revoked.txt", "third"), "no_service")
-	sameObjects(t, who("home-bob").parley("history", "#ops", "--limit", "0", "--json"), textOf(t, dir, "expected", "ops.json")+`{"body":"the second post"}`)
-	sameObjects(t, who("home-echo").parley("login", "echo", "--password-file", filepath.Join(dir, "bot.txt"), "--json"), `{"name":"echo"}`)
+	sameObjects(t, who("home-bob").parley("history", "#ops", "--limit", "0", "--json"),
+		textOf(t, dir, "expected", "ops.json")+`{"body":"the second post"}`)
+	sameObjects(t, who("home-echo").parley("login", "echo", "--password-file", filepath.Join(dir, "bot.txt"), "--json"),
+		`{"name":"echo"}`)
 
 	password := passwordFile(t)
 	use := func(home string, code int, args ...string) string {
 		return who(home).ends(code, append(args, "--password-file", password, "--json")...).Stdout
 	}
-	sameObjects(t, use("home-fay", 0, "join", token("invite.txt"), "--name", "fay"), `{"name":"fay","state":"signed up"}`)
+	sameObjects(t, use("home-fay", 0, "join", token("invite.txt"), "--name", "fay"),
+		`{"name":"fay","state":"signed up"}`)
 	sameObjects(t, use("home-ivy", 77, "join", token("invite.txt"), "--name", "ivy"), `{"code":"E_NO_SUCH_INVITE"}`)
 	for name, file := range map[string]string{"ines": "invite-ines.txt", "gil": "reset-gil.txt"} {
 		use("reset-"+name, 0, "reset", token(file))
@@ -111,7 +121,8 @@ func storedTokens(t *testing.T, dir string, who func(home string) person) {
 	}
 }
 
-// printsExpected demands all fields that the release printed for a command, except who is online and the wording of an action.
+// printsExpected demands all fields that the release printed for a command, except who is online and the
+// wording of an action.
 func (p person) printsExpected(t *testing.T, dir, name string, args ...string) {
 	t.Helper()
 	got := answer{command: name, objects: objectsOf(t, p.parley(append(args, "--json")...))}
@@ -154,7 +165,8 @@ func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
 		verify := append([]string{"backup", "verify", awaitFile(t, dir, "scheduled", "*.backup")}, key...)
 		contains(t, today.operate(t, verify...), "verified", fmt.Sprint(r.scheduledFiles, " files"))
 
-		bob := found(t, today, 1, "backup restore "+filepath.Join(dir, backup), key...).serve(today).person(today, "bob")
+		bob := found(t, today, 1, "backup restore "+filepath.Join(dir, backup), key...).serve(today).person(today,
+			"bob")
 		bob.parley("login", "bob", "--password-file", filepath.Join(dir, "pw"))
 		bob.printsExpected(t, dir, "ops", "history", "#ops", "--limit", "0")
 		if n := bob.downloadsAll(filepath.Join(dir, "sent"), "#ops"); n != 2 {
@@ -170,19 +182,29 @@ func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
 // teamsScript has people, an administrator and an operator do what came with 0.3.
 func teamsScript(s *script) []answer {
 	file := newFile(s.t, "plan.txt", "the plan")
-	s.do("ada signup ada --label desk", "bob signup bob --label desk", "cleo signup cleo --label desk", "parleyd user role ada admin",
+	s.do("ada signup ada --label desk", "bob signup bob --label desk", "cleo signup cleo --label desk",
+		"parleyd user role ada admin",
 		"ada room create ops", "bob room join ops", "ada send #ops @bob look --file "+file, "bob files #ops",
-		"bob download #ops 2 --output "+s.dir, "bob download #ops 1", "bob send #ops --thread 2 seen", "bob send #ops --thread 99 lost",
-		"bob react #ops 2 tada", "bob react #ops 2 no-emoji", "bob pin #ops 2", "ada pins #ops", "ada threads", "bob mentions", "ada unread",
-		"ada history #ops", "ada history #ops --thread 2", "ada mark read #ops --thread 2", "ada unfollow #ops 2", "ada follow #ops 2",
-		"bob unpin #ops 2", "ada send bob,cleo lunch", "cleo history ada,bob", "bob read", "bob me --name Bob --title Operations", "ada people bob",
-		"bob notifications #ops everything", "bob mute ada,cleo", "bob quiet 22:00-07:00 UTC", "bob previews off", "bob pause 1h",
+		"bob download #ops 2 --output "+s.dir, "bob download #ops 1", "bob send #ops --thread 2 seen",
+		"bob send #ops --thread 99 lost",
+		"bob react #ops 2 tada", "bob react #ops 2 no-emoji",
+		"bob pin #ops 2", "ada pins #ops", "ada threads", "bob mentions", "ada unread",
+		"ada history #ops", "ada history #ops --thread 2", "ada mark read #ops --thread 2", "ada unfollow #ops 2",
+		"ada follow #ops 2",
+		"bob unpin #ops 2", "ada send bob,cleo lunch", "cleo history ada,bob",
+		"bob read", "bob me --name Bob --title Operations", "ada people bob",
+		"bob notifications #ops everything", "bob mute ada,cleo", "bob quiet 22:00-07:00 UTC",
+		"bob previews off", "bob pause 1h",
 		"bob notifications", "bob resume", "bob unmute ada,cleo",
-		"ada hook create ops alerts", "ada hook list", "ada hook revoke ops alerts", "bob bot create echo", "ada bot create echo",
+		"ada hook create ops alerts", "ada hook list", "ada hook revoke ops alerts", "bob bot create echo",
+		"ada bot create echo",
 		"ada bot list", "ada bot token echo", "ada bot revoke echo", "parleyd bot list --json",
-		"ada room rename ops launch", "ada room info ops", "ada room free ops", "ada room create secret --private", "ada room share secret",
-		"ada room unshare secret", "ada invite --guest", "ada invite list", "parleyd invite list --json", "ada user role cleo guest",
-		"cleo room list", "ada user list", "bob device list", "ada user devices bob", "ada user reset cleo", "ada user logout cleo",
+		"ada room rename ops launch", "ada room info ops", "ada room free ops", "ada room create secret --private",
+		"ada room share secret",
+		"ada room unshare secret", "ada invite --guest", "ada invite list", "parleyd invite list --json",
+		"ada user role cleo guest",
+		"cleo room list", "ada user list", "bob device list", "ada user devices bob", "ada user reset cleo",
+		"ada user logout cleo",
 		"ada settings max-file 1MiB", "bob settings max-file 2MiB", "ada retention #launch 30 --yes", "ada retention",
 		"bob export "+filepath.Join(s.dir, "bob.zip"), "parleyd export --json "+filepath.Join(s.dir, "all.zip"),
 		"parleyd files --json", "parleyd room list --json", "parleyd health", "parleyd domain",
@@ -199,6 +221,7 @@ func useTeams(t *testing.T, h *histories, room string, owner, guest person) {
 	h.parley(guest, "send", room, "--thread", root, "seen")
 	h.parley(guest, "react", room, root, "tada")
 	h.parley(guest, "pin", room, root)
-	sameObjects(t, owner.parley("pins", room, "--json"), `{"files":[{"name":"plan.txt"}],"replies":1,"reactions":[{"emoji":"🎉","count":1}]}`)
+	sameObjects(t, owner.parley("pins", room, "--json"),
+		`{"files":[{"name":"plan.txt"}],"replies":1,"reactions":[{"emoji":"🎉","count":1}]}`)
 	contains(t, guest.parley("download", room, root, "--output", "-"), "the plan of "+room)
 }

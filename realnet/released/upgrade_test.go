@@ -20,8 +20,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Released servers are replaced by today's one after the other, while people of both versions talk. Servers of both versions
-// lead meanwhile. Nothing acknowledged is missing, twice or out of order, and all servers hold the same.
+// Released servers are replaced by today's one after the other, while people of both versions talk. Servers of both
+// versions lead meanwhile. Nothing acknowledged is missing, twice or out of order, and all servers hold the same.
 func TestRollingUpgradeOfReleases(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.FirstLevel, rollingUpgrade)
@@ -56,8 +56,8 @@ func rollingUpgrade(t *testing.T, r release) {
 	t.Logf("%d and %d messages", fromAda, fromBob)
 }
 
-// The same with TLS, passwords and invites. Two people talk in a room, and two more use all that rooms offer, with each server
-// that is replaced and under each leader. Both versions show the same conversation, and both pass the history.
+// The same with TLS, passwords and invites. Two people talk in a room, and two more use all that rooms offer, with each
+// server that is replaced and under each leader. Both versions show the same conversation, and both pass the history.
 func TestRollingUpgradeWithRooms(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
@@ -156,12 +156,15 @@ func (h *histories) parley(p person, args ...string) string {
 // judge demands that p's version passes all histories together.
 func (h *histories) judge(p person) {
 	p.t.Helper()
-	if got := p.parley(append([]string{"check", "--join", p.home + ".joined"}, h.files...)...); !strings.HasPrefix(got, "PASS") {
+	if got := p.parley(
+		append([]string{"check", "--join", p.home + ".joined"}, h.files...)...,
+	); !strings.HasPrefix(got, "PASS") {
 		p.t.Errorf("the history of all is judged:\n%s", got)
 	}
 }
 
-// upgrade replaces the servers by today's, one after the other. It calls work after each, and under a leader of each version.
+// upgrade replaces the servers by today's, one after the other. It calls work after each, and under a
+// leader of each version.
 func (s *servers) upgrade(old binaries, work func()) {
 	s.t.Helper()
 	versions := []binaries{old, old, old}
@@ -194,7 +197,9 @@ func (s *servers) lead(version binaries, versions []binaries) {
 		case versions[leader] == version:
 			return true
 		case lowest == "n3":
-			if r := proctest.Run(s.t, today.command(s.t, "parleyd", "lead", lowest, "--data", s.Dirs[leader])); r.Code != 0 {
+			if r := proctest.Run(
+				s.t, today.command(s.t, "parleyd", "lead", lowest, "--data", s.Dirs[leader]),
+			); r.Code != 0 {
 				s.t.Log(r.Stderr) // a server of 0.1 takes over, but cannot confirm it
 			}
 		default:
@@ -328,12 +333,14 @@ func TestSnapshotBetweenVersions(t *testing.T) {
 					bob.parley("signup", "bob")
 					r.useRooms(t, &histories{dir: dir}, "#ops", ada, bob)
 				}
-				load := exec.Command(filepath.Join(string(old), "parleybench"), "-server", strings.Join(s.Addresses[:2], ","),
+				load := exec.Command(filepath.Join(string(old), "parleybench"), "-server",
+					strings.Join(s.Addresses[:2], ","),
 					"-connections", "8", "-size", "16000", "-most", "2000", "-duration", "5m")
 				if r := proctest.Run(t, load); r.Code != 0 {
 					t.Fatalf("parleybench: exit code %d\n%s%s", r.Code, r.Stdout, r.Stderr)
 				}
-				realnettest.Until(t, "both to cut their logs", func() bool { // a leader keeps it a while for a peer that is away
+				// a leader keeps it a while for a peer that is away
+				realnettest.Until(t, "both to cut their logs", func() bool {
 					return strings.Contains(s.Log(0), "log compacted") && strings.Contains(s.Log(1), "log compacted")
 				})
 				s.start(2, c.receiver)

@@ -63,7 +63,8 @@ func storedWebAPI(t *testing.T, page, dir string) {
 	thread := linesOf(t, dir, "expected", "api.json")
 	samePost := func(got, want string) {
 		t.Helper()
-		sameObjects(t, got, fmt.Sprintf(`{"ok":true,"channel":%q,"ts":%q}`, root["channel"], objectsOf(t, want)[0]["ts"]))
+		sameObjects(t, got, fmt.Sprintf(`{"ok":true,"channel":%q,"ts":%q}`,
+			root["channel"], objectsOf(t, want)[0]["ts"]))
 	}
 	bot.header.Set("Idempotency-Key", "begun")
 	samePost(bot.call("chat.postMessage", `{"channel":"ops","text":"the build runs"}`), thread[0])
@@ -79,7 +80,8 @@ func storedWebAPI(t *testing.T, page, dir string) {
 // upkeepScript has people, an administrator and an operator do what came with 0.4.
 func upkeepScript(s *script) []answer {
 	s.do("ada signup ada --label desk", "lea signup lea --label desk", "parleyd user role ada admin",
-		"ada room create news", "ada room owners-only news on", "ada room auto-join news on", "lea room auto-join news off",
+		"ada room create news", "ada room owners-only news on", "ada room auto-join news on",
+		"lea room auto-join news off",
 		"bob signup bob --label desk", "bob room info news", "bob send #news hello", "ada send #news welcome",
 		"bob quiet 22:00-07:00 sat,sun UTC", "bob notifications", "bob quiet off",
 		"bob factor list", "bob factor remove 1", "ada user reset-factors bob", "ada user unlink bob",

@@ -19,8 +19,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A team follows the manual for a year, on one cluster's data. Each step checks what people are told. At the end, each message
-// that was acknowledged is there once. No clock is moved: three weeks away are more messages than a feed takes.
+// A team follows the manual for a year, on one cluster's data. Each step checks what people are told. At the end, each
+// message that was acknowledged is there once. No clock is moved: three weeks away are more messages than a feed takes.
 func TestAYearOfATeam(t *testing.T) {
 	tier.Nightly(t, "year")
 	y := newYear(t)
@@ -61,7 +61,8 @@ func (y *year) begin() {
 	y.await("1 of 1 up   leader", "status")
 	y.operator(0, "set", "send-rate", "0") // a year passes in minutes
 	y.ada = y.join("ada", invite)
-	report := y.operator(0, "import", "slack", slackFolder(y.t, trialRecord, trialRecord), "--match", newFile(y.t, "match.txt", "U1 ada\n"))
+	report := y.operator(0, "import", "slack", slackFolder(y.t, trialRecord, trialRecord), "--match",
+		newFile(y.t, "match.txt", "U1 ada\n"))
 	y.acknowledged("#ops", "from the trial")
 	y.acknowledged("ada", "from the trial")
 	y.bob = y.newDevice("bob")
@@ -87,7 +88,8 @@ func (y *year) upgrade() {
 	y.Stop(0, syscall.SIGTERM)
 	y.startServer(0)
 	y.await("waits for parleyd upgrade", "status")
-	contains(y.t, y.operator(0, "import", "slack", y.laterExport(), "--dry-run"), "#ops-slack", "run parleyd upgrade first")
+	contains(y.t, y.operator(0, "import", "slack", y.laterExport(), "--dry-run"), "#ops-slack",
+		"run parleyd upgrade first")
 	want := fmt.Sprintf("feature level %d is in force\n", chat.NewestLevel)
 	if told := y.operator(0, "upgrade"); told != want {
 		y.t.Errorf("the upgrade says %q", told)
@@ -105,15 +107,18 @@ func (y *year) grow() {
 }
 
 func (y *year) importAgain() {
-	contains(y.t, y.operator(0, "import", "slack", y.laterExport()), "New: 2 messages", "Nothing in this export would be lost")
+	contains(y.t, y.operator(0, "import", "slack", y.laterExport()), "New: 2 messages",
+		"Nothing in this export would be lost")
 	y.acknowledged("#ops", "from the day of the move")
 	y.acknowledged("ada", "from the day of the move")
 }
 
 func (y *year) turnOnCompanySignIn() {
 	y.provider.Add("ada", nil)
-	contains(y.t, y.operator(0, "sso", "set", "--issuer", y.provider.Issuer, "--client-id", oidctest.ClientID, "--client-secret-file", y.secret,
-		"--url", "http://localhost", "--allow-everybody", "--refresh-every", "2s"), "a second, empty account: ada, bob, cy\n")
+	contains(y.t, y.operator(0, "sso", "set", "--issuer", y.provider.Issuer, "--client-id", oidctest.ClientID,
+		"--client-secret-file", y.secret,
+		"--url", "http://localhost", "--allow-everybody", "--refresh-every", "2s"),
+		"a second, empty account: ada, bob, cy\n")
 	y.await("parleyd: n2 lacks the client secret", "status")
 	y.giveSecret(1)
 	y.giveSecret(2)
@@ -173,7 +178,9 @@ func (y *year) losePhone() {
 	contains(y.t, y.operator(0, "user", "reset-factors", "cy"), "logged out everywhere")
 	phone.Secrets.Way = chat.ByPassword
 	phone.Secrets.Proof = ""
-	if reply, err := phone.Command(y.t.Context(), chat.Send{To: "bob", Body: "from the finder"}); reply.Code != "E_NO_SESSION" {
+	if reply, err := phone.Command(
+		y.t.Context(), chat.Send{To: "bob", Body: "from the finder"},
+	); reply.Code != "E_NO_SESSION" {
 		y.t.Errorf("the lost phone gets %q, %v", reply.Code, err)
 	}
 	contains(y.t, y.user(y.cy, refusedCode, "unread"), "logged out by an operator")
@@ -186,11 +193,13 @@ func (y *year) loseAdministrator() {
 	realnettest.Until(y.t, "a warning for ada", func() bool {
 		return strings.Contains(y.ada.try("history", "#parley").Stdout, "Warning: n3 does not answer")
 	})
-	contains(y.t, y.user(y.ada, refusedCode, "user", "offboard", "ada", "--to", "bob", "--yes"), "appoint your successor")
+	contains(y.t, y.user(y.ada, refusedCode, "user", "offboard", "ada", "--to", "bob", "--yes"),
+		"appoint your successor")
 	y.provider.Remove("ada")
 	y.await("administrators: none can sign in", "status")
 	contains(y.t, y.user(y.ada, refusedCode, "whoami"), "your company's sign-in", "--browser")
-	contains(y.t, y.operator(0, "user", "offboard", "ada", "--to", "bob", "--yes"), "last administrator", "need a new token: echo", "the setting contact")
+	contains(y.t, y.operator(0, "user", "offboard", "ada", "--to", "bob", "--yes"), "last administrator",
+		"need a new token: echo", "the setting contact")
 	y.operator(0, "user", "role", "bob", "admin")
 	y.bobSees("Warning: n3 does not answer")
 	y.startServer(2)
@@ -209,7 +218,8 @@ func (y *year) fillDisk() {
 	filler := filepath.Join(filepath.Dir(y.Dirs[0]), "filler")
 	file, err := os.Create(filler)
 	check(y.t, err)
-	check(y.t, syscall.Fallocate(int(file.Fd()), 0, 0, int64(disk.Bavail)*int64(disk.Bsize)-2<<20)) // with none left, the server would restart
+	// with none left, the server would restart
+	check(y.t, syscall.Fallocate(int(file.Fd()), 0, 0, int64(disk.Bavail)*int64(disk.Bsize)-2<<20))
 	check(y.t, file.Close())
 	y.await("the disk of n1 is full", "status")
 	y.say(y.cy, "bob", "while the disk is full")
@@ -251,11 +261,13 @@ func (y *year) restore() {
 
 	y.data = y.Dirs[4]
 	restore := func(code int, args ...string) string {
-		return y.operator(code, append([]string{"backup", "restore", "--name", "n1", "--peers", "n1=" + y.Addresses[4]}, args...)...)
+		return y.operator(code,
+			append([]string{"backup", "restore", "--name", "n1", "--peers", "n1=" + y.Addresses[4]}, args...)...)
 	}
 	newest := y.find(`/\S+\.backup`, restore(1, folder))
 	contains(y.t, restore(1, newest), "needs --identity FILE")
-	contains(y.t, restore(0, newest, "--identity", newFile(y.t, "key", key.String())), "whoever was shut out since then is back", "client secret", "confirm-restore")
+	contains(y.t, restore(0, newest, "--identity", newFile(y.t, "key", key.String())),
+		"whoever was shut out since then is back", "client secret", "confirm-restore")
 	y.startServer(4)
 	y.await(`"token_holder":"bob"`, "user", "list", "--json")
 	y.operator(0, "bot", "revoke", "echo")

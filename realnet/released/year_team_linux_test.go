@@ -23,7 +23,8 @@ const (
 	refusedCode   = 77
 )
 
-// year holds the machines and people of TestAYearOfATeam. The fourth machine replaces a dead one, and the fifth gets the restore.
+// year holds the machines and people of TestAYearOfATeam. The fourth machine replaces a dead one, and the
+// fifth gets the restore.
 type year struct {
 	*servers
 	t        *testing.T
@@ -47,9 +48,11 @@ func newYear(t *testing.T) *year {
 		dirs = append(dirs, filepath.Join(t.TempDir(), fmt.Sprint("n", i)))
 	}
 	y := &year{
-		servers: newServers(t, dirs, addresses[:machines]), t: t, version: named("0.3").commands(t), data: dirs[0], pages: addresses[machines:],
-		provider: oidctest.Start(), password: newFile(t, "password", yearPassword), secret: newFile(t, "secret", oidctest.ClientSecret),
-		texts: map[string][]string{},
+		servers: newServers(t, dirs, addresses[:machines]), t: t, version: named("0.3").commands(t), data: dirs[0],
+		pages:    addresses[machines:],
+		provider: oidctest.Start(), password: newFile(t, "password", yearPassword),
+		secret: newFile(t, "secret", oidctest.ClientSecret),
+		texts:  map[string][]string{},
 	}
 	y.expectedError = "the disk is full"
 	t.Cleanup(y.provider.Close)
@@ -122,7 +125,8 @@ func (y *year) addServer(i int, flags ...string) string {
 
 func (y *year) giveSecret(i int) {
 	y.t.Helper()
-	contains(y.t, y.told(0, y.parleyd(y.Dirs[i], "sso", "set", "--client-secret-file", y.secret)), "has stored the client secret")
+	contains(y.t, y.told(0, y.parleyd(y.Dirs[i], "sso", "set", "--client-secret-file", y.secret)),
+		"has stored the client secret")
 }
 
 // keys is an invite without a code.
@@ -175,7 +179,8 @@ func (y *year) say(p person, to, text string) string {
 func (y *year) alert(i int, text string) {
 	y.t.Helper()
 	realnettest.Until(y.t, "the webhook to take "+text, func() bool {
-		request, err := http.NewRequestWithContext(y.t.Context(), "POST", "http://"+y.pages[i]+y.hook, strings.NewReader(fmt.Sprintf(`{"text":%q}`, text)))
+		request, err := http.NewRequestWithContext(y.t.Context(), "POST", "http://"+y.pages[i]+y.hook,
+			strings.NewReader(fmt.Sprintf(`{"text":%q}`, text)))
 		check(y.t, err)
 		request.Header.Set("Idempotency-Key", text)
 		response, err := http.DefaultClient.Do(request)

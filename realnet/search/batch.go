@@ -37,8 +37,8 @@ func documentOf(m *chat.Message) document {
 	}
 }
 
-// position is how far an index has followed the log. Edits have a number of their own, so that an index which lacks many
-// messages can forget a text without catching up first.
+// position is how far an index has followed the log. Edits have a number of their own, so that an index which lacks
+// many messages can forget a text without catching up first.
 type position struct {
 	messages raft.Index // it has the messages up to here …
 	edits    raft.Index // … and none with a text that was replaced up to here
@@ -65,8 +65,8 @@ const (
 	perDocument = 128 // bytes beside its body
 )
 
-// readBatch reads what follows a position. Messages and edits are stored in log order until they are erased, so it makes no
-// difference whether they came in entries, in a snapshot or from a backup.
+// readBatch reads what follows a position. Messages and edits are stored in log order until they are erased, so it
+// makes no difference whether they came in entries, in a snapshot or from a backup.
 func readBatch(rows Rows, after position, known *erasures) (b *batch, err error) {
 	b = &batch{position: after, audiences: map[chat.ConversationID]chat.Audience{}, roots: map[place]bool{}}
 	for more := true; more; more = b.through() < b.stored && b.bytes < batchBytes {
@@ -77,7 +77,8 @@ func readBatch(rows Rows, after position, known *erasures) (b *batch, err error)
 	if err := b.markRoots(rows); err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(b.documents, func(x, y document) int { return cmp.Compare(x.entry, y.entry) }) // FTS5 is slow out of order
+	// FTS5 is slow out of order
+	slices.SortStableFunc(b.documents, func(x, y document) int { return cmp.Compare(x.entry, y.entry) })
 	if b.erased, err = known.refresh(rows); err != nil {
 		return nil, err
 	}
@@ -99,7 +100,8 @@ func (b *batch) markReminders() {
 }
 
 func (b *batch) readMore(rows Rows) error {
-	ranges := []row.Range{chat.ChangesAfter(uint64(b.messages), rowsAtOnce)[0], chat.EditLogRange(uint64(b.edits)+1, math.MaxInt64)}
+	ranges := []row.Range{chat.ChangesAfter(uint64(b.messages), rowsAtOnce)[0],
+		chat.EditLogRange(uint64(b.edits)+1, math.MaxInt64)}
 	ranges[1].Limit = rowsAtOnce
 	view, err := rows(ranges)
 	if err != nil {
@@ -116,7 +118,8 @@ func (b *batch) readMore(rows Rows) error {
 	var documents []document
 	for _, e := range edits {
 		if e.Message <= uint64(b.messages) { // a later message is read with its present text
-			documents = append(documents, document{entry: e.Message, conversation: e.Conversation, seq: e.Seq, edited: true})
+			documents = append(documents,
+				document{entry: e.Message, conversation: e.Conversation, seq: e.Seq, edited: true})
 		}
 	}
 	for _, m := range messages {
@@ -138,8 +141,8 @@ func (b *batch) readMore(rows Rows) error {
 	return b.addWithPresentTexts(rows, documents)
 }
 
-// addWithPresentTexts adds documents, each with the text of its newest edit if it has one. The row of such a message holds
-// chat.ReplacedBody, or a first text that the sweep has yet to blank.
+// addWithPresentTexts adds documents, each with the text of its newest edit if it has one. The row of such a message
+// holds chat.ReplacedBody, or a first text that the sweep has yet to blank.
 func (b *batch) addWithPresentTexts(rows Rows, documents []document) error {
 	if len(documents) == 0 {
 		return nil

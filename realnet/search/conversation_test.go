@@ -7,8 +7,8 @@ import (
 	"parley/core/chat"
 )
 
-// The index finds a reply like any message, a group's messages only for its members, and a private room's past only while it is
-// shared. With a guest's spans it finds nothing of other public rooms.
+// The index finds a reply like any message, a group's messages only for its members, and a private room's past only
+// while it is shared. With a guest's spans it finds nothing of other public rooms.
 func TestGroupsGuestsAndSharedHistory(t *testing.T) {
 	f := newFixture(t, "ada", "bob", "cy", "gil")
 	ops := chat.Where{Name: "#ops"}
@@ -38,15 +38,16 @@ func TestGroupsGuestsAndSharedHistory(t *testing.T) {
 	}
 }
 
-// A search for a hook's name means all hooks of that name, also revoked ones. A guest means those in its rooms. A living person
-// has the name alone.
+// A search for a hook's name means all hooks of that name, also revoked ones. A guest means those in its rooms. A
+// living person has the name alone.
 func TestHooksOfOneName(t *testing.T) {
 	f := newFixture(t, "ada", "gil")
 	f.at.Index = f.at.Index + 1
 	f.at.Level = chat.Teams
 	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Teams}, new(chat.Outcome))
 	hook := func(room, name string) chat.UID {
-		f.do("ada", chat.CreateHook{Room: chat.Where{Name: room}, Name: name, Hash: chat.InviteHash{byte(f.at.Index)}}, nil)
+		f.do("ada", chat.CreateHook{Room: chat.Where{Name: room}, Name: name, Hash: chat.InviteHash{byte(f.at.Index)}},
+			nil)
 		return chat.UID(f.at.Index)
 	}
 	for _, room := range []string{"#ops", "#dev"} {
@@ -54,7 +55,8 @@ func TestHooksOfOneName(t *testing.T) {
 	}
 	f.do("ada", chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#ops"}, User: "gil"}, nil)
 	f.at.Index++
-	f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: 1, Command: chat.SetRole{Name: "gil", Guest: true}}, new(chat.Outcome))
+	f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: 1, Command: chat.SetRole{Name: "gil", Guest: true}},
+		new(chat.Outcome))
 	inOps := hook("#ops", "alerts")
 	inDev := hook("#dev", "alerts")
 	hook("#dev", "gil")
@@ -66,14 +68,16 @@ func TestHooksOfOneName(t *testing.T) {
 		viewer chat.UID
 		name   string
 		want   []chat.UID
-	}{{ada, "Alerts", []chat.UID{inDev, inOps}}, {gil, "alerts", []chat.UID{inOps}}, {gil, "builds", nil}, {ada, "gil", []chat.UID{gil}}} {
+	}{{ada, "Alerts", []chat.UID{inDev, inOps}}, {gil, "alerts", []chat.UID{inOps}}, {gil, "builds", nil},
+		{ada, "gil", []chat.UID{gil}}} {
 		if got := f.chat.AuthorsMeant(c.viewer, c.name); !slices.Equal(got, c.want) {
 			t.Errorf("for %d, %s means %v, want %v", c.viewer, c.name, got, c.want)
 		}
 	}
 }
 
-// An import makes a room private that is indexed as public. Once its history is hidden, that takes no place on a new member's page.
+// An import makes a room private that is indexed as public. Once its history is hidden, that takes no place on a new
+// member's page.
 func TestHiddenHistoryOfARoomThatWasPublic(t *testing.T) {
 	f := newFixture(t, "ada", "bob")
 	ops := chat.Where{Name: "#ops"}

@@ -32,16 +32,16 @@ const (
 
 var errOtherFormat = errors.New("it is of another version")
 
-// The terms are in FTS5 tables, one for each part of the log (part.go). A message's rowid there, and its id in origin, is the index of
-// its entry. No text is stored, only terms. The terms of who wrote a message and of who may read it begin with an underscore, which no
-// word does. A power cut may lose the last transactions; the position, in progress and edits, goes back with them. Every version has
-// the same progress table, and so sees that a file is another's.
+// The terms are in FTS5 tables, one for each part of the log (part.go). A message's rowid there, and its id in origin,
+// is the index of its entry. No text is stored, only terms. The terms of who wrote a message and of who may read it
+// begin with an underscore, which no word does. A power cut may lose the last transactions; the position, in progress
+// and edits, goes back with them. Every version has the same progress table, and so sees that a file is another's.
 //
-// Dates need not grow with the entries, because a clock may be put back. So day only narrows the entries that a search looks at,
-// and origin decides. origin.in_thread keeps for an edit what its row does not say.
+// Dates need not grow with the entries, because a clock may be put back. So day only narrows the entries that a search
+// looks at, and origin decides. origin.in_thread keeps for an edit what its row does not say.
 //
-// Forgetting needs three pragmas. With auto_vacuum the file has no free pages. With secure_delete a page that is used again holds
-// nothing from before. With temp_store no term is written to a temporary file.
+// Forgetting needs three pragmas. With auto_vacuum the file has no free pages. With secure_delete a page that is used
+// again holds nothing from before. With temp_store no term is written to a temporary file.
 const (
 	schema = `
 CREATE TABLE IF NOT EXISTS part(id INTEGER PRIMARY KEY, bytes INTEGER, stale INTEGER);
@@ -57,8 +57,8 @@ INSERT OR IGNORE INTO edits VALUES (1, 0);`
 	pragmas = "_pragma=busy_timeout(1000)&_pragma=synchronous(normal)&_pragma=secure_delete(1)&_pragma=temp_store(memory)" +
 		"&_pragma=journal_size_limit(4194304)&_pragma=cell_size_check(1)&_pragma=cache_size(-1024)"
 
-	// Materialized, so that all work is done in the first step, which a context can interrupt. A bare parameter as the limit
-	// would make SQLite prepare the statement twice.
+	// Materialized, so that all work is done in the first step, which a context can interrupt. A bare parameter as the
+	// limit would make SQLite prepare the statement twice.
 	matchSQL = `
 WITH hit AS MATERIALIZED (
 	SELECT rowid AS id FROM $part WHERE $part MATCH ?1 AND rowid >= ?2 AND rowid < ?3
@@ -118,7 +118,8 @@ func openFile(dir, history string) (f file, at position, err error) {
 	history = format + " " + history
 	var stored string
 	if _, err = f.Exec(filePragmas+schema+"INSERT OR IGNORE INTO progress VALUES (1, ?, 0)", history); err == nil {
-		err = f.QueryRow("SELECT history, progress.through, edits.through FROM progress, edits").Scan(&stored, &at.messages, &at.edits)
+		err = f.QueryRow("SELECT history, progress.through, edits.through FROM progress, edits").Scan(&stored,
+			&at.messages, &at.edits)
 	}
 	switch {
 	case err != nil:
@@ -186,7 +187,8 @@ func (f file) write(b *batch, partBytes int) error {
 		}
 		u.exec("UPDATE part SET bytes = bytes + ? WHERE id = (SELECT max(id) FROM part)", added)
 		for day, s := range b.days() {
-			u.exec("INSERT INTO day VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET last = excluded.last", day, s.from, s.before-1)
+			u.exec("INSERT INTO day VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET last = excluded.last",
+				day, s.from, s.before-1)
 		}
 		u.exec("UPDATE progress SET through = ?", b.messages)
 		u.exec("UPDATE edits SET through = ?", b.edits)
@@ -200,13 +202,14 @@ func (u *update) insert(p *part, d *document, terms string, a chat.Audience) {
 	} else if a.Pair[0] != 0 {
 		readers += " " + accountTerm(a.Pair[0]) + " " + accountTerm(a.Pair[1])
 	}
-	u.exec("INSERT INTO origin VALUES (?, ?, ?, ?, ?, ?)", d.entry, d.owner(), d.date, d.conversation, d.seq, d.inThread)
+	u.exec("INSERT INTO origin VALUES (?, ?, ?, ?, ?, ?)",
+		d.entry, d.owner(), d.date, d.conversation, d.seq, d.inThread)
 	terms = authorTerm(d.author) + " " + readers + traitTerms(" ", d.traits()) + " " + terms
 	u.exec("INSERT INTO "+p.table+"(rowid, terms) VALUES (?, ?)", d.entry, terms)
 }
 
-// withdraw removes the earlier text of an edited message, and fills in its author and date. It reports whether there was one.
-// There is none if the message is a notice, or erased. A root that is indexed as one already stays as it is.
+// withdraw removes the earlier text of an edited message, and fills in its author and date. It reports whether there
+// was one. There is none if the message is a notice, or erased. A root that is indexed as one already stays as it is.
 func (u *update) withdraw(parts []part, d *document) bool {
 	wasInThread := false
 	if u.err == nil {
@@ -290,7 +293,8 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 			case h.seq >= first[term]:
 				entries = append(entries, h.entry)
 			default:
-				// The rest of this room is from before the account joined, too. If an import has made it private, publicTerm still matches it.
+				// The rest of this room is from before the account joined, too. If an import has made it private,
+				// publicTerm still matches it.
 				delete(first, term)
 				within.hidden = append(within.hidden, h.conversation)
 				within.anyOrigin = false
@@ -320,9 +324,12 @@ func (f file) match(ctx context.Context, expression string, s scope, limit int) 
 }
 
 // match adds hits, up to limit.
-func (p *part) match(ctx context.Context, tx *sql.Tx, hits []document, expression string, s scope, limit int) ([]document, error) {
+func (p *part) match(
+	ctx context.Context, tx *sql.Tx, hits []document, expression string, s scope, limit int,
+) ([]document, error) {
 	hidden, _ := json.Marshal(append([]chat.ConversationID{}, s.hidden...)) // plain numbers
-	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.anyOrigin, s.since, s.until, string(hidden))
+	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.anyOrigin,
+		s.since, s.until, string(hidden))
 	if err != nil {
 		return nil, err
 	}

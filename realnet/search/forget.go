@@ -16,8 +16,9 @@ import (
 	"parley/core/row"
 )
 
-// The index forgets in two steps. First a message leaves its answers: one that is edited, taken back or removed when the index
-// reads the edit (file.write), all others in a round through the parts (followErasures). Then Purge removes the bytes.
+// The index forgets in two steps. First a message leaves its answers: one that is edited, taken back or removed when
+// the index reads the edit (file.write), all others in a round through the parts (followErasures). Then Purge removes
+// the bytes.
 
 // erasures says which messages are erased in bulk. The rows say it, so a snapshot brings it too. A value never changes.
 type erasures struct {
@@ -78,12 +79,15 @@ func (x *Index) followErasures(ctx context.Context) {
 	}
 }
 
-// Purge returns nil when no file of the index holds anything of a text that was replaced or erased up to an entry, and the file
-// system has their space back. The store must have that entry, and Run must be running. Searches go on meanwhile.
+// Purge returns nil when no file of the index holds anything of a text that was replaced or erased up to an entry, and
+// the file system has their space back. The store must have that entry, and Run must be running. Searches go on
+// meanwhile.
 func (x *Index) Purge(ctx context.Context, through raft.Index) error {
 	waiting, stop := context.WithTimeout(ctx, purgeWait)
 	defer stop()
-	if !x.awaitProgress(waiting, func(p *progress) bool { return p.off != errStarting && (p.off != nil || p.edits >= through) }) {
+	if !x.awaitProgress(waiting, func(p *progress) bool {
+		return p.off != errStarting && (p.off != nil || p.edits >= through)
+	}) {
 		return fmt.Errorf("the search index has not reached entry %d: %w", through, waiting.Err())
 	}
 	if err := x.forget(ctx, true); err != nil {
@@ -125,8 +129,8 @@ func (x *Index) forget(ctx context.Context, bytes bool) error {
 
 var errNotReady = errors.New("it is closed, or cannot read the store")
 
-// change calls write as the only writer, and says how long that took. If write meets damage, or the index is off, change sees to it
-// that there is no file. An index that is built later never holds what was erased before.
+// change calls write as the only writer, and says how long that took. If write meets damage, or the index is off,
+// change sees to it that there is no file. An index that is built later never holds what was erased before.
 func (x *Index) change(write func() error) (time.Duration, error) {
 	x.writer.Lock()
 	defer x.writer.Unlock()
@@ -171,7 +175,8 @@ func (x *Index) forgetInPart(from uint64, bytes bool) (next uint64, err error) {
 	return next, err
 }
 
-// removeErased removes the erased messages of a part, and reports whether any others are left. If none is, it drops the part.
+// removeErased removes the erased messages of a part, and reports whether any others are left. If none
+// is, it drops the part.
 func (u *update) removeErased(p *part, e *erasures) bool {
 	var erased []uint64
 	var others bool
@@ -190,7 +195,8 @@ func (u *update) removeErased(p *part, e *erasures) bool {
 
 // erased lists the messages of a part that are erased, and says whether it has others.
 func (p *part) erased(tx *sql.Tx, e *erasures) (entries []uint64, others bool, err error) {
-	rows, err := tx.Query("SELECT id, author, conversation, seq FROM origin WHERE id >= ? AND id < ? ORDER BY id", p.from, p.before)
+	rows, err := tx.Query("SELECT id, author, conversation, seq FROM origin WHERE id >= ? AND id < ? ORDER BY id",
+		p.from, p.before)
 	if err != nil {
 		return nil, false, err
 	}
@@ -200,7 +206,9 @@ func (p *part) erased(tx *sql.Tx, e *erasures) (entries []uint64, others bool, e
 		if err := rows.Scan(&entry, &author, &conversation, &seq); err != nil {
 			return nil, false, err
 		}
-		if e.cover(&document{author: chat.UID(author), conversation: chat.ConversationID(conversation), seq: uint64(seq)}) {
+		if e.cover(
+			&document{author: chat.UID(author), conversation: chat.ConversationID(conversation), seq: uint64(seq)},
+		) {
 			entries = append(entries, uint64(entry))
 		} else {
 			others = true

@@ -21,7 +21,8 @@ import (
 
 var indexed = flag.Int("indexed", 20_000, "how many messages BenchmarkForget indexes")
 
-// benchBatches gives batches of messages with twelve words each, of 50,000 by Zipf's law. A hundred accounts write them in turn.
+// benchBatches gives batches of messages with twelve words each, of 50,000 by Zipf's law. A hundred
+// accounts write them in turn.
 func benchBatches(each func(*batch)) {
 	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 1)), 1.01, 1, 50_000)
 	for entry := uint64(1); entry <= uint64(*indexed); {
@@ -31,7 +32,8 @@ func benchBatches(each func(*batch)) {
 			for range 12 {
 				body = strconv.AppendUint(append(body, " w"...), zipf.Uint64(), 10)
 			}
-			b.add(document{entry: entry, conversation: 1, seq: entry, author: chat.UID(1 + entry%100), body: string(body)})
+			b.add(document{entry: entry, conversation: 1, seq: entry, author: chat.UID(1 + entry%100),
+				body: string(body)})
 		}
 		each(b)
 	}
@@ -51,10 +53,12 @@ func (f *fixture) measure(what string, work func()) {
 	f.must(f.emptyWAL())
 	info, err := os.Stat(filepath.Join(f.cfg.Dir, fileName))
 	f.must(err)
-	fmt.Printf("%-30s %-24s %7.3f s %7.1f MB\n", f.Name(), what, (ProcessorTime() - begin).Seconds(), float64(info.Size())/1e6)
+	fmt.Printf("%-30s %-24s %7.3f s %7.1f MB\n",
+		f.Name(), what, (ProcessorTime() - begin).Seconds(), float64(info.Size())/1e6)
 }
 
-// BenchmarkForget compares ways to remove erased texts from the file. It leaves out the pauses. Run it with -benchtime 1x.
+// BenchmarkForget compares ways to remove erased texts from the file. It leaves out the pauses. Run it
+// with -benchtime 1x.
 func BenchmarkForget(b *testing.B) {
 	b.Run("parts", func(b *testing.B) { benchParts(b, partBytes) })
 	b.Run("one-table", func(b *testing.B) { benchParts(b, math.MaxInt) })
@@ -81,7 +85,8 @@ func benchParts(b *testing.B, partBytes int) {
 	for _, word := range []string{"w0", "w49999", "none"} {
 		f.measure("100 searches for "+word, func() {
 			for range 100 {
-				_, err := f.file.find(b.Context(), f.parse(word), &replica.Match{Account: 1, Before: math.MaxInt64, Limit: 21})
+				_, err := f.file.find(b.Context(), f.parse(word),
+					&replica.Match{Account: 1, Before: math.MaxInt64, Limit: 21})
 				f.must(err)
 			}
 		})
@@ -99,7 +104,8 @@ func benchParts(b *testing.B, partBytes int) {
 	f.measure("forget the rest", func() { eraseAccounts(100) })
 }
 
-// benchSecureDelete uses FTS5's own option. That needs the terms of a message when it is deleted, so the table stores them.
+// benchSecureDelete uses FTS5's own option. That needs the terms of a message when it is deleted, so the
+// table stores them.
 func benchSecureDelete(b *testing.B) {
 	f := newFixture(b)
 	f.must(f.open())
@@ -111,12 +117,15 @@ func benchSecureDelete(b *testing.B) {
 			f.must(f.file.update(func(u *update) {
 				for _, d := range next.documents {
 					u.exec("INSERT INTO origin VALUES (?, ?, 0, 1, ?, false)", d.entry, d.author, d.seq)
-					u.exec("INSERT INTO message(rowid, terms) VALUES (?, ?)", d.entry, authorTerm(d.author)+" _c1 _public "+words.Terms(d.body))
+					u.exec("INSERT INTO message(rowid, terms) VALUES (?, ?)",
+						d.entry, authorTerm(d.author)+" _c1 _public "+words.Terms(d.body))
 				}
 			}))
 		})
 	})
 	f.measure("forget one message", func() { exec(fmt.Sprint("DELETE FROM message WHERE rowid = ", *indexed/2+1)) })
-	f.measure("forget one in 1,000", func() { exec("DELETE FROM message WHERE rowid IN (SELECT id FROM origin WHERE id % 1000 = 0)") })
+	f.measure("forget one in 1,000", func() {
+		exec("DELETE FROM message WHERE rowid IN (SELECT id FROM origin WHERE id % 1000 = 0)")
+	})
 	f.measure("VACUUM", func() { _, err := f.file.Exec("VACUUM"); f.must(err) })
 }

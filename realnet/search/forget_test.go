@@ -56,7 +56,9 @@ func (f *fixture) sweep() {
 	last := len(view.Sets) - 1
 	messages, err := decodeAll(view.Sets[last], chat.MessageOf)
 	f.must(err)
-	messages = slices.DeleteFunc(messages, func(m chat.Message) bool { return m.Conversation != p.Conversation || m.Seq < p.From || m.Seq > p.To })
+	messages = slices.DeleteFunc(messages, func(m chat.Message) bool {
+		return m.Conversation != p.Conversation || m.Seq < p.From || m.Seq > p.To
+	})
 	var step chat.Command
 	if others := slices.Concat(view.Sets[:last]...); p.Walk == 0 {
 		step, err = chat.Deletion(p, messages, others)
@@ -67,8 +69,9 @@ func (f *fixture) sweep() {
 	f.internal(step)
 }
 
-// A secret is random letters. FTS5 stores only the end of a term that begins like the one before, so the bytes are searched for the
-// last ones. A text has many words that begin with its secret: a key between two of them, in a %_idx table, has the whole secret.
+// A secret is random letters. FTS5 stores only the end of a term that begins like the one before, so the bytes are
+// searched for the last ones. A text has many words that begin with its secret: a key between two of them, in a %_idx
+// table, has the whole secret.
 const (
 	secretLetters = 14
 	soughtLetters = 8
@@ -199,7 +202,9 @@ func (h *history) erase(i int) {
 	case way < 27:
 		h.operate(chat.SetRetention{Room: s.Conversation, Seconds: 1})
 		h.at.Time += int64(time.Second)
-		h.internal(chat.ExpireMessages{Items: []chat.Expiry{{Conversation: s.Conversation, Through: s.Seq, Time: s.Time}}})
+		h.internal(
+			chat.ExpireMessages{Items: []chat.Expiry{{Conversation: s.Conversation, Through: s.Seq, Time: s.Time}}},
+		)
 		h.lose(func(o said) bool { return o.Conversation == s.Conversation && o.Seq <= s.Seq })
 	case way < 28:
 		name := h.chat.RoomName(s.Conversation)
@@ -258,8 +263,9 @@ func (f *fixture) size() (bytes int64) {
 	return bytes
 }
 
-// Messages are erased in every way, also below level Teams. The index follows in small steps or jumps as over a snapshot, restarts,
-// and is built again, while sweeps are anywhere. It always answers with the messages that live, and after a purge no file holds others.
+// Messages are erased in every way, also below level Teams. The index follows in small steps or jumps as over a
+// snapshot, restarts, and is built again, while sweeps are anywhere. It always answers with the messages that live, and
+// after a purge no file holds others.
 func TestPurgeLeavesNoByte(t *testing.T) {
 	for i := range uint64(*seeds) {
 		seed := 52 + i // the first leaves a copy in the gap of a page, as one in fifty does
@@ -371,7 +377,8 @@ func TestPurgeOfLaggingIndex(t *testing.T) {
 	}
 }
 
-// While it runs, the index drops a deleted room from its answers unasked. A purge gives the space back, and searches go on meanwhile.
+// While it runs, the index drops a deleted room from its answers unasked. A purge gives the space back, and searches go
+// on meanwhile.
 func TestRunForgetsDeletedRoom(t *testing.T) {
 	h := newHistory(t, 0)
 	h.raise()

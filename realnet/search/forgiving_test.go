@@ -8,7 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// A word finds its longer forms, unless it is short, a number or in quotes. A minus leaves out what the word would find.
+// A word finds its longer forms, unless it is short, a number or in quotes. A minus leaves out what the
+// word would find.
 func TestForgivingWords(t *testing.T) {
 	f := newFixture(t, "ada")
 	f.forgiving = true
@@ -36,12 +37,17 @@ func TestFormsOfWords(t *testing.T) {
 	f := newFixture(t, "ada")
 	f.forgiving = true
 	for _, forms := range []string{
-		"policy policies", "release releasing released", "run runs running", "use using uses", "stopped stops", "copy copied copying",
+		"policy policies", "release releasing released", "run runs running", "use using uses", "stopped stops",
+		"copy copied copying",
 		"migrate migration migrated", "deployment deploying", "e-mails e-mail",
-		"Rechnung Rechnungen", "Haus Häuser Hauses", "große großen grosses", "Ergebnis Ergebnisse", "Buch Bücher", "kaufen kaufe",
-		"journal journaux", "valider validée validés validait validee", "finir finissons finie", "nouvelle nouvelles", "heureux heureuse",
-		"canción canciones", "hablar hablamos habló hablando", "nueva nuevos", "escribir escribiendo escribió", "factura facturas",
-		"задача задачу задачами задач", "ошибка ошибки", "новый новая новыми", "сделать сделали", "дом домами", "обновился обновилась",
+		"Rechnung Rechnungen", "Haus Häuser Hauses", "große großen grosses", "Ergebnis Ergebnisse",
+		"Buch Bücher", "kaufen kaufe",
+		"journal journaux", "valider validée validés validait validee", "finir finissons finie", "nouvelle nouvelles",
+		"heureux heureuse",
+		"canción canciones", "hablar hablamos habló hablando", "nueva nuevos", "escribir escribiendo escribió",
+		"factura facturas",
+		"задача задачу задачами задач", "ошибка ошибки", "новый новая новыми", "сделать сделали", "дом домами",
+		"обновился обновилась",
 	} {
 		for body := range strings.FieldsSeq(forms) {
 			m := f.say("ada", "ada", body)

@@ -14,8 +14,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Conversations are indexed while their import hides them. Nobody finds them then, and they take no place on a page. Afterwards their
-// readers find them by words, authors and dates, in that index as in one that is built anew.
+// Conversations are indexed while their import hides them. Nobody finds them then, and they take no place on a page.
+// Afterwards their readers find them by words, authors and dates, in that index as in one that is built anew.
 func TestSearchInImportedConversations(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
@@ -77,7 +77,8 @@ func TestSearchInImportedConversations(t *testing.T) {
 		{Conversation: direct, Seq: 1, Author: uid["bob"], Date: day(3), Body: "word"},
 	}
 	for seq := range uint64(30) {
-		list = append(list, chat.ImportMessage{Conversation: never, Seq: seq + 1, Author: gone, Date: day(2), Body: "word"})
+		list = append(list, chat.ImportMessage{Conversation: never, Seq: seq + 1, Author: gone,
+			Date: day(2), Body: "word"})
 	}
 	if _, err := im.Messages(ctx, list); err != nil {
 		t.Fatal(err)

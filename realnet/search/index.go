@@ -44,7 +44,8 @@ const (
 	waitBelow   = 20_000          // … if it lacks fewer entries than this
 	findWithin  = 2 * time.Second
 
-	// While the log grows by more entries a second, indexing takes only one part in floodShare of the time, unless a search waits.
+	// While the log grows by more entries a second, indexing takes only one part in floodShare of the time, unless a
+	// search waits.
 	floodRate  = 2_000
 	floodShare = 50
 )

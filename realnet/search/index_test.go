@@ -37,8 +37,10 @@ type fixture struct {
 func newFixture(t testing.TB, names ...string) *fixture {
 	settings := chat.DefaultSettings()
 	settings.MaxQueue = 1_000_000
-	f := &fixture{TB: t, chat: chat.New(settings), tables: map[*row.Table][]row.Row{}, at: chat.Stamp{Index: 1, Level: chat.Rooms}}
-	f.Index = New(Config{Dir: filepath.Join(t.TempDir(), "a ?#%"), Rows: f.rows, Spare: func() int64 { return f.spare }, Log: slog.New(slog.DiscardHandler)}, false)
+	f := &fixture{TB: t, chat: chat.New(settings), tables: map[*row.Table][]row.Row{},
+		at: chat.Stamp{Index: 1, Level: chat.Rooms}}
+	f.Index = New(Config{Dir: filepath.Join(t.TempDir(), "a ?#%"), Rows: f.rows, Spare: func() int64 { return f.spare },
+		Log: slog.New(slog.DiscardHandler)}, false)
 	t.Cleanup(f.close)
 	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Rooms}, new(chat.Outcome))
 	for _, name := range names {
@@ -63,7 +65,9 @@ func (f *fixture) do(who string, cmd chat.Command, about *chat.Message) *chat.Me
 func (f *fixture) store(effects []row.Effect) {
 	for _, e := range f.chat.Flush(effects) {
 		t := e.Row.Table
-		switch i, found := slices.BinarySearchFunc(f.tables[t], e.Row, func(a, b row.Row) int { return row.CompareKeys(t, a.Key(), b.Key()) }); {
+		switch i, found := slices.BinarySearchFunc(f.tables[t], e.Row, func(a, b row.Row) int {
+			return row.CompareKeys(t, a.Key(), b.Key())
+		}); {
 		case e.Op == row.Delete && found:
 			f.tables[t] = slices.Delete(f.tables[t], i, i+1)
 		case e.Op == row.Delete:
@@ -102,7 +106,8 @@ func (f *fixture) rows(ranges []row.Range) (replica.Rows, error) {
 
 func (f *fixture) query(who string) *replica.Match {
 	uid, _ := f.chat.Lookup(who)
-	return &replica.Match{Account: uid, Spans: f.chat.PrivateRooms(uid), Before: f.at.Index + 1, Limit: 3, Filter: f.filter,
+	return &replica.Match{Account: uid, Spans: f.chat.PrivateRooms(uid), Before: f.at.Index + 1,
+		Limit: 3, Filter: f.filter,
 		NotFrom: f.notFrom, NotIn: f.notIn}
 }
 
@@ -122,7 +127,9 @@ func (f *fixture) finds(who, query string, want ...*chat.Message) {
 		f.Fatalf("the index is not level: %v", err)
 	}
 	got, err := f.file.find(f.Context(), f.parse(query), f.query(who))
-	if err != nil || !slices.EqualFunc(got, want, func(entry uint64, m *chat.Message) bool { return entry == m.Index }) {
+	if err != nil || !slices.EqualFunc(got, want, func(entry uint64, m *chat.Message) bool {
+		return entry == m.Index
+	}) {
 		f.Errorf("%s searches %q: entries %v, %v; want %d others", who, query, got, err, len(want))
 	}
 }
@@ -131,7 +138,8 @@ func (f *fixture) finds(who, query string, want ...*chat.Message) {
 func TestWords(t *testing.T) {
 	f := newFixture(t, "ada")
 	for _, c := range []struct{ body, found, missed string }{
-		{"Deploy the Café at Straße 9", `cafe DEPLOY|strasse|dep*|"the cafe"|“at straße|ｄｅｐｌｏｙ`, `dep|"cafe the"|deploy OR other|_public|_u2|terms:deploy`},
+		{"Deploy the Café at Straße 9", `cafe DEPLOY|strasse|dep*|"the cafe"|“at straße|ｄｅｐｌｏｙ`,
+			`dep|"cafe the"|deploy OR other|_public|_u2|terms:deploy`},
 		{"明天在北京开会, use Go语言", "北京|京|开会 明天|go|北*", "京北|南京"},
 		{"サーバーが落ちました", "サーバー|落ち|ｻｰﾊﾞｰ", "サーハー|か"},
 		{"서울에서 만나요 👍🏽", "서울|👍", "부산"},
@@ -145,15 +153,17 @@ func TestWords(t *testing.T) {
 			f.finds("ada", query)
 		}
 	}
-	for _, bad := range []string{"", `" * ?`, "a*", strings.Repeat("a ", 17), strings.Repeat("a.", 65), strings.Repeat("a", 257)} {
+	for _, bad := range []string{
+		"", `" * ?`, "a*", strings.Repeat("a ", 17), strings.Repeat("a.", 65), strings.Repeat("a", 257),
+	} {
 		if parsed, err := words.ParseQuery(bad, false); err == nil {
 			t.Errorf("%q is taken as %v", bad, parsed)
 		}
 	}
 }
 
-// Case and marks do not count where people leave them out, and count where they make another word. Names keep their signs, and
-// every emoji is found. What is highlighted agrees with what is found.
+// Case and marks do not count where people leave them out, and count where they make another word. Names keep their
+// signs, and every emoji is found. What is highlighted agrees with what is found.
 func TestEveryScript(t *testing.T) {
 	f := newFixture(t, "ada")
 	for _, c := range []struct{ body, found, missed string }{
@@ -168,18 +178,23 @@ func TestEveryScript(t *testing.T) {
 		{"काल क्\u200dष അവന്\u200d", "काल|क्ष|അവൻ", "कल|काली"},
 		{"ไฟไหม้ ข้าว น้ำ", "ไหม้|ข้าว|น้ำ", "ไหม|ขาว"},
 		{"か\u3099っこう 아ㅠㅠㅠ \u1112\u1161\u11ab \U0002ebf0", "がっこう|ㅠㅠ|한|\U0002ebf0", "かっこう|하"},
-		{"Parley™ chat ﬁle Ｗｉｄｅ Donau\u00addampfer note¹ m²", `parley|Parley™|™|"parley chat"|file|wide|donaudampfer|note|m2`, "®|parleytm"},
+		{"Parley™ chat ﬁle Ｗｉｄｅ Donau\u00addampfer note¹ m²",
+			`parley|Parley™|™|"parley chat"|file|wide|donaudampfer|note|m2`, "®|parleytm"},
 		{"don’t l'homme Hawaiʻi", `don't|donʼt|dont|homme|hawaii|"don't l’homme"`, `"hawaii dont"`},
-		{"I like C++, F♯ and .NET +1", `C++|"C++"|c++,|"like C++"|Ｃ＋＋|F#|.net|.net*|(.NET)|+1|c|net|like?|and,|...and`, "C#|F++|C+|.and"},
+		{"I like C++, F♯ and .NET +1", `C++|"C++"|c++,|"like C++"|Ｃ＋＋|F#|.net|.net*|(.NET)|+1|c|net|like?|and,|...and`,
+			"C#|F++|C+|.and"},
 		{"plan C is bad...net 1 issue #12", "c|issue#12|bad.", `C++|"C++"|C#|.NET|+1|C++*`},
 		{"ASP.NET, C#10 and C++17", ".NET|asp.net|C#|C++|c++17", ""},
 		{"wow‼️ ⁉ ℹ️ ↔️ 〰️ ❤️ 🈁", "‼|‼️|⁉️|ℹ|↔|〰|❤|wow|🈁", "i|ココ"},
 		{"new\U0001fae9\U0001faea 1️⃣ #⃣ *️⃣ 🏽", "\U0001fae9|\U0001faea\ufe0f|new|1⃣|#️⃣|*️⃣|🏽", "2️⃣|\U0001faeb"},
-		{"🇸🇩🇪🇸 👩🏽\u200d💻 🏴\U000e0067\U000e0062\U000e0065\U000e007f", "🇪🇸|👩\u200d💻|💻|🏴\U000e0067\U000e0062\U000e0065\U000e007f", "🇩🇪|🏴\U000e0067\U000e0062\U000e0073\U000e007f"},
+		{"🇸🇩🇪🇸 👩🏽\u200d💻 🏴\U000e0067\U000e0062\U000e0065\U000e007f",
+			"🇪🇸|👩\u200d💻|💻|🏴\U000e0067\U000e0062\U000e0065\U000e007f", "🇩🇪|🏴\U000e0067\U000e0062\U000e0073\U000e007f"},
 		{"bitte roll back jetzt", "„roll back“|«roll back»|rol＊", "„back roll“"},
 		{"shipped :tada: today :+1::skin-tone-3::flag-de: :woman_technologist: :tm:",
-			`🎉|:tada:|:party_popper:|tada|"shipped 🎉 today"|"shipped tada"|👍|:thumbsup:|🇩🇪|™|` + "👩\u200d💻", `"today 🎉"|"tm shipped"`},
-		{"done 🎉 👍🏽 ✅ 12:100:5 a::key::b :nosuch:", `:tada:|"done :tada:"|:+1:|:white_check_mark:|:nosuch:`, "tada|💯|🔑"},
+			`🎉|:tada:|:party_popper:|tada|"shipped 🎉 today"|"shipped tada"|👍|:thumbsup:|🇩🇪|™|` + "👩\u200d💻",
+			`"today 🎉"|"tm shipped"`},
+		{"done 🎉 👍🏽 ✅ 12:100:5 a::key::b :nosuch:",
+			`:tada:|"done :tada:"|:+1:|:white_check_mark:|:nosuch:`, "tada|💯|🔑"},
 	} {
 		m := f.say("ada", "ada", c.body)
 		for query := range strings.SplitSeq(c.found, "|") {
@@ -198,8 +213,8 @@ func TestEveryScript(t *testing.T) {
 	}
 }
 
-// The index filters by author and date, with words and without, so its pages are full. That holds for edited messages, and after a
-// clock was put back. No filter opens a conversation of others.
+// The index filters by author and date, with words and without, so its pages are full. That holds for edited messages,
+// and after a clock was put back. No filter opens a conversation of others.
 func TestFilters(t *testing.T) {
 	f := newFixture(t, "ada", "bob", "eve")
 	say := func(date int64, who, to string) *chat.Message {
@@ -276,10 +291,12 @@ func BenchmarkIndex(b *testing.B) {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				next := &batch{audiences: map[chat.ConversationID]chat.Audience{1: {Public: true}}, erased: new(erasures)}
+				next := &batch{audiences: map[chat.ConversationID]chat.Audience{1: {Public: true}},
+					erased: new(erasures)}
 				for range 1000 {
 					entry++
-					next.add(document{entry: entry, conversation: 1, seq: entry, body: fmt.Sprint(text, " n", entry%5000)})
+					next.add(document{entry: entry, conversation: 1, seq: entry,
+						body: fmt.Sprint(text, " n", entry%5000)})
 				}
 				if err := f.file.write(next, partBytes); err != nil {
 					b.Fatal(err)
@@ -322,7 +339,8 @@ func TestRightsArePartOfTheQuery(t *testing.T) {
 	f.finds("bob", "word", direct, public)
 	f.do("bob", chat.Logout{}, nil)
 	uid, _ := f.chat.Lookup("bob")
-	f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: 1, Command: chat.DeleteUser{Name: "bob", UID: uid}}, new(chat.Outcome))
+	f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: 1, Command: chat.DeleteUser{Name: "bob", UID: uid}},
+		new(chat.Outcome))
 	f.do("bob", chat.Signup{Name: "bob"}, nil)
 	f.finds("bob", "word", public)
 }
@@ -410,7 +428,8 @@ func TestIndexYieldsItsRoom(t *testing.T) {
 func TestSearchInMostRooms(t *testing.T) {
 	f := newFixture(t, "ada")
 	for i := 1; i < chat.MaxRoomsEach; i++ {
-		f.do("ada", chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#" + strconv.Itoa(i)}, Private: true}, nil)
+		f.do("ada", chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#" + strconv.Itoa(i)}, Private: true},
+			nil)
 	}
 	f.finds("ada", "word", f.say("ada", "#500", "word"))
 }

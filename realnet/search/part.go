@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// part is the FTS5 table of the messages in one range of entries. To forget a text, the index rewrites the table that held it. So the
-// size of a part bounds that work, however large the index is. Edits fall into the newest parts, and expiry into the oldest.
+// part is the FTS5 table of the messages in one range of entries. To forget a text, the index rewrites the table that
+// held it. So the size of a part bounds that work, however large the index is. Edits fall into the newest parts, and
+// expiry into the oldest.
 type part struct {
 	entryRange // it ends where the next part begins
 	table      string
@@ -92,9 +93,9 @@ func (u *update) remove(p *part, entry uint64) {
 	}
 }
 
-// rewrite leaves nothing of removed messages in a part. The merge makes one segment without their terms. But when SQLite has moved a
-// row to another page, a copy may have stayed in the gap of the old one, even with secure_delete. So both tables that hold terms are
-// then emptied, which zeroes their pages, and filled again.
+// rewrite leaves nothing of removed messages in a part. The merge makes one segment without their terms. But when
+// SQLite has moved a row to another page, a copy may have stayed in the gap of the old one, even with secure_delete. So
+// both tables that hold terms are then emptied, which zeroes their pages, and filled again.
 func (u *update) rewrite(p *part) {
 	u.exec(p.sql(mergeSQL))
 	for _, table := range []string{p.table + "_data", p.table + "_idx"} {

@@ -10,7 +10,8 @@ import (
 	"parley/core/row"
 )
 
-// A snapshot makes the log jump, as a flood does. An index that has caught up with it rests, however quick its last batch was.
+// A snapshot makes the log jump, as a flood does. An index that has caught up with it rests, however
+// quick its last batch was.
 func TestIndexRestsWhenItHasCaughtUp(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -25,7 +26,8 @@ func TestIndexRestsWhenItHasCaughtUp(t *testing.T) {
 			}
 			return replica.Rows{Index: 100 * floodRate, Sets: make([][]row.Row, len(ranges))}, nil
 		}
-		x := New(Config{Dir: dir, Rows: rows, Spare: func() int64 { return 1 << 40 }, Log: slog.New(slog.DiscardHandler)}, false)
+		x := New(Config{Dir: dir, Rows: rows, Spare: func() int64 { return 1 << 40 },
+			Log: slog.New(slog.DiscardHandler)}, false)
 		x.follow(ctx)
 		if at := x.progress.Load(); at.off != nil || at.messages != 100*floodRate {
 			t.Errorf("the index is at %+v", at)

@@ -68,7 +68,9 @@ func broadestBeginning() string {
 	for rank, word := range vocabulary() {
 		share[word[:3]] += 1 / float64(1+rank)
 	}
-	return slices.MaxFunc(slices.Sorted(maps.Keys(share)), func(a, b string) int { return cmp.Compare(share[a], share[b]) })
+	return slices.MaxFunc(slices.Sorted(maps.Keys(share)), func(a, b string) int {
+		return cmp.Compare(share[a], share[b])
+	})
 }
 
 // BenchmarkSearch times forgiving searches from a client to one server and back. Each search draws its words anew, as
@@ -135,7 +137,8 @@ func filledServer(b *testing.B) *realnet.Client {
 	var clients []*realnet.Client
 	for i := range people {
 		clients = append(clients, signUp(b, c, i))
-		done(b, clients[i].Submit(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#r", i)}, Private: true}))
+		done(b, clients[i].Submit(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#r", i)},
+			Private: true}))
 	}
 	begin := time.Now()
 	var writers sync.WaitGroup
@@ -145,7 +148,8 @@ func filledServer(b *testing.B) *realnet.Client {
 	writers.Wait()
 	written := time.Now()
 	for range time.Tick(100 * time.Millisecond) {
-		if r, _ := clients[0].Ask(b.Context(), replica.Search{Words: "none"}, false); r.Found != nil && r.Found.Indexed == r.Pos.Index {
+		if r, _ := clients[0].Ask(b.Context(), replica.Search{Words: "none"}, false); r.Found != nil &&
+			r.Found.Indexed == r.Pos.Index {
 			break
 		}
 	}

@@ -15,7 +15,8 @@ import (
 
 // signUp makes the account u<n>.
 func signUp(t testing.TB, c *realnettest.Cluster, n int) *realnet.Client {
-	client, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: session.DeviceID{1, byte(n)}, Timeout: realnettest.Patience})
+	client, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: session.DeviceID{1, byte(n)},
+		Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +53,8 @@ func shown(r replica.Reply) string {
 	return strings.Join(hits, "; ")
 }
 
-// Clients search, page by page. A server that has missed messages and edits, and gets them in a snapshot, gives the same answer.
+// Clients search, page by page. A server that has missed messages and edits, and gets them in a snapshot,
+// gives the same answer.
 func TestSearchThroughServers(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{Tuning: replica.Config{KeepLog: 4096, EffectDelay: time.Millisecond}})
 	c.Until("rooms", func() bool { return c.Status(c.Leader()).GetLevel() >= uint32(chat.Rooms) })

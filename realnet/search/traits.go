@@ -43,7 +43,9 @@ func hasLink(body string) bool {
 	mayHave := func(part string) bool { return strings.Contains(body, part) } // spares most texts the parser
 	isLink := func(s markup.Span) bool { return s.Target != "" }
 	return slices.ContainsFunc([]string{"://", "](", "w.", "W."}, mayHave) &&
-		slices.ContainsFunc(markup.Parse(body), func(l markup.Line) bool { return slices.ContainsFunc(l.Spans, isLink) })
+		slices.ContainsFunc(markup.Parse(body), func(l markup.Line) bool {
+			return slices.ContainsFunc(l.Spans, isLink)
+		})
 }
 
 // namesFile looks for a line of chat.WithFiles, because an import can bring the file itself later, without an edit.

@@ -9,13 +9,14 @@ import (
 	"sync/atomic"
 )
 
-// vocabulary is a Bloom filter of the index's terms. A word has dozens of possible forms, and FTS5 looks each one up in every
-// part. The filter spares it those that nobody has written. It changes no result, and is only in memory.
+// vocabulary is a Bloom filter of the index's terms. A word has dozens of possible forms, and FTS5 looks each one up in
+// every part. The filter spares it those that nobody has written. It changes no result, and is only in memory.
 type vocabulary struct {
 	seed maphash.Seed
 	bits [1 << 17]atomic.Uint64 // 1 MiB. Of a million terms, it wrongly lets 3 % of all others pass
 
-	// unread is an entry: the parts that begin below it may have terms that the filter lacks. Only the writer changes it.
+	// unread is an entry: the parts that begin below it may have terms that the filter lacks. Only the
+	// writer changes it.
 	unread atomic.Uint64
 }
 

@@ -7,9 +7,11 @@ import (
 	"strings"
 )
 
-var namedDots = map[string]string{"good": "🟢", "green": "🟢", "warning": "🟡", "yellow": "🟡", "orange": "🟡", "danger": "🔴", "red": "🔴"}
+var namedDots = map[string]string{"good": "🟢", "green": "🟢", "warning": "🟡", "yellow": "🟡", "orange": "🟡",
+	"danger": "🔴", "red": "🔴"}
 
-// dotOf stands for the colour of an attachment's bar, if it is one of a traffic light. Other colours are mostly a sender's brand.
+// dotOf stands for the colour of an attachment's bar, if it is one of a traffic light. Other colours are mostly a
+// sender's brand.
 func dotOf(colour string) string {
 	colour = strings.ToLower(strings.TrimSpace(colour))
 	hex := strings.TrimPrefix(colour, "#")
@@ -34,9 +36,11 @@ func dotOf(colour string) string {
 	return namedDots["green"]
 }
 
-// isMessage says that an attachment is a forwarded message, or the quote below a link to one. The link dies with the workspace.
+// isMessage says that an attachment is a forwarded message, or the quote below a link to one. The link
+// dies with the workspace.
 func isMessage(a node) bool {
-	return a.flag("is_share") || a.flag("is_msg_unfurl") || a.flag("is_reply_unfurl") || strings.Contains(a.text("from_url"), ".slack.com/archives/")
+	return a.flag("is_share") || a.flag("is_msg_unfurl") || a.flag("is_reply_unfurl") ||
+		strings.Contains(a.text("from_url"), ".slack.com/archives/")
 }
 
 // isPreview says whether Slack has added an attachment for a link in the text. A forwarded message is no preview.
@@ -46,7 +50,8 @@ func isPreview(a node, text string) bool {
 	}
 	title := a.text("title_link")
 	return cmp.Or(a.text("from_url"), a.text("original_url"), a.text("app_unfurl_url"), a.text("service_name")) != "" ||
-		(title != "" && strings.Contains(text[:min(len(text), 40_000)], escape(title))) // Slack's longest text; bounds the search
+		// Slack's longest text; bounds the search
+		(title != "" && strings.Contains(text[:min(len(text), 40_000)], escape(title)))
 }
 
 // attachment writes the parts in the order in which Slack shows them.
@@ -65,7 +70,8 @@ func (n Names) attachment(a node) string {
 		}
 	}
 	if isMessage(a) {
-		return lines(pretext, quote(lines(bold(n.unformatted(cmp.Or(a.text("author_name"), a.text("author_subname")))), body)))
+		return lines(pretext,
+			quote(lines(bold(n.unformatted(cmp.Or(a.text("author_name"), a.text("author_subname")))), body)))
 	}
 	if dot := dotOf(a.text("color")); dot != "" && body == "" {
 		body = dot // the text stands beside the attachment

@@ -15,7 +15,8 @@ func (n Names) each(list []node, depth int) (texts []string) {
 	return texts
 }
 
-// block converts a block, an element or a text object. What takes input is left out, because nobody would get the answer.
+// block converts a block, an element or a text object. What takes input is left out, because nobody would
+// get the answer.
 func (n Names) block(b node, depth int) string {
 	if b == nil || depth > maxDepth {
 		return ""
@@ -37,7 +38,8 @@ func (n Names) block(b node, depth int) string {
 	case "header":
 		return bold(n.block(b.child("text"), depth+1))
 	case "section":
-		return lines(n.block(b.child("text"), depth+1), n.blocks(b.list("fields"), depth), n.actions(b.list("accessory")))
+		return lines(n.block(b.child("text"), depth+1), n.blocks(b.list("fields"), depth),
+			n.actions(b.list("accessory")))
 	case "context":
 		return n.context(b.list("elements"), depth)
 	case "actions":

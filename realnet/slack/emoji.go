@@ -6,8 +6,8 @@ import (
 	"parley/realnet/emoji"
 )
 
-// Emoji gives the emoji of a reaction's name, such as clap::skin-tone-2. For a name that a workspace has added it gives :name:
-// and false. Several names can have the same emoji.
+// Emoji gives the emoji of a reaction's name, such as clap::skin-tone-2. For a name that a workspace has added it gives
+// :name: and false. Several names can have the same emoji.
 func Emoji(name string) (string, bool) {
 	name, tones, _ := strings.Cut(strings.Trim(name, ":"), "::skin-tone-")
 	typed := ":" + name + ":"

@@ -1,7 +1,8 @@
 package slack
 
-// From mrkdwn to Parley's text. Both have the same marks for styles, code and quotes. What differs is in angle brackets, and that
-// &, < and > are escaped. Brackets are read first, and each part is unescaped once, so &lt;@U1&gt; is no mention.
+// From mrkdwn to Parley's text. Both have the same marks for styles, code and quotes. What differs is in angle
+// brackets, and that &, < and > are escaped. Brackets are read first, and each part is unescaped once, so &lt;@U1&gt;
+// is no mention.
 
 import (
 	"cmp"
@@ -130,7 +131,8 @@ func (n Names) replaceReferences(text string, replace func(reference) string) st
 	}
 }
 
-// codeLength measures from backticks to those that close them, by Parley's rule. Backticks that nothing closes stand for themselves.
+// codeLength measures from backticks to those that close them, by Parley's rule. Backticks that nothing closes stand
+// for themselves.
 func codeLength(s string) int {
 	backticks := func(at int) int { return len(s) - at - len(strings.TrimLeft(s[at:], "`")) }
 	opening := backticks(0)
@@ -171,8 +173,8 @@ func prose(text string, out *strings.Builder) string {
 	return result.String() + text[done:]
 }
 
-// emojiRun keeps names such as :tada:, which Parley shows as Slack does. It puts the emoji in their place where Parley would not:
-// in thanks:pray:, and with two skin tones. It leaves job:warning:rate5m and std::thread::spawn alone.
+// emojiRun keeps names such as :tada:, which Parley shows as Slack does. It puts the emoji in their place where Parley
+// would not: in thanks:pray:, and with two skin tones. It leaves job:warning:rate5m and std::thread::spawn alone.
 func emojiRun(before, names, after string) string {
 	left := isAlphanumeric(lastRune(before))
 	right := isAlphanumeric(firstRune(after))
@@ -203,8 +205,8 @@ var (
 	someURL = regexp.MustCompile(`^(?i:[a-z][a-z\d+.-]*://\S|(?:mailto|tel|sms):\S|www\.\S)`)
 )
 
-// reference reads the brackets with which s begins, and returns their length. That is 0 if they mean nothing to Slack: senders
-// forget to escape the ones in List<String>.
+// reference reads the brackets with which s begins, and returns their length. That is 0 if they mean nothing to Slack:
+// senders forget to escape the ones in List<String>.
 func (n Names) reference(s string) (r reference, size int) {
 	end := 1 + strings.IndexAny(s[1:], "<>")
 	if end < 2 || s[end] != '>' {
@@ -249,7 +251,8 @@ func (n Names) reference(s string) (r reference, size int) {
 func (n Names) person(id string, r reference) reference {
 	label := r.text[1:]
 	isKnown := n.User != nil && n.User(id) != ""
-	if !isKnown && label != id && n.IsGroup != nil && n.IsGroup(strings.TrimRight(leadingName.FindString(label), "._-")) {
+	if !isKnown && label != id && n.IsGroup != nil &&
+		n.IsGroup(strings.TrimRight(leadingName.FindString(label), "._-")) {
 		r.text = "＠" + label
 	}
 	return r
@@ -300,7 +303,8 @@ func isWeb(url string) bool {
 	return hasPrefix(url, "http://") || hasPrefix(url, "https://") || hasPrefix(url, "www.")
 }
 
-// link writes a label and its URL, either of which may be empty. A label that Parley cannot make a link of stands before the URL.
+// link writes a label and its URL, either of which may be empty. A label that Parley cannot make a link of stands
+// before the URL.
 func link(label, url string) string {
 	if url = strings.TrimSpace(url); url == "" {
 		return label
@@ -315,7 +319,8 @@ func link(label, url string) string {
 		return rest
 	case label == "" || repeats(url):
 		return cmp.Or(label, url)
-	case repeats(rest), hasPrefix(label, "www.") && unmarked("//"+label) == unmarked(rest): // Slack has made the link from what was typed
+	case repeats(rest), hasPrefix(label, "www.") && unmarked("//"+label) == unmarked(rest):
+		// Slack has made the link from what was typed
 		return label
 	case strings.ContainsAny(label, "[]") || (!isWeb(url) && !strings.EqualFold(scheme, "mailto")):
 		return label + " (" + address(url) + ")"

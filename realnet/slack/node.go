@@ -13,7 +13,8 @@ const maxDepth = 16
 // node is a JSON object. A field that is missing or has an unexpected type reads as empty.
 type node map[string]any
 
-// decodeList reads attachments or blocks. Some senders give them as a string that holds the JSON, as Slack's forms want.
+// decodeList reads attachments or blocks. Some senders give them as a string that holds the JSON, as
+// Slack's forms want.
 func decodeList(raw json.RawMessage) []node {
 	if len(raw) == 0 {
 		return nil
@@ -37,7 +38,8 @@ func decode(data []byte) (value any) {
 	return value
 }
 
-// maxListed bounds a list, because each of its values may become a map. Slack allows a hundred blocks, and shows far fewer pieces of text.
+// maxListed bounds a list, because each of its values may become a map. Slack allows a hundred blocks, and shows far
+// fewer pieces of text.
 const maxListed = 10_000
 
 // nodes reads a list. A single value stands for a list of one.

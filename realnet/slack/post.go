@@ -66,7 +66,9 @@ func (r *remainder) collect(list []node, depth int) {
 			r.leftOut = append(r.leftOut, join(" ", kind, quotedLabel(e)))
 			continue
 		}
-		for _, url := range []string{e.child("accessory").text("image_url"), e.child("hero_image").text("image_url"), e.text("thumb_url")} {
+		for _, url := range []string{
+			e.child("accessory").text("image_url"), e.child("hero_image").text("image_url"), e.text("thumb_url"),
+		} {
 			if url != "" {
 				r.pictures = append(r.pictures, link("", unescape(url)))
 			}

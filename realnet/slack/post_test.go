@@ -16,7 +16,8 @@ var posts = []struct {
 		"a\n[left out: input field, call]", 2, 3},
 	{`{"attachments": [{"text": "a", "thumb_url": "https://a.example/t.png", "actions": [{"type": "select"}]}]}`,
 		"a\nhttps://a.example/t.png\n[left out: menu]", 1, 1},
-	{`{"blocks": [{"type": "section", "text": "a", "accessory": {"type": "radio_buttons"}}]}`, "a\n[left out: button]", 1, 3},
+	{`{"blocks": [{"type": "section", "text": "a", "accessory": {"type": "radio_buttons"}}]}`,
+		"a\n[left out: button]", 1, 3},
 	{`{"blocks": [{"type": "markdown", "text": "<@U1> <#C1> <!here> <b> <https://a.example|c> ` + "`<@U1>`" + `"}]}`,
 		"@ada #ops @here <b> [c](https://a.example) `<@U1>`", 0, 2},
 	{"{\"text\": \"`<https://a.example/1|1a2b>` ```<https://a.example/2|x>```\"}",
@@ -31,7 +32,8 @@ func TestPostNamesWhatIsLeftOut(t *testing.T) {
 		if err := json.Unmarshal([]byte(want.json), &c); err != nil {
 			t.Fatal(err)
 		}
-		if p := c.Post(names); p.Text != want.text || len(p.LeftOut) != want.leftOut || p.AttachmentsLine != want.attachmentsLine {
+		if p := c.Post(names); p.Text != want.text || len(p.LeftOut) != want.leftOut ||
+			p.AttachmentsLine != want.attachmentsLine {
 			t.Errorf("got %#v\nwant %#v", p, want)
 		}
 	}

@@ -28,7 +28,8 @@ func Redact(text string) string {
 	return bareToken.ReplaceAllLiteralString(text, "REDACTED")
 }
 
-// withoutParameter gives what is left of a parameter with the separators around it: the first, if another parameter follows.
+// withoutParameter gives what is left of a parameter with the separators around it: the first, if another
+// parameter follows.
 func withoutParameter(match string) string {
 	if strings.HasSuffix(match, "&") || strings.HasSuffix(match, "&amp;") {
 		return match[:1]

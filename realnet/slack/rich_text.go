@@ -1,7 +1,7 @@
 package slack
 
-// Rich text is what Slack's editor makes: sections, lists, quotes and code, which hold runs of styled text. The runs are first
-// written as mrkdwn, so that names and links are converted in one place.
+// Rich text is what Slack's editor makes: sections, lists, quotes and code, which hold runs of styled text. The runs
+// are first written as mrkdwn, so that names and links are converted in one place.
 
 import (
 	"cmp"
@@ -38,7 +38,8 @@ func (n Names) richList(list node) string {
 		if list.text("style") == "ordered" {
 			marker = fmt.Sprintf("%d. ", list.number("offset", 1e6)+i+1)
 		}
-		items = append(items, strings.Repeat("    ", list.number("indent", 8))+marker+n.mrkdwn(styledRuns(item.list("elements"), styles)))
+		items = append(items,
+			strings.Repeat("    ", list.number("indent", 8))+marker+n.mrkdwn(styledRuns(item.list("elements"), styles)))
 	}
 	return lines(items...)
 }
@@ -95,8 +96,8 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 	return out.String()
 }
 
-// styled puts marks around each line of a text that stands between two characters. It leaves them out where Parley would show
-// the marks and not the style, as within a word.
+// styled puts marks around each line of a text that stands between two characters. It leaves them out where Parley
+// would show the marks and not the style, as within a word.
 func styled(mark, text string, before, after rune) string {
 	isEdge := func(r rune, also string) bool {
 		return (r >= 0x80 && !isWordCharacter(r)) || strings.ContainsRune("\t\n \"'*_~"+also, r)

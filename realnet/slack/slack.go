@@ -28,7 +28,8 @@ type String string
 
 // UnmarshalJSON takes every JSON value.
 func (s *String) UnmarshalJSON(data []byte) error {
-	if n := len(data); n >= 2 && data[0] == '"' && bytes.IndexByte(data, '\\') < 0 && utf8.Valid(data) { // most texts, and much faster
+	// most texts, and much faster
+	if n := len(data); n >= 2 && data[0] == '"' && bytes.IndexByte(data, '\\') < 0 && utf8.Valid(data) {
 		*s = String(data[1 : n-1])
 		return nil
 	}
@@ -42,16 +43,17 @@ func (s *String) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// Names gives Parley's names for Slack's ids, without @ or #. If a function is nil or returns "", the text keeps its label or the id.
+// Names gives Parley's names for Slack's ids, without @ or #. If a function is nil or returns "", the text keeps its
+// label or the id.
 type Names struct {
 	User, Channel, Group func(id string) string
-	// IsGroup reports whether name is that of a user group. If it is, an unknown person of that name, as in <@U1|oncall>, is written
-	// with a wide ＠, so that the text does not mention the group.
+	// IsGroup reports whether name is that of a user group. If it is, an unknown person of that name, as in
+	// <@U1|oncall>, is written with a wide ＠, so that the text does not mention the group.
 	IsGroup func(name string) bool
 }
 
-// Text gives the message as Parley's text, or "" if it shows nothing. The text is valid UTF-8 without NUL and without Slack's
-// tokens, and may have any length. The previews of links are kept only if the message is from a program.
+// Text gives the message as Parley's text, or "" if it shows nothing. The text is valid UTF-8 without NUL and without
+// Slack's tokens, and may have any length. The previews of links are kept only if the message is from a program.
 //
 // Where Slack takes @here, @channel or @everyone literally, they get a wide ＠. Text does not know who will read the
 // message, so other names keep their @: see TextAndLiterals.
@@ -83,7 +85,8 @@ func finish(parts []string) (text string, literals []int) {
 	return takeLiterals(strings.TrimSpace(Redact(clean(lines(parts...)))))
 }
 
-// onlyRichText says whether blocks are such as Slack's own editor makes. It writes the same into the text, which is faster to read.
+// onlyRichText says whether blocks are such as Slack's own editor makes. It writes the same into the text, which is
+// faster to read.
 func onlyRichText(blocks json.RawMessage) bool {
 	var list []struct{ Type String }
 	if len(blocks) > 0 && json.Unmarshal(blocks, &list) != nil {

@@ -21,7 +21,8 @@ func lookup(pairs ...string) func(string) string {
 }
 
 var (
-	names     = Names{User: lookup("U1", "ada", "U2", "bob", "U3", "eve"), Channel: lookup("C1", "ops", "C2", "störungen"), Group: lookup("S1", "oncall")}
+	names = Names{User: lookup("U1", "ada", "U2", "bob", "U3", "eve"),
+		Channel: lookup("C1", "ops", "C2", "störungen"), Group: lookup("S1", "oncall")}
 	userID    = lookup("ada", "U1", "bob", "U2", "eve", "U3")
 	channelID = lookup("ops", "C1", "störungen", "C2")
 )
@@ -34,23 +35,31 @@ var texts = [][2]string{
 	{"<@U9|carl> <@U9> <@carl> <#C9|gone> <#C9>", "@carl @U9 @carl #gone #C9"},
 	{"<!here> <!here|@here> <!channel> <!everyone> <!group>", "@here @here @channel @everyone @channel"},
 	{"<!subteam^S1|@ops> <!subteam^S9|@ops> <!subteam^S9>", "@oncall @ops @S9"},
-	{"cc<@U1><@U2>please <@U1>'s _<@U1>_ <@U1>-san <@U1>さん <#C1>で", "cc @ada @bob please @ada's _@ada_ @ada -san @adaさん #ops で"},
+	{"cc<@U1><@U2>please <@U1>'s _<@U1>_ <@U1>-san <@U1>さん <#C1>で",
+		"cc @ada @bob please @ada's _@ada_ @ada -san @adaさん #ops で"},
 	// Links.
-	{"<https://a.example/x?a=1&amp;b=2>, <https://a.example|the *plan*>", "https://a.example/x?a=1&b=2, [the *plan*](https://a.example)"},
+	{"<https://a.example/x?a=1&amp;b=2>, <https://a.example|the *plan*>",
+		"https://a.example/x?a=1&b=2, [the *plan*](https://a.example)"},
 	{"<https://a.example|https://a.example> <http://www.a.example|www.a.example> <http://a.example|a.example>",
 		"https://a.example www.a.example [a.example](http://a.example)"},
-	{"<mailto:ada@a.example|ada@a.example> <mailto:ada@a.example> <mailto:ada@a.example|write>", "ada@a.example ada@a.example [write](mailto:ada@a.example)"},
+	{"<mailto:ada@a.example|ada@a.example> <mailto:ada@a.example> <mailto:ada@a.example|write>",
+		"ada@a.example ada@a.example [write](mailto:ada@a.example)"},
 	{"<tel:5551234|5551234> <slack://open|open it> <|no url>", "5551234 open it (slack://open) no url"},
-	{"<https://a.example|[x] y> <https://a.example|a|b\nc &lt;d&gt;>", "[x] y (https://a.example) [a|b c <d>](https://a.example)"},
-	{`<https://a.example/a b"(c|x> <https://a.example/A_(b)|y>`, "[x](https://a.example/a%20b%22%28c) [y](https://a.example/A_(b))"},
-	{"see<https://a.example>now (<https://a.example>). *<https://a.example>*", "see https://a.example now (https://a.example). *https://a.example*"},
+	{"<https://a.example|[x] y> <https://a.example|a|b\nc &lt;d&gt;>",
+		"[x] y (https://a.example) [a|b c <d>](https://a.example)"},
+	{`<https://a.example/a b"(c|x> <https://a.example/A_(b)|y>`,
+		"[x](https://a.example/a%20b%22%28c) [y](https://a.example/A_(b))"},
+	{"see<https://a.example>now (<https://a.example>). *<https://a.example>*",
+		"see https://a.example now (https://a.example). *https://a.example*"},
 	{"<!date^1392734382^{date_short}|Feb 18> <!date^1392734382^{date}> <!date^1^{time}^https://a.example|then>",
 		"Feb 18 2014-02-18 14:39 UTC [then](https://a.example)"},
 	// Brackets come first, and entities are decoded once.
 	{"&lt;@U1&gt; &amp;lt; &amp;amp; &quot; a &amp; b", "<@U1> &lt; &amp; &quot; a & b"},
-	{"List<String> a < b > c <std::vector> <!DOCTYPE html> <> <@> <<@U1>> <", "List<String> a < b > c <std::vector> <!DOCTYPE html> <> <@> <@ada> <"},
+	{"List<String> a < b > c <std::vector> <!DOCTYPE html> <> <@> <<@U1>> <",
+		"List<String> a < b > c <std::vector> <!DOCTYPE html> <> <@> <@ada> <"},
 	// Code.
-	{"`<http://main.py|main.py> &lt;x&gt;` ```curl <https://a.example>\n<@U1>x thanks:pray:```", "`main.py <x>` ```curl https://a.example\n@adax thanks:pray:```"},
+	{"`<http://main.py|main.py> &lt;x&gt;` ```curl <https://a.example>\n<@U1>x thanks:pray:```",
+		"`main.py <x>` ```curl https://a.example\n@adax thanks:pray:```"},
 	{"` <@U1>\n<https://a.example|a`b`>", "` @ada\n[a`b`](https://a.example)"},
 	// Lines.
 	{"&gt; quoted\r\n*b* _i_ ~s~\n• a\n    ◦ b\n        ▪︎ c", "> quoted\n*b* _i_ ~s~\n• a\n    • b\n        • c"},
@@ -58,13 +67,18 @@ var texts = [][2]string{
 	{"a &gt;&gt;&gt; b\n```\n&gt;&gt;&gt; 1\n```", "a >>> b\n```\n>>> 1\n```"},
 	{" \x00a\xffb\n", "a\ufffdb"},
 	// Emoji.
-	{":tada::wave::skin-tone-3: :party-parrot: :handshake::skin-tone-2-5:", ":tada::wave::skin-tone-3: :party-parrot: 🤝🏻"},
+	{":tada::wave::skin-tone-3: :party-parrot: :handshake::skin-tone-2-5:",
+		":tada::wave::skin-tone-3: :party-parrot: 🤝🏻"},
 	{"thanks:pray::skin-tone-6: :warning:disk ok:party-parrot:", "thanks🙏🏿 ⚠️disk ok:party-parrot:"},
-	{"12:100:45 main.go:100: job:warning:rate5m std::thread::spawn", "12:100:45 main.go:100: job:warning:rate5m std::thread::spawn"},
+	{"12:100:45 main.go:100: job:warning:rate5m std::thread::spawn",
+		"12:100:45 main.go:100: job:warning:rate5m std::thread::spawn"},
 	// Tokens.
-	{"<https://files.slack.com/files-pri/T1-F1/a.png?t=xoxe-123-abc|a.png>", "[a.png](https://files.slack.com/files-pri/T1-F1/a.png)"},
-	{"<https://a.example/f?t=xoxe-1&amp;a=b> https://a.example/f?a=b&amp;token=xoxp-1_x.", "https://a.example/f?a=b https://a.example/f?a=b."},
-	{"https://files.slack.com/a?t=abc `xoxb-12-ab` ?u=%3Ft%3Dxoxe-1 xo\x00xe.xoxp-1-a", "https://files.slack.com/a `REDACTED` ?u=%3Ft%3DREDACTED REDACTED"},
+	{"<https://files.slack.com/files-pri/T1-F1/a.png?t=xoxe-123-abc|a.png>",
+		"[a.png](https://files.slack.com/files-pri/T1-F1/a.png)"},
+	{"<https://a.example/f?t=xoxe-1&amp;a=b> https://a.example/f?a=b&amp;token=xoxp-1_x.",
+		"https://a.example/f?a=b https://a.example/f?a=b."},
+	{"https://files.slack.com/a?t=abc `xoxb-12-ab` ?u=%3Ft%3Dxoxe-1 xo\x00xe.xoxp-1-a",
+		"https://files.slack.com/a `REDACTED` ?u=%3Ft%3DREDACTED REDACTED"},
 	{"xoxo-love xoxb-your-token https://a.example/?t=30", "xoxo-love xoxb-your-token https://a.example/?t=30"},
 }
 
@@ -82,7 +96,8 @@ func TestMrkdwnBecomesText(t *testing.T) {
 
 // Whoever Slack has mentioned, Parley mentions, whatever stands around the name.
 func TestMentionsStayMentions(t *testing.T) {
-	around := []string{"", "a", "1", ".", "-x", "_", "*", "é", "<https://a.example>", "<https://a.example>, ", "<@U2>", "<#C1>", "`a`", ":x:"}
+	around := []string{"", "a", "1", ".", "-x", "_", "*", "é", "<https://a.example>", "<https://a.example>, ", "<@U2>",
+		"<#C1>", "`a`", ":x:"}
 	for _, before := range around {
 		for _, after := range around {
 			if text := fromMrkdwn(before + "<@U1>" + after); !chat.Mentions(text, "ada") {
@@ -130,7 +145,9 @@ var messages = []struct{ name, json, program, person string }{ // person: "" is 
 		{"title": "B", "title_link": "https://a.example"}]}`, program: "https://a.example\n*A*\n*[B](https://a.example)*", person: "https://a.example"},
 	{name: "a forwarded message", json: `{"text": "look", "attachments": [{"is_share": true, "from_url": "https://t.slack.com/archives/C1/p1",
 		"author_name": "Bob", "text": "one\ntwo", "footer": "Posted in #ops"}]}`, program: "look\n> *Bob*\n> one\n> two"},
-	{name: "a person's rich text is in the text too", json: `{"text": "text", ` + rich(section(`{"type": "text", "text": "rich"}`))[1:], program: "rich", person: "text"},
+	{name: "a person's rich text is in the text too",
+		json:    `{"text": "text", ` + rich(section(`{"type": "text", "text": "rich"}`))[1:],
+		program: "rich", person: "text"},
 	{name: "styles", json: rich(section(`{"type": "text", "text": "a "}, {"type": "text", "text": "b ", "style": {"bold": true}},
 		{"type": "text", "text": "c\nd", "style": {"bold": true, "italic": 1}}, {"type": "text", "text": " un"}, {"type": "text", "text": "seen", "style": {"strike": true}},
 		{"type": "text", "text": " <@U1> "}, {"type": "text", "text": "x < y", "style": {"code": true}}`)),
@@ -143,10 +160,15 @@ var messages = []struct{ name, json, program, person string }{ // person: "" is 
 		{"type": "rich_text_list", "style": "bullet", "indent": 1, "elements": [` + section(`"b"`) + `]}, {"type": "rich_text_quote", "elements": ["q\nr"]},
 		{"type": "rich_text_preformatted", "elements": [{"type": "text", "text": "go\n<b> "}, {"type": "link", "url": "https://a.example"}]}`),
 		program: "3. a\n    • b\n> q\n> r\n```\ngo\n<b> https://a.example\n```"},
-	{name: "odd types", json: `{"text": 42, "attachments": {"title": {"text": "t"}, "text": ["x"], "fields": "f", "blocks": 7}}`, program: "42\n*t*\nf\n7"},
+	{name: "odd types",
+		json:    `{"text": 42, "attachments": {"title": {"text": "t"}, "text": ["x"], "fields": "f", "blocks": 7}}`,
+		program: "42\n*t*\nf\n7"},
 	{name: "false for none", json: `{"text": "a", "blocks": false, "attachments": 0}`, program: "a"},
-	{name: "JSON in a string", json: `{"text": {}, "blocks": "[{\"type\": \"section\", \"text\": \"s\"}]", "attachments": "broken"}`, program: "s"},
-	{name: "nesting", json: `{"blocks": ` + strings.Repeat(`{"text": "a", "elements": `, 1000) + "null" + strings.Repeat("}", 1001),
+	{name: "JSON in a string",
+		json:    `{"text": {}, "blocks": "[{\"type\": \"section\", \"text\": \"s\"}]", "attachments": "broken"}`,
+		program: "s"},
+	{name: "nesting", json: `{"blocks": ` + strings.Repeat(`{"text": "a", "elements": `,
+		1000) + "null" + strings.Repeat("}", 1001),
 		program: strings.TrimSpace(strings.Repeat("a\n", maxDepth-1))},
 }
 
@@ -169,7 +191,8 @@ func TestMessageBecomesText(t *testing.T) {
 }
 
 func checkText(t *testing.T, text string) {
-	if !utf8.ValidString(text) || strings.Contains(text, "\x00") || text != strings.TrimSpace(text) || bareToken.MatchString(text) {
+	if !utf8.ValidString(text) || strings.Contains(text, "\x00") || text != strings.TrimSpace(text) ||
+		bareToken.MatchString(text) {
 		t.Errorf("the text is %q", text)
 	}
 }
@@ -201,7 +224,8 @@ func TestEmojiNames(t *testing.T) {
 	}{
 		{"+1", "👍", "+1", true}, {"thumbsup", "👍", "+1", true}, {"clap::skin-tone-2", "👏🏻", "clap::skin-tone-2", true},
 		{"handshake::skin-tone-3-6", "🤝🏼", "handshake::skin-tone-3", true}, {"clap::skin-tone-9", "👏", "clap", true},
-		{"face_with_open_mouth_vomiting", "🤮", "face_vomiting", true}, {"parrot-hd::skin-tone-2", ":parrot-hd:", "parrot-hd", false},
+		{"face_with_open_mouth_vomiting", "🤮", "face_vomiting", true},
+		{"parrot-hd::skin-tone-2", ":parrot-hd:", "parrot-hd", false},
 	} {
 		if got, known := Emoji(c.name); got != c.emoji || known != c.known || EmojiName(got) != c.back {
 			t.Errorf("%s is %+q, %v, and that is %s; want %+v", c.name, got, known, EmojiName(got), c)
@@ -211,7 +235,9 @@ func TestEmojiNames(t *testing.T) {
 
 // The time is linear in the size, also for texts that open much and close nothing.
 func BenchmarkHardTexts(b *testing.B) {
-	for _, part := range []string{"<", "<@U1>", "`", "`a\n", ":a", "\n>>>", "xoxe-", "[a](http://", "http://a)", "**a ", "files.slack.com/"} {
+	for _, part := range []string{
+		"<", "<@U1>", "`", "`a\n", ":a", "\n>>>", "xoxe-", "[a](http://", "http://a)", "**a ", "files.slack.com/",
+	} {
 		text := strings.Repeat(part, 1<<20/len(part))
 		b.Run(part, func(b *testing.B) {
 			for b.Loop() {
@@ -233,16 +259,20 @@ func TestLiteralAtSigns(t *testing.T) {
 		{`{"type": "plain_text", "text": "TEXT"}`, disarmed},
 		{`{"type": "raw_text", "text": "TEXT"}`, disarmed},
 		{`{"type": "mrkdwn", "text": "TEXT"}`, sent},
-		{`{"type": "mrkdwn", "verbatim": true, "text": "TEXT <@U1> <@U9|@cy> <!here|@here>"}`, disarmed + " @ada @cy @here"},
+		{`{"type": "mrkdwn", "verbatim": true, "text": "TEXT <@U1> <@U9|@cy> <!here|@here>"}`,
+			disarmed + " @ada @cy @here"},
 		{`{"type": "mrkdwn", "verbatim": true, "text": "<www.a.example/@here>"}`, "www.a.example/@here"},
 		{`{"type": "mrkdwn", "verbatim": true, "text": "` + "`TEXT`" + `"}`, "`" + sent + "`"},
 		{`{"type": "header", "text": {"type": "plain_text", "text": "TEXT"}}`, "*" + disarmed + "*"},
 		{`{"type": "table", "caption": "TEXT"}`, "*" + disarmed + "*"},
 		{`{"type": "image", "alt_text": "TEXT"}`, disarmed},
-		{`{"type": "video", "alt_text": "TEXT", "video_url": "https://a.example"}`, "[" + sent + "](https://a.example)"},
-		{`{"type": "actions", "elements": [{"text": "TEXT", "url": "https://a.example"}]}`, "[" + sent + "](https://a.example)"},
+		{`{"type": "video", "alt_text": "TEXT", "video_url": "https://a.example"}`,
+			"[" + sent + "](https://a.example)"},
+		{`{"type": "actions", "elements": [{"text": "TEXT", "url": "https://a.example"}]}`,
+			"[" + sent + "](https://a.example)"},
 		{`{"type": "actions", "elements": [{"text": "TEXT", "url": "tel:1"}]}`, disarmed + " (tel:1)"},
-		{`{"type": "image", "alt_text": "https://a.example/@b", "image_url": "https://a.example/@b"}`, "https://a.example/@b"},
+		{`{"type": "image", "alt_text": "https://a.example/@b", "image_url": "https://a.example/@b"}`,
+			"https://a.example/@b"},
 		{rich(`{"type": "text", "text": "TEXT"}`), disarmed},
 		{rich(`{"type": "text", "text": "TEXT", "style": {"code": true}}`), "`" + sent + "`"},
 		{rich(`{"type": "text", "text": "@"}, {"type": "text", "text": "here"}`), "＠here"},

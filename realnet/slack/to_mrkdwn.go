@@ -20,13 +20,14 @@ var (
 	doubleStruck = lazyPattern(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
 )
 
-// Mrkdwn gives a text of Parley as Slack writes it. userID and channelID get a name as it was typed, and return its id or "".
-// Either may be nil. IDs.Mrkdwn also converts the mentions of user groups.
+// Mrkdwn gives a text of Parley as Slack writes it. userID and channelID get a name as it was typed, and return its id
+// or "". Either may be nil. IDs.Mrkdwn also converts the mentions of user groups.
 func Mrkdwn(text string, userID, channelID func(name string) string) string {
 	return IDs{User: userID, Channel: channelID}.Mrkdwn(text)
 }
 
-// IDs is the reverse of Names. Each function gets a name as it was typed, without @ or #, and returns its id or "". Any may be nil.
+// IDs is the reverse of Names. Each function gets a name as it was typed, without @ or #, and returns its
+// id or "". Any may be nil.
 type IDs struct {
 	User, Channel, Group func(name string) string
 }
@@ -76,7 +77,8 @@ func (ids IDs) piece(s string, before rune) (string, int) {
 		if chat.ContinuesWord(s[len(name):]) {
 			return name, len(name)
 		}
-		if all := strings.ToLower(strings.TrimRight(name, "._-")); all == "@here" || all == "@channel" || all == "@everyone" {
+		if all := strings.ToLower(strings.TrimRight(name, "._-")); all == "@here" || all == "@channel" ||
+			all == "@everyone" {
 			return "<!" + all[1:] + ">", len(all)
 		}
 		if id, name := findID(name, ids.User); id != "" {
@@ -90,7 +92,8 @@ func (ids IDs) piece(s string, before rune) (string, int) {
 		if id, name := findID(roomName().FindString(s), ids.Channel); id != "" {
 			return "<#" + id + "|" + name[1:] + ">", len(name)
 		}
-	case hasPrefix(s, "http://"), hasPrefix(s, "https://"), hasPrefix(s, "www.") && !strings.ContainsRune("./-", before):
+	case hasPrefix(s, "http://"), hasPrefix(s, "https://"),
+		hasPrefix(s, "www.") && !strings.ContainsRune("./-", before):
 		whole := s[:addressLength(s)] // it mentions nobody, though the link may end before it does
 		switch url := linkIn(whole); {
 		case url == "":

@@ -12,9 +12,11 @@ import (
 // An export writes names, links and styles as Slack does.
 func TestTextBecomesMrkdwn(t *testing.T) {
 	for _, c := range [][2]string{
-		{"@Ada. @carl ada@bob.example @here! #ops, #störungen #123 a#ops", "<@U1>. @carl ada@bob.example <!here>! <#C1|ops>, <#C2|störungen> #123 a#ops"},
+		{"@Ada. @carl ada@bob.example @here! #ops, #störungen #123 a#ops",
+			"<@U1>. @carl ada@bob.example <!here>! <#C1|ops>, <#C2|störungen> #123 a#ops"},
 		{"> a < b && <@U1>", "&gt; a &lt; b &amp;&amp; &lt;@U1&gt;"},
-		{"(https://a.example/A_(b)?x=1&y=@ada). www.a.example", "(<https://a.example/A_(b)?x=1&amp;y=@ada>). <https://www.a.example|www.a.example>"},
+		{"(https://a.example/A_(b)?x=1&y=@ada). www.a.example",
+			"(<https://a.example/A_(b)?x=1&amp;y=@ada>). <https://www.a.example|www.a.example>"},
 		{"[a > b](https://a.example/a|b) [a](ftp://a) httpd", "<https://a.example/a%7Cb|a &gt; b> [a](ftp://a) httpd"},
 		{"`@ada <x>` ```\n**a** https://a.example\n```", "`@ada &lt;x&gt;` ```\n**a** https://a.example\n```"},
 		{"**a** **b c** ~~d~~ 2**3**4 **/x", "*a* *b c* ~d~ 2**3**4 **/x"},
@@ -39,8 +41,10 @@ func TestMrkdwnMentionsAsTheChatDoes(t *testing.T) {
 
 // A text of ordinary parts comes back from an export as it was.
 func TestRoundTrip(t *testing.T) {
-	part := rapid.SampledFrom([]string{"word", "Grüße", "東京", "@ada", "@carl", "@here", "#ops", "#none", "*bold*", "_a b_", "~s~", "<", ">", "&", "&lt;", "<@U1>",
-		"`a <b> @ada`", "```\nx && y\n```", "https://a.example/x?a=1&b=2", "www.a.example", "[a & b](https://a.example/A_(b))", "[w](mailto:a@b.example)",
+	part := rapid.SampledFrom([]string{"word", "Grüße", "東京", "@ada", "@carl", "@here", "#ops", "#none", "*bold*",
+		"_a b_", "~s~", "<", ">", "&", "&lt;", "<@U1>",
+		"`a <b> @ada`", "```\nx && y\n```", "https://a.example/x?a=1&b=2", "www.a.example",
+		"[a & b](https://a.example/A_(b))", "[w](mailto:a@b.example)",
 		"a@b.example", ":tada:", ":wave::skin-tone-4:", "🎉", "(@bob)", "*#ops*"})
 	between := rapid.SampledFrom([]string{" ", ", ", ". ", "\n", "\n\n", "\n> ", "\n- "})
 	rapid.Check(t, func(t *rapid.T) {

@@ -13,9 +13,9 @@ import (
 	"parley/core/replica"
 )
 
-// Repair may delete what nobody else has: all servers can be damaged at once. So before anything is changed in a damaged
-// store, or in rows that were condemned, database and WAL are copied as they are. The copy goes when a majority is known to
-// hold everything. While there is one, no other takes its place: the first has most.
+// Repair may delete what nobody else has: all servers can be damaged at once. So before anything is changed in a
+// damaged store, or in rows that were condemned, database and WAL are copied as they are. The copy goes when a majority
+// is known to hold everything. While there is one, no other takes its place: the first has most.
 
 const (
 	asideName  = "before-repair" // in the store's directory
@@ -47,7 +47,8 @@ func (s *Store) setAside(why string) error {
 		}
 	}
 	if err != nil { // for want of room, say: then it gives back what it took
-		return fmt.Errorf("copy the database before it is repaired, into %s: %w", draft, errors.Join(err, s.disk.RemoveAll(draft)))
+		return fmt.Errorf("copy the database before it is repaired, into %s: %w",
+			draft, errors.Join(err, s.disk.RemoveAll(draft)))
 	}
 	return nil
 }
@@ -134,8 +135,8 @@ func (s *Store) releaseAside() error {
 	return errors.Join(s.disk.Rename(filepath.Join(s.dir, asideName), draft), s.disk.RemoveAll(draft))
 }
 
-// keepDamaged sets the store aside before a snapshot takes the place of rows that are damaged or were condemned. What else a Save
-// drops is not needed: entries go once sound rows hold what they led to.
+// keepDamaged sets the store aside before a snapshot takes the place of rows that are damaged or were condemned. What
+// else a Save drops is not needed: entries go once sound rows hold what they led to.
 func (s *Store) keepDamaged(v *replica.Save) error {
 	if v.Condemn {
 		why := "its rows were condemned: they were not those of the other servers"

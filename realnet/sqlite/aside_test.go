@@ -32,7 +32,9 @@ func TestADamagedStoreIsSetAside(t *testing.T) {
 			if !rec.Aside || !bytes.Equal(strip(kept), before) {
 				t.Errorf("set aside: %t, as it was: %t", rec.Aside, bytes.Equal(strip(kept), before))
 			}
-			if note := string(read(t, filepath.Join(dir, sqlite.Aside, "README.txt"))); !strings.Contains(note, c.says) {
+			if note := string(
+				read(t, filepath.Join(dir, sqlite.Aside, "README.txt")),
+			); !strings.Contains(note, c.says) {
 				t.Errorf("the note does not say what was found: %s", note)
 			}
 			if err := heal(s, rec, want); err != nil {
@@ -171,15 +173,16 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 	}
 }
 
-// littleSpace reports a disk that is almost full, but takes all writes. So only the store's own check can refuse a copy.
+// littleSpace reports a disk that is almost full, but takes all writes. So only the store's own check can
+// refuse a copy.
 type littleSpace struct{ *platter.Process }
 
 func (littleSpace) Space(string) (free, total int64, err error) {
 	return 10 << 10, platter.Capacity, nil
 }
 
-// A server whose rows were condemned takes no snapshot while there is no room to set them aside: its save would fail, and end the
-// server, which can vote.
+// A server whose rows were condemned takes no snapshot while there is no room to set them aside: its save would fail,
+// and end the server, which can vote.
 func TestNoSnapshotWithoutRoomForACopy(t *testing.T) {
 	dir := closed(t)
 	want := looked(t, dir)

@@ -51,7 +51,8 @@ func TestFailedSyncThenClose(t *testing.T) {
 	t.Logf("%d syncs failed, %d were noticed", syncs, noticed)
 }
 
-// closedInOrder uses a store until a save fails or none is left, and closes it. One sync after its start fails; 0: none.
+// closedInOrder uses a store until a save fails or none is left, and closes it. One sync after its start
+// fails; 0: none.
 func closedInOrder(p *platter.Platter, tr *truth, nth int) (acked int, err error) {
 	s, err := openOn(p)
 	if err != nil {

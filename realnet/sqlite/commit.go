@@ -7,9 +7,10 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// SQLite writes each frame of the WAL with two system calls, one for its header and one for its page. For a Save these cost
-// more processor time than its sync. So while a Save commits, writes that follow each other in the WAL are joined into one.
-// They reach the file before it is read or synced. Readers learn of new frames only after that sync, so this needs synchronous=FULL.
+// SQLite writes each frame of the WAL with two system calls, one for its header and one for its page. For a Save these
+// cost more processor time than its sync. So while a Save commits, writes that follow each other in the WAL are joined
+// into one. They reach the file before it is read or synced. Readers learn of new frames only after that sync, so this
+// needs synchronous=FULL.
 
 // walBuffer is SQLite's table of methods for the WAL, with another xWrite, xRead and xSync. It lies in SQLite's memory.
 type walBuffer struct {

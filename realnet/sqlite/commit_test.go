@@ -9,8 +9,8 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// A commit writes its frames with few calls. If its pages do not fit SQLite's cache, some are written twice, and SQLite reads
-// the frames back to mend their checksums. Either way all is there after a crash.
+// A commit writes its frames with few calls. If its pages do not fit SQLite's cache, some are written twice, and SQLite
+// reads the frames back to mend their checksums. Either way all is there after a crash.
 func TestCommitJoinsWrites(t *testing.T) {
 	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(40, 900) })
 	const roomy = 1000

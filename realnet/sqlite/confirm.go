@@ -10,9 +10,9 @@ import (
 	"parley/core/replica"
 )
 
-// lookTwice reads the whole store, and once more if it seems damaged, before anything follows from that: for a disk that
-// does not answer SQLite says the same as for a damaged one, and memory may differ from the disk. The second look has
-// connections of its own, and bytes from the disk. What is damaged both times is an error, unless it may be mended.
+// lookTwice reads the whole store, and once more if it seems damaged, before anything follows from that: for a disk
+// that does not answer SQLite says the same as for a damaged one, and memory may differ from the disk. The second look
+// has connections of its own, and bytes from the disk. What is damaged both times is an error, unless it may be mended.
 func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 	var damage error // of the look before
 	seen, err := replica.LookTwice(func() replica.Look {
@@ -45,8 +45,9 @@ func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 	return u, err
 }
 
-// doubt says what speaks against damage that was found; nil: nothing. The system must give all bytes of the files without an
-// error. If only SQLite saw the damage, the pages must bear it out, as far as they can be told without SQLite.
+// doubt says what speaks against damage that was found; nil: nothing. The system must give all bytes of the files
+// without an error. If only SQLite saw the damage, the pages must bear it out, as far as they can be told without
+// SQLite.
 func (s *Store) doubt(found error) error {
 	err := s.readable()
 	if err == nil && bySQLite(found) {

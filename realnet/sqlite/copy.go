@@ -16,7 +16,9 @@ import (
 // Copy copies the store in dir into the new directory to, for who wants to look at it and go on from it. Nothing
 // in dir is changed, and no right to change it is needed. A store that is in use is refused.
 func Copy(ctx context.Context, dir, to string) error {
-	defer progress.From(ctx).Poll("copying the store", DatabaseSize(dir), progress.Bytes, func() int64 { return DatabaseSize(to) })()
+	defer progress.From(ctx).Poll("copying the store", DatabaseSize(dir), progress.Bytes, func() int64 {
+		return DatabaseSize(to)
+	})()
 	if err := copyStore(ctx, dir, to); err != nil {
 		return fmt.Errorf("copy store %q: %w", dir, err)
 	}
@@ -41,7 +43,8 @@ func copyStore(ctx context.Context, dir, to string) (err error) {
 		err = os.Mkdir(to, 0o700)
 	}
 	for _, e := range entries {
-		if shared := strings.HasSuffix(e.Name(), "-shm"); err == nil && e.Type().IsRegular() && !shared { // SQLite makes that anew
+		// SQLite makes that anew
+		if shared := strings.HasSuffix(e.Name(), "-shm"); err == nil && e.Type().IsRegular() && !shared {
 			err = copyFile(ctx, filepath.Join(dir, e.Name()), filepath.Join(to, e.Name()))
 		}
 	}

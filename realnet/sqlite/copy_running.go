@@ -19,10 +19,12 @@ import (
 // ErrChanging says that a store was written to each time that it was being copied.
 var ErrChanging = errors.New("the store keeps changing")
 
-// CopyRunning is Copy for a store that another process has open. It takes no lock. Instead it reads all files a second time: if
-// none has changed, the copy is what a crash of that process would have left.
+// CopyRunning is Copy for a store that another process has open. It takes no lock. Instead it reads all files a second
+// time: if none has changed, the copy is what a crash of that process would have left.
 func CopyRunning(ctx context.Context, dir, to string) (err error) {
-	defer progress.From(ctx).Poll("copying the store", DatabaseSize(dir), progress.Bytes, func() int64 { return DatabaseSize(to) })()
+	defer progress.From(ctx).Poll("copying the store", DatabaseSize(dir), progress.Bytes, func() int64 {
+		return DatabaseSize(to)
+	})()
 	for range 3 {
 		if err = copyUnchanged(ctx, dir, to); !errors.Is(err, ErrChanging) {
 			break

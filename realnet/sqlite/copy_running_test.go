@@ -34,7 +34,8 @@ func TestCopyRunningNoticesWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 		err := CopyRunning(ctx, dir, to)
-		if text, _ := os.ReadFile(filepath.Join(to, databaseName)); !errors.Is(err, want) || (err == nil && string(text) != "0") {
+		if text, _ := os.ReadFile(filepath.Join(to, databaseName)); !errors.Is(err, want) ||
+			(err == nil && string(text) != "0") {
 			t.Errorf("the copy has %q with error %v, want %v", text, err, want)
 		}
 	}

@@ -66,7 +66,8 @@ func endingOf(err error) replica.Ending {
 
 // unanswered are SQLite's codes for a disk, or somebody who holds the database, that may answer the next time.
 var unanswered = []int32{lib.SQLITE_IOERR, lib.SQLITE_CORRUPT, lib.SQLITE_NOTADB, lib.SQLITE_CANTOPEN, lib.SQLITE_BUSY,
-	lib.SQLITE_LOCKED, lib.SQLITE_PROTOCOL, lib.SQLITE_READONLY} // the last: WAL or index could be opened for reading only
+	// the last: WAL or index could be opened for reading only
+	lib.SQLITE_LOCKED, lib.SQLITE_PROTOCOL, lib.SQLITE_READONLY}
 
 // shortages are what the system says when something ran out.
 var shortages = []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, errNoMemory}

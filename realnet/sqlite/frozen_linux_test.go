@@ -12,7 +12,8 @@ import (
 	"parley/internal/tier"
 )
 
-// A statement that changes the WAL index on a frozen file system blocks only its own goroutine, and succeeds after the thaw.
+// A statement that changes the WAL index on a frozen file system blocks only its own goroutine, and
+// succeeds after the thaw.
 func TestFrozenFileSystemDoesNotStopTheProcess(t *testing.T) {
 	tier.Nightly(t, "disks")
 	loop := proctest.NewLoopDisk(t)

@@ -9,12 +9,13 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// With secure_delete SQLite overwrites a cell that it deletes, and a page that it frees. That is not enough. When it balances
-// a tree it moves live cells, and leaves their old copies in the gap between a page's cell pointers and its cells. Such a
-// copy outlasts the deletion of its row.
+// With secure_delete SQLite overwrites a cell that it deletes, and a page that it frees. That is not enough. When it
+// balances a tree it moves live cells, and leaves their old copies in the gap between a page's cell pointers and its
+// cells. Such a copy outlasts the deletion of its row.
 //
 // So each connection that writes zeroes the gap of every page on its way from the WAL into the database. That takes no
-// further read or write. SQLite never reads a gap, so it does not matter that its caches and the WAL still have the old one.
+// further read or write. SQLite never reads a gap, so it does not matter that its caches and the WAL
+// still have the old one.
 
 // mostPages is the size up to which the first byte of a page tells a page of a tree from all others. Overflow pages and
 // trunks of the free list begin with a page number, whose first byte is 0 or 1 below 1<<25. The margin is for saves
@@ -50,7 +51,8 @@ func (c *conn) wipeGaps() error {
 // writeWiped is the xWrite of a gapWiper.
 func writeWiped(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 {
 	w := at[gapWiper](at[lib.Tsqlite3_file](file).FpMethods)
-	if page := uint32(offset/usualPage) + 1; !w.off && n == usualPage && offset%usualPage == 0 && mapPageOf(page) != page {
+	if page := uint32(offset/usualPage) + 1; !w.off && n == usualPage && offset%usualPage == 0 &&
+		mapPageOf(page) != page {
 		clear(gapOf(page, bytesAt(from, n)))
 	}
 	return (*(*writeMethod)(unsafe.Pointer(&w.write)))(tls, file, from, n, offset)
@@ -65,8 +67,8 @@ func (c *conn) limitWiper() error {
 	return err
 }
 
-// gapOf returns the bytes between the cell pointers and the cells. It returns nil if b is no page of a tree, or a damaged
-// one, in whose gap a repair may find rows.
+// gapOf returns the bytes between the cell pointers and the cells. It returns nil if b is no page of a tree, or a
+// damaged one, in whose gap a repair may find rows.
 func gapOf(page uint32, b []byte) []byte {
 	n := treePage{page: b}
 	if page == 1 {

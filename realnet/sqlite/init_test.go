@@ -10,8 +10,8 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// Init fills a directory that is there, by whatever name and with whatever mode, and goes on from an attempt that did not
-// finish. The database is for its owner only.
+// Init fills a directory that is there, by whatever name and with whatever mode, and goes on from an attempt that did
+// not finish. The database is for its owner only.
 func TestInitFillsTheDirectory(t *testing.T) {
 	root := scratch(t)
 	disk := filepath.Join(root, "disk")
@@ -61,7 +61,8 @@ func TestTwoMakeOneStore(t *testing.T) {
 		_, between = os.Stat(filepath.Join(dir, "node.db.new"))
 		return nil, broken
 	}, tables)
-	if refused := new(sqlite.Refused); !errors.As(second, &refused) || refused.Reason != sqlite.InUse || between != nil {
+	if refused := new(sqlite.Refused); !errors.As(second, &refused) ||
+		refused.Reason != sqlite.InUse || between != nil {
 		t.Errorf("the second: %v; the draft of the first: %v", second, between)
 	}
 	if !errors.Is(first, broken) {

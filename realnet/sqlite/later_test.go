@@ -29,7 +29,8 @@ type chatStore struct {
 func newChatStore(t testing.TB, accounts int) *chatStore {
 	set := chat.DefaultSettings()
 	c := &chatStore{t: t, dir: t.TempDir(), chat: chat.New(set), at: chat.Stamp{Level: chat.Rooms}}
-	c.must(Init(c.dir, Identity{Cluster: [16]byte{1}, Node: 1, Store: [16]byte{2}, Chain: raft.Chain{3}}, chat.Genesis(set), replica.Catalogue()))
+	c.must(Init(c.dir, Identity{Cluster: [16]byte{1}, Node: 1, Store: [16]byte{2}, Chain: raft.Chain{3}},
+		chat.Genesis(set), replica.Catalogue()))
 	c.open(replica.Catalogue())
 	t.Cleanup(func() { c.must(c.store.Close()) })
 	for i := range accounts {
@@ -85,7 +86,8 @@ func (c *chatStore) save() {
 	h := c.store.head
 	e := raft.Entry{Index: h.last.Index + 1, Term: 1, Kind: raft.Noop}
 	e.Chain = raft.ChainNext(h.last.Chain, &e)
-	_, err := c.store.Save(replica.Save{Seq: h.seq + 1, Hard: &raft.Hard{Term: 1, Commit: e.Index}, Append: []raft.Entry{e},
+	_, err := c.store.Save(replica.Save{Seq: h.seq + 1, Hard: &raft.Hard{Term: 1, Commit: e.Index},
+		Append:  []raft.Entry{e},
 		Applied: e.Index, Effects: c.chat.Flush(c.effects), Compact: e.Index})
 	c.must(err)
 	c.effects = nil
@@ -133,7 +135,8 @@ func TestLaterTablesComeWithTheirFirstRow(t *testing.T) {
 	}
 }
 
-// A message of 256 bytes to 1,000 members who keep up: applying it and saving its rows, with so many messages in a save.
+// A message of 256 bytes to 1,000 members who keep up: applying it and saving its rows, with so many
+// messages in a save.
 func BenchmarkRoomMessage(b *testing.B) {
 	for _, batch := range []int{1, 128} {
 		b.Run(fmt.Sprint("batch=", batch), func(b *testing.B) {

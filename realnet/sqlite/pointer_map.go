@@ -2,8 +2,9 @@ package sqlite
 
 import "encoding/binary"
 
-// A database with auto_vacuum has a pointer map: for each page its role, and the page that points to it. SQLite needs that to
-// move pages from the end of the file into free ones. See https://sqlite.org/fileformat2.html#pointer_map_or_ptrmap_pages.
+// A database with auto_vacuum has a pointer map: for each page its role, and the page that points to it. SQLite needs
+// that to move pages from the end of the file into free ones. See
+// https://sqlite.org/fileformat2.html#pointer_map_or_ptrmap_pages.
 
 // The roles of pages.
 const (

@@ -12,21 +12,22 @@ import (
 )
 
 const (
-	stepTime   = 2 * time.Millisecond  // a step of a purge works so long, and then commits
-	stepPages  = 256                   // it gives back so many pages at most
-	shrinkMost = 2048                  // pages by which one checkpoint cuts the database: the file system takes time for each
+	stepTime  = 2 * time.Millisecond // a step of a purge works so long, and then commits
+	stepPages = 256                  // it gives back so many pages at most
+	// pages by which one checkpoint cuts the database: the file system takes time for each
+	shrinkMost = 2048
 	longPause  = 50 * time.Millisecond // between two looks at a reader that takes long
 )
 
-// Purge makes the store forget. When it returns nil, no file holds a byte of a row or entry that was deleted or overwritten
-// before the call, no snapshot below through is in the stage, and the free pages are back with the file system. A copy
-// that was set aside for a repair stays.
+// Purge makes the store forget. When it returns nil, no file holds a byte of a row or entry that was deleted or
+// overwritten before the call, no snapshot below through is in the stage, and the free pages are back with the file
+// system. A copy that was set aside for a repair stays.
 //
 // It may run beside all other methods, and holds up a Save for one short step at most. After an error it can be called
 // again. If the database itself could not be written, the store is poisoned, as by a Save.
 //
-// Deleted cells and freed pages are zeroed by the Save that deletes them, and gaps in pages by the checkpoint (gaps.go). So
-// what is left to do depends only on what has changed: to cut off the free pages, and to empty the WAL.
+// Deleted cells and freed pages are zeroed by the Save that deletes them, and gaps in pages by the checkpoint
+// (gaps.go). So what is left to do depends only on what has changed: to cut off the free pages, and to empty the WAL.
 func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 	s.purging.Lock()
 	defer s.purging.Unlock()
@@ -34,7 +35,8 @@ func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 		return fmt.Errorf("purge the store: %w", err)
 	}
 	// Each part is done even if an earlier one cannot be: it may free the room that the other lacks.
-	err := cmp.Or(s.rewriteIfStale(ctx), s.shrink(ctx), s.cutWAL(ctx), ending(s.purgeStage(through)), ending(s.disk.Sync(s.dir)))
+	err := cmp.Or(s.rewriteIfStale(ctx), s.shrink(ctx), s.cutWAL(ctx), ending(s.purgeStage(through)),
+		ending(s.disk.Sync(s.dir)))
 	if err == nil {
 		err = s.repack(ctx)
 	}
@@ -48,7 +50,8 @@ var (
 	errAwaitsRepair = errors.New("its rows are damaged, and wait for a snapshot from another server")
 	errNoRoomForWAL = errors.New("the disk has no room to copy the WAL into the database: free some space")
 	errOtherReader  = errors.New("another process reads the database: close it")
-	errTooLarge     = fmt.Errorf("the database has %d GiB or more, and old bytes cannot be removed from one so large", int64(mostPages)*usualPage>>30)
+	errTooLarge     = fmt.Errorf("the database has %d GiB or more, and old bytes cannot be removed from one so large",
+		int64(mostPages)*usualPage>>30)
 )
 
 // betweenSaves runs do as the owner of the writer.
@@ -124,14 +127,15 @@ func (s *Store) shrink(ctx context.Context) error {
 	return err
 }
 
-// vacuum moves up to most pages from the end of the database into free ones, and returns by how many it has shrunk. Like a
-// Save it is one synced transaction, which the scan of the WAL relies on.
+// vacuum moves up to most pages from the end of the database into free ones, and returns by how many it has shrunk.
+// Like a Save it is one synced transaction, which the scan of the WAL relies on.
 func (c *conn) vacuum(most int64) (n int64, err error) {
 	if err := c.run("BEGIN IMMEDIATE"); err != nil {
 		return 0, err
 	}
 	free, err := c.number("PRAGMA freelist_count")
-	for i, begun := int64(0), time.Now(); err == nil && i < min(most, free) && (i == 0 || time.Since(begun) < stepTime); i++ {
+	for i, begun := int64(0), time.Now(); err == nil && i < min(most, free) &&
+		(i == 0 || time.Since(begun) < stepTime); i++ {
 		err = c.run("PRAGMA incremental_vacuum(1)") // which does nothing without a pointer map
 	}
 	if err == nil {
@@ -194,8 +198,8 @@ func (s *Store) truncateWAL() error {
 	return s.failed("empty the WAL", err)
 }
 
-// alone runs do between two saves, while nobody reads and no checkpoint runs. Short readers are held up for that, and long
-// ones are waited for. After such a wait it calls prepare again, which is to leave little work for do.
+// alone runs do between two saves, while nobody reads and no checkpoint runs. Short readers are held up for that, and
+// long ones are waited for. After such a wait it calls prepare again, which is to leave little work for do.
 func (s *Store) alone(ctx context.Context, prepare, do func() error) error {
 	defer s.gate.release()
 	for prepared, done := false, false; !done; {

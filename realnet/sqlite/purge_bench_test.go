@@ -11,8 +11,9 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// A store of -messages messages loses the older half of them, 256 in a save. Then it is purged, while a small save comes
-// every 2 ms. "rewrite" is a store as a released version wrote it, and "again" has no deletions since its last purge.
+// A store of -messages messages loses the older half of them, 256 in a save. Then it is purged, while a small save
+// comes every 2 ms. "rewrite" is a store as a released version wrote it, and "again" has no deletions since its last
+// purge.
 func BenchmarkPurge(b *testing.B) {
 	dir := benchDir(b)
 	s, l := opened(b, dir)

@@ -243,8 +243,8 @@ func (c *churn) purge() {
 
 func (c *churn) size() int { return c.disk.Bits("node.db") / 8 }
 
-// After a purge no file holds a text that was deleted, overwritten, cut, compacted or replaced by a snapshot. That takes
-// no rewrite, neither after a restart.
+// After a purge no file holds a text that was deleted, overwritten, cut, compacted or replaced by a snapshot. That
+// takes no rewrite, neither after a restart.
 func TestPurgeForgets(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
@@ -265,7 +265,8 @@ func TestPurgeForgets(t *testing.T) {
 	}
 }
 
-// secure_delete alone leaves copies of deleted rows in the gaps of pages. A start sees that, and the next purge removes them.
+// secure_delete alone leaves copies of deleted rows in the gaps of pages. A start sees that, and the next
+// purge removes them.
 func TestSecureDeleteIsNotEnough(t *testing.T) {
 	t.Parallel()
 	c := newChurn(t, 0)
@@ -351,8 +352,8 @@ func TestPurgeRepacks(t *testing.T) {
 	}
 }
 
-// A purge, with or without a rewrite, runs beside saves, an install, readers and exports. It loses none of their changes, and
-// forgets what was dead when it began.
+// A purge, with or without a rewrite, runs beside saves, an install, readers and exports. It loses none of their
+// changes, and forgets what was dead when it began.
 func TestPurgeBesideSaves(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "sweeps")
@@ -429,8 +430,8 @@ func TestPurgeOfAnOldStore(t *testing.T) {
 	}
 }
 
-// On a full disk a save that deletes much writes no zeros. A purge then says what it lacks, gives back the free pages all
-// the same, and succeeds when there is room.
+// On a full disk a save that deletes much writes no zeros. A purge then says what it lacks, gives back the free pages
+// all the same, and succeeds when there is room.
 func TestPurgeWithoutRoom(t *testing.T) {
 	t.Parallel()
 	c := newChurn(t, 2)
@@ -477,8 +478,8 @@ func TestPurgeEmptiesTheStage(t *testing.T) {
 	c.must(spool.Close())
 }
 
-// A purge begins no copy of a WAL that is all copied. A save could begin that WAL anew beside it, with a head that nobody
-// keeps, and a power cut would then look like damage.
+// A purge begins no copy of a WAL that is all copied. A save could begin that WAL anew beside it, with a head that
+// nobody keeps, and a power cut would then look like damage.
 func TestPurgeCopiesNoCopiedWAL(t *testing.T) {
 	t.Parallel()
 	_, s, l := onPlatter(t)

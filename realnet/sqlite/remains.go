@@ -16,8 +16,8 @@ import (
 	"parley/internal/disk"
 )
 
-// Remains are what is sound in a store, however damaged. Each row has a sum in which its table's name is counted, so that it is
-// known wherever it lies: pages need not hang together. All is in memory.
+// Remains are what is sound in a store, however damaged. Each row has a sum in which its table's name is counted, so
+// that it is known wherever it lies: pages need not hang together. All is in memory.
 type Remains struct {
 	Rows    []row.Row    // replicated ones, table by table, by key
 	Entries []raft.Entry // by index; some may be missing
@@ -82,13 +82,15 @@ type layers struct {
 	db, wal io.ReaderAt
 	size    int
 	count   uint32
-	// newer is where in the WAL a page is. A frame that is damaged is not all wrong, and the one before has what it lacks.
+	// newer is where in the WAL a page is. A frame that is damaged is not all wrong, and the one before
+	// has what it lacks.
 	newer  map[uint32][]int64
 	damage []string
 }
 
-// extent gives the head of a WAL, and where its last frame ends. Frames of an older WAL may follow, with other salts. If the
-// head is damaged the first frame has its salts, and a frame in between belongs to this WAL whatever its own say.
+// extent gives the head of a WAL, and where its last frame ends. Frames of an older WAL may follow, with other salts.
+// If the head is damaged the first frame has its salts, and a frame in between belongs to this WAL whatever its own
+// say.
 func (l *layers) extent(f io.ReaderAt) (head walHead, end int64) {
 	_, err := f.ReadAt(head[:], 0)
 	_, _, known := head.check()
@@ -108,8 +110,8 @@ func (l *layers) extent(f io.ReaderAt) (head walHead, end int64) {
 	return head, end
 }
 
-// readWAL notes the pages of all transactions that have ended. Each frame has a sum that goes on from the one before, so
-// that those behind a damaged one are known, too.
+// readWAL notes the pages of all transactions that have ended. Each frame has a sum that goes on from the one before,
+// so that those behind a damaged one are known, too.
 func (l *layers) readWAL(f io.ReaderAt) {
 	head, end := l.extent(f)
 	order := binary.ByteOrder(binary.LittleEndian)
@@ -208,7 +210,8 @@ func (g *gleaner) free() map[uint32]bool {
 	if g.page(1, b) != nil {
 		return free
 	}
-	for next := binary.BigEndian.Uint32(b[32:]); next != 0 && next <= g.count && !free[next]; next = binary.BigEndian.Uint32(b) {
+	for next := binary.BigEndian.Uint32(b[32:]); next != 0 && next <= g.count &&
+		!free[next]; next = binary.BigEndian.Uint32(b) {
 		if g.page(next, b) != nil {
 			return free
 		}

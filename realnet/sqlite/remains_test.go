@@ -13,8 +13,8 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// Whatever bit of a store rots, closed or killed, and whatever block of it cannot be read, all that is sound is had from it but
-// what was in that place, and nothing else.
+// Whatever bit of a store rots, closed or killed, and whatever block of it cannot be read, all that is sound is had
+// from it but what was in that place, and nothing else.
 func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	tier.Again(t, "race")
@@ -66,7 +66,8 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 			look(fmt.Sprintf("killed %t, bit %d of the WAL", killed, bit), q, 100)
 			q.Kill()
 		}
-		for _, at := range []int{1, 9, 17, 25, 32 + 9, 32 + 4120 + 9} { // in the WAL's head, and in the salts of its frames
+		// in the WAL's head, and in the salts of its frames
+		for _, at := range []int{1, 9, 17, 25, 32 + 9, 32 + 4120 + 9} {
 			if 8*at < p.Bits("node.db-wal") {
 				q := p.Rotten("node.db-wal", 8*at)
 				look(fmt.Sprintf("killed %t, byte %d of the WAL", killed, at), q, 0)
@@ -76,7 +77,8 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 	}
 }
 
-// A repair that makes a new database takes all sound rows along, though they are condemned: there may be no copy of them.
+// A repair that makes a new database takes all sound rows along, though they are condemned: there may be
+// no copy of them.
 func TestARepairKeepsSoundRows(t *testing.T) {
 	dir := closed(t)
 	before, err := sqlite.ReadRemains(dir, tables)
@@ -96,6 +98,7 @@ func TestARepairKeepsSoundRows(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(left.Rows) != len(before.Rows) || len(left.Entries) != len(before.Entries) || !left.Known {
-		t.Errorf("%d rows and %d entries are left of %d and %d", len(left.Rows), len(left.Entries), len(before.Rows), len(before.Entries))
+		t.Errorf("%d rows and %d entries are left of %d and %d",
+			len(left.Rows), len(left.Entries), len(before.Rows), len(before.Entries))
 	}
 }

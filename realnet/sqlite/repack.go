@@ -9,9 +9,9 @@ import (
 	"parley/core/row"
 )
 
-// SQLite frees a page only when less than a third of it is used. So rows that were blanked, or deleted between others, leave
-// space inside pages, which new messages never fill. A purge gets that space back by a rewrite, once saves have shed a quarter
-// of the database. That keeps the work in proportion to what was deleted.
+// SQLite frees a page only when less than a third of it is used. So rows that were blanked, or deleted between others,
+// leave space inside pages, which new messages never fill. A purge gets that space back by a rewrite, once saves have
+// shed a quarter of the database. That keeps the work in proportion to what was deleted.
 
 const (
 	shedPart     = 4       // a rewrite must gain this part of the database
@@ -32,7 +32,8 @@ func (s *Store) repack(ctx context.Context) error {
 	var pages int64
 	err := s.betweenSaves(ctx, func() error {
 		all, _, err := s.pageCounts()
-		if size := all * usualPage; s.wiped && s.w.shed >= max(size/shedPart, 2*s.walLimit) && size <= repackMost && s.roomToRewrite(size) == nil {
+		if size := all * usualPage; s.wiped && s.w.shed >= max(size/shedPart, 2*s.walLimit) && size <= repackMost &&
+			s.roomToRewrite(size) == nil {
 			pages = all
 		}
 		return err
@@ -57,8 +58,9 @@ func (s *Store) repack(ctx context.Context) error {
 	return nil
 }
 
-// sparse says whether a sample of the first pages is empty enough. It is not where whole pages were freed and used again, as
-// with retention. It reads beside checkpoints: a torn page, or one that cannot be read, only makes the estimate worse.
+// sparse says whether a sample of the first pages is empty enough. It is not where whole pages were freed and used
+// again, as with retention. It reads beside checkpoints: a torn page, or one that cannot be read, only makes the
+// estimate worse.
 func (s *Store) sparse(pages int64) bool {
 	b := make([]byte, usualPage)
 	empty := 0

@@ -13,10 +13,11 @@ import (
 	"parley/internal/disk"
 )
 
-// A database that an earlier version wrote has old bytes in its free pages and gaps, and no pointer map, without which it
-// cannot shrink. A start sees that in the pages. Then the first purge copies what is live into a new database, a piece at
-// a time, beside saves. Saves note which keys they change, and those rows are copied again. At the end the new database takes
-// the place of the old one, between two saves and with the same digest. Until that rename it is a draft, which a start removes.
+// A database that an earlier version wrote has old bytes in its free pages and gaps, and no pointer map, without which
+// it cannot shrink. A start sees that in the pages. Then the first purge copies what is live into a new database, a
+// piece at a time, beside saves. Saves note which keys they change, and those rows are copied again. At the end the new
+// database takes the place of the old one, between two saves and with the same digest. Until that rename it is a draft,
+// which a start removes.
 
 const (
 	pieceRows    = 1024 // are copied in one view
@@ -159,8 +160,8 @@ func (r *rewrite) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// round copies what saves have changed, and then the next piece of the rows, or else the log. It returns how many rows and
-// entries it has copied to catch up.
+// round copies what saves have changed, and then the next piece of the rows, or else the log. It returns how many rows
+// and entries it has copied to catch up.
 func (r *rewrite) round(ctx context.Context) (n int, err error) {
 	s := r.store
 	var ch changes

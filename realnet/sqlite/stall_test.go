@@ -95,8 +95,8 @@ func TestStalledDiskInVirtualTime(t *testing.T) {
 	})
 }
 
-// A process is killed while its save stalls. The next one opens the store at once and has all acknowledged saves. The killed
-// one then wakes up, and neither succeeds in anything nor changes a byte.
+// A process is killed while its save stalls. The next one opens the store at once and has all acknowledged saves. The
+// killed one then wakes up, and neither succeeds in anything nor changes a byte.
 func TestKillDuringStalledSave(t *testing.T) {
 	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(2, 300) })
 	for seed := range uint64(16) {

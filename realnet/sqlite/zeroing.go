@@ -7,8 +7,9 @@ import (
 	"parley/core/row"
 )
 
-// A Save overwrites the pages that it frees with zeros, and these go through the WAL. But deleting must not need much room:
-// it is how a full disk gets some. So in two cases a Save leaves the old bytes, and the next purge rewrites the database.
+// A Save overwrites the pages that it frees with zeros, and these go through the WAL. But deleting must not need much
+// room: it is how a full disk gets some. So in two cases a Save leaves the old bytes, and the next purge rewrites the
+// database.
 
 // largeRow is how many bytes a deleted row is taken to have on a disk that fills up.
 const largeRow = 16 << 10
@@ -55,8 +56,8 @@ func (s *Store) tooManyZeros(v *replica.Save) (bool, error) {
 	return zeros > max(left/2, 0), nil
 }
 
-// dwarfs says whether a database of so many bytes is far larger than the snapshot that replaces its rows. Then a rewrite is
-// also less work than to zero its pages and give them back.
+// dwarfs says whether a database of so many bytes is far larger than the snapshot that replaces its rows. Then a
+// rewrite is also less work than to zero its pages and give them back.
 func (s *Store) dwarfs(has int64, snap *replica.Snapshot) bool {
 	return has > 2*int64(snap.Size)+8*s.walLimit
 }

@@ -11,7 +11,8 @@ import (
 // handle gives the field in Keyring an unexported name.
 type handle = transport.Handle
 
-// clientKeys is a Keyring as a client's connections use it. These methods are not on Keyring, where they would be public.
+// clientKeys is a Keyring as a client's connections use it. These methods are not on Keyring, where they
+// would be public.
 type clientKeys struct{ ring *Keyring }
 
 func (k clientKeys) Dial(ctx context.Context, address string, insecure bool) (*transport.Conn, error) {

@@ -135,5 +135,6 @@ func (*Lifetime) Type() string { return "TIME" }
 func NewInvite(uses int, life time.Duration, admin bool) (code []byte, cmd chat.CreateInvite) {
 	code = make([]byte, wire.InviteLen)
 	rand.Read(code) // never fails
-	return code, chat.CreateInvite{Hash: wire.HashInvite(code), Uses: uint64(max(uses, 0)), LifeNs: int64(life), Admin: admin}
+	return code, chat.CreateInvite{Hash: wire.HashInvite(code), Uses: uint64(max(uses, 0)),
+		LifeNs: int64(life), Admin: admin}
 }

@@ -9,10 +9,12 @@ import (
 
 // What is read as an invitation is written and read again as the same.
 func FuzzInvitation(f *testing.F) {
-	in := ClusterKeys{Servers: map[string]Key{"a:1": {}, "[::1]:2": {2}, "c:3": {3}}}.Invitation(bytes.Repeat([]byte{7}, wire.InviteLen))
+	in := ClusterKeys{Servers: map[string]Key{"a:1": {}, "[::1]:2": {2}, "c:3": {3}}}.Invitation(bytes.Repeat([]byte{7},
+		wire.InviteLen))
 	text := in.String()
 	for _, dressed := range []string{text, "'" + text + "'\r\n", "<" + text[:40] + "\n  " + text[40:] + ">."} {
-		if got, err := ParseInvitation(dressed); err != nil || got.String() != text || got.ClusterKeys().Servers["c:3"] != (Key{3}) {
+		if got, err := ParseInvitation(dressed); err != nil || got.String() != text ||
+			got.ClusterKeys().Servers["c:3"] != (Key{3}) {
 			f.Errorf("%q is read as %v, %v", dressed, got, err)
 		}
 		f.Add(dressed)

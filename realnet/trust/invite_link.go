@@ -31,8 +31,8 @@ func (in Invitation) Text(page string) string {
 	return in.String()
 }
 
-// ResolveInvitation reads an invitation in either form. For a link it asks the page for addresses and keys, and trusts them as it
-// trusts the page's certificate. The code is not sent there, and is in no error.
+// ResolveInvitation reads an invitation in either form. For a link it asks the page for addresses and keys, and trusts
+// them as it trusts the page's certificate. The code is not sent there, and is in no error.
 func ResolveInvitation(ctx context.Context, text string) (Invitation, error) {
 	link := pasted.Token(text)
 	if !strings.HasPrefix(link, "https://") && !strings.HasPrefix(link, "http://") {
@@ -54,7 +54,8 @@ func parseInviteLink(link string) (page string, code []byte, err error) {
 	link, codeText, coded := strings.Cut(link, "#")
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" || u.Path != "/join" {
-		return "", nil, fmt.Errorf("this is not an invite: those begin with %s, or look like https://NAME/join#CODE", invitationScheme)
+		return "", nil, fmt.Errorf("this is not an invite: those begin with %s, or look like https://NAME/join#CODE",
+			invitationScheme)
 	}
 	if u.Scheme != "https" && !hostport.IsLoopback(u.Hostname()) {
 		return "", nil, fmt.Errorf("the invite leads to %q without TLS: ask for one that begins with https://", u.Host)

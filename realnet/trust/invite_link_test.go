@@ -26,7 +26,8 @@ func TestBadInviteLinks(t *testing.T) {
 func FuzzInviteLink(f *testing.F) {
 	f.Add("https://chat.example/join#" + linkCode)
 	f.Fuzz(func(t *testing.T, link string) {
-		if page, code, err := parseInviteLink(link); err == nil && (strings.Contains(page, "#") || (code != nil && len(code) != 16)) {
+		if page, code, err := parseInviteLink(link); err == nil &&
+			(strings.Contains(page, "#") || (code != nil && len(code) != 16)) {
 			t.Errorf("page %q, code %x", page, code)
 		}
 	})

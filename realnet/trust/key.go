@@ -7,8 +7,8 @@ import (
 	"parley/realnet/internal/fingerprint"
 )
 
-// Key names a server's public key: the first 144 bits of the SHA-256 of its DER form. There is no certificate authority; servers
-// and clients accept exactly the keys that they know. The zero Key is none.
+// Key names a server's public key: the first 144 bits of the SHA-256 of its DER form. There is no certificate
+// authority; servers and clients accept exactly the keys that they know. The zero Key is none.
 type Key [18]byte
 
 // String gives the 24 characters that people compare.

@@ -25,13 +25,14 @@ type ClusterKeys struct {
 	Cluster  string         `json:"cluster,omitempty"`  // its id, once a server has told it
 	Servers  map[string]Key `json:"servers"`            // by address; each key is accepted at all of them
 	Required bool           `json:"required,omitempty"` // all servers have keys: clear text is never spoken
-	// Chosen says that a person gave or confirmed the first key. If not, another cluster may take the place of this one on
-	// loopback, where clusters are made and thrown away, and no key is asked about.
+	// Chosen says that a person gave or confirmed the first key. If not, another cluster may take the place of this one
+	// on loopback, where clusters are made and thrown away, and no key is asked about.
 	Chosen bool `json:"chosen,omitempty"`
 	// Epoch and Index say how new the list of servers is; 0: not known.
 	Epoch uint64 `json:"epoch,omitempty"`
 	Index uint64 `json:"index,omitempty"`
-	// StatusKey, which only a server's directory gives, has servers tell the details of their status. It is never kept as JSON.
+	// StatusKey, which only a server's directory gives, has servers tell the details of their status. It
+	// is never kept as JSON.
 	StatusKey []byte `json:"-"`
 }
 
@@ -47,8 +48,8 @@ func (k ClusterKeys) Has(key Key) bool {
 	return fingerprint.Known(key) && slices.Contains(slices.Collect(maps.Values(k.Servers)), key)
 }
 
-// Keyring decides which servers the clients of one cluster accept, and learns the keys of the others from those. It is safe for
-// concurrent use.
+// Keyring decides which servers the clients of one cluster accept, and learns the keys of the others from those. It is
+// safe for concurrent use.
 type Keyring struct {
 	handle // by which clients reach the unexported methods: see clientKeys
 
@@ -76,7 +77,8 @@ func (r *Keyring) Keys() ClusterKeys {
 	return r.keys.clone()
 }
 
-// Unknown says that nothing is known of a server on another machine: no connection is made until somebody confirms its key.
+// Unknown says that nothing is known of a server on another machine: no connection is made until somebody
+// confirms its key.
 func (r *Keyring) Unknown(address string) bool {
 	return !hostport.IsLoopback(address) && len(r.Keys().Servers) == 0
 }
@@ -91,14 +93,17 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 	}()
 	known := r.Keys()
 	want := known.Servers[address]
-	mayClear := !known.Required && (insecure || hostport.IsLoopback(address)) // until all have keys, one may go back to a version without
+	// until all have keys, one may go back to a version without
+	mayClear := !known.Required && (insecure || hostport.IsLoopback(address))
 	conn, err := socket.Dial(ctx, address)
 	prefersClear := (mayClear && !fingerprint.Known(want)) || r.clearHere
 	if err != nil || (hostport.IsLoopback(address) && prefersClear) {
 		return &transport.Conn{Conn: conn}, err
 	}
 	noTLS := &TLSError{Server: address, Problem: NoTLS, Want: want}
-	c, err := transport.StartTLS(ctx, conn, address, noTLS, func(certs []*x509.Certificate) error { return r.accept(address, certs, insecure) })
+	c, err := transport.StartTLS(ctx, conn, address, noTLS, func(certs []*x509.Certificate) error {
+		return r.accept(address, certs, insecure)
+	})
 	if keyless := (errors.As(err, &wrong) && wrong.Problem == NoTLS) || socket.HungUp(err); keyless && mayClear {
 		wrong = nil
 		conn, err = socket.Dial(ctx, address)
@@ -240,8 +245,8 @@ func (k ClusterKeys) AskStatus(ctx context.Context, address string) (*wire.Statu
 	return k.askStatus(ctx, transport.Target{Address: address})
 }
 
-// AskStatusAfterDiskTest is AskStatus, but the server first syncs a small file. That reveals a stalled disk in an idle cluster.
-// If the sync needs over a second, the server answers with DiskTestOverdue.
+// AskStatusAfterDiskTest is AskStatus, but the server first syncs a small file. That reveals a stalled disk in an idle
+// cluster. If the sync needs over a second, the server answers with DiskTestOverdue.
 func (k ClusterKeys) AskStatusAfterDiskTest(ctx context.Context, address string) (*wire.StatusReply, error) {
 	return k.askStatus(ctx, transport.Target{Address: address, TestDisk: true})
 }

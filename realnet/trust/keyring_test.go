@@ -37,7 +37,8 @@ func TestClientChecksKeys(t *testing.T) {
 	foreign := testport.Answer(t, testport.Listen(t), certificate(t, "another"))
 	old := testport.Answer(t, testport.Listen(t))
 	knows := func(address string, chosen bool) ClusterKeys {
-		return ClusterKeys{cert.Leaf.Subject.SerialNumber, map[string]Key{address: fingerprint.Of(cert.Leaf)}, true, chosen, 0, 0, nil}
+		return ClusterKeys{cert.Leaf.Subject.SerialNumber, map[string]Key{address: fingerprint.Of(cert.Leaf)},
+			true, chosen, 0, 0, nil}
 	}
 	for _, c := range []struct {
 		address  string

@@ -22,7 +22,8 @@ type ResetLink struct {
 	Name       string
 }
 
-// NewReset draws a code, and gives the command that makes it the reset link of an account. The command has only the code's hash.
+// NewReset draws a code, and gives the command that makes it the reset link of an account. The command
+// has only the code's hash.
 func NewReset(name string, life time.Duration) (code []byte, cmd chat.CreateReset) {
 	code, invite := NewInvite(1, life, false)
 	return code, chat.CreateReset{Name: name, Hash: invite.Hash, LifeNs: invite.LifeNs}
@@ -49,13 +50,15 @@ func (l ResetLink) Text(page string) string {
 	return l.String()
 }
 
-// ResolveResetLink reads a reset link in either form, as ResolveInvitation reads an invite. The code is sent nowhere, and is in no error.
+// ResolveResetLink reads a reset link in either form, as ResolveInvitation reads an invite. The code is sent nowhere,
+// and is in no error.
 func ResolveResetLink(ctx context.Context, text string) (l ResetLink, err error) {
 	where, secret, _ := strings.Cut(pasted.Token(text), "#")
 	where, _, _ = strings.Cut(where, "?") // link scanners add such things
 	where, ok := strings.CutSuffix(where, "/reset")
 	if !ok {
-		return l, fmt.Errorf("this is not a reset link: those look like https://NAME/reset#… or %s…/reset#…", invitationScheme)
+		return l, fmt.Errorf("this is not a reset link: those look like https://NAME/reset#… or %s…/reset#…",
+			invitationScheme)
 	}
 	invite := where + "/join"
 	if strings.HasPrefix(where, invitationScheme) {

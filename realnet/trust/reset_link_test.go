@@ -10,10 +10,13 @@ import (
 	"testing"
 )
 
-// Both forms of a reset link are read back, also from a mail. One that is cut off is refused, and the error does not hold the code.
+// Both forms of a reset link are read back, also from a mail. One that is cut off is refused, and the error does not
+// hold the code.
 func TestResetLinks(t *testing.T) {
 	where := Invitation{Servers: []string{"10.0.0.1:2056", "10.0.0.2:2056"}, Keys: []Key{{1}, {2}}}
-	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, where) }))
+	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintln(w, where)
+	}))
 	defer page.Close()
 	for _, name := range []string{"bob", "a.b-c_", "dot.", "a." + strings.Repeat("A", 30)} {
 		want := ResetLink{where, name}
@@ -21,7 +24,8 @@ func TestResetLinks(t *testing.T) {
 		for _, link := range []string{want.String(), want.link(page.URL)} {
 			texts := []string{link, link[:40] + "\n> " + link[40:]}
 			if len(name) < 22 {
-				texts = append(texts, "Open <"+link+">, please", "Here: "+link+". Tell me when you are in again, because it expires")
+				texts = append(texts, "Open <"+link+">, please",
+					"Here: "+link+". Tell me when you are in again, because it expires")
 			}
 			for _, text := range texts {
 				if got, err := ResolveResetLink(t.Context(), text); err != nil || !reflect.DeepEqual(got, want) {

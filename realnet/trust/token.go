@@ -11,8 +11,8 @@ import (
 // tokenLetters need no quoting in a URL or a shell, and pass the checks that senders of webhooks make.
 var tokenLetters = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567")
 
-// NewToken draws the token of a webhook or a bot: 160 random bits as 32 letters and digits. Commands take only its hash, so
-// nobody can show the token again.
+// NewToken draws the token of a webhook or a bot: 160 random bits as 32 letters and digits. Commands take only its
+// hash, so nobody can show the token again.
 func NewToken() (token string, hash chat.InviteHash) {
 	var bits [20]byte
 	rand.Read(bits[:]) // never fails

@@ -26,7 +26,9 @@ func TestPageExplainsEverySetting(t *testing.T) {
 			}
 		}
 	}
-	for _, key := range regexp.MustCompile(`'([a-z=-]+)':[\s\[]+'`).FindAllStringSubmatch(pageSources()["parts/admin/settings.js"], -1) {
+	for _, key := range regexp.MustCompile(`'([a-z=-]+)':[\s\[]+'`).FindAllStringSubmatch(
+		pageSources()["parts/admin/settings.js"], -1,
+	) {
 		got = append(got, key[1])
 	}
 	for _, name := range slices.Concat(want, got) {
@@ -36,7 +38,8 @@ func TestPageExplainsEverySetting(t *testing.T) {
 	}
 }
 
-// A reset link works once, and only as a request for a new device. That takes the place of the browser's device, which ends.
+// A reset link works once, and only as a request for a new device. That takes the place of the browser's
+// device, which ends.
 func TestResetLinkReplacesTheDevice(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 3})
@@ -44,9 +47,11 @@ func TestResetLinkReplacesTheDevice(t *testing.T) {
 	ada := visit(t, c, follower).signUp("ada")
 	bob := visit(t, c, follower).signUp("bob")
 	code := []byte("sixteen of these")
-	_, err := realnet.Operate(t.Context(), c.Dir(0), chat.CreateReset{Name: "bob", Hash: sha256.Sum256(code), LifeNs: 3600e9})
+	_, err := realnet.Operate(t.Context(), c.Dir(0),
+		chat.CreateReset{Name: "bob", Hash: sha256.Sum256(code), LifeNs: 3600e9})
 	check(t, err)
-	use := fmt.Sprintf(`"useReset":{"name":"bob","code":%q},"password":"another"`, base64.RawURLEncoding.EncodeToString(code))
+	use := fmt.Sprintf(`"useReset":{"name":"bob","code":%q},"password":"another"`,
+		base64.RawURLEncoding.EncodeToString(code))
 	contains(t, ada.socket().call(`"dseq":2,`+use), codeBadRequest)
 	contains(t, ada.want(http.StatusOK, "GET", "/reset", ""), "<title>Parley")
 

@@ -31,7 +31,8 @@ func (b apiBot) flood(client *http.Client, path, body string, connections, each 
 					b.t.Error(err)
 					return
 				}
-				if said, _ := io.ReadAll(answer.Body); string(said) != "ok" && !bytes.Contains(said, []byte(`"ok":true`)) {
+				if said, _ := io.ReadAll(answer.Body); string(said) != "ok" &&
+					!bytes.Contains(said, []byte(`"ok":true`)) {
 					b.t.Errorf("%s", said)
 				}
 				answer.Body.Close()
@@ -48,8 +49,8 @@ func floodClient(b *testing.B) *http.Client {
 	return client
 }
 
-// BenchmarkPostMessage sends the same request to chat.postMessage and to a bot's webhook, on three servers. The two take turns,
-// so that other load on the machine meets both.
+// BenchmarkPostMessage sends the same request to chat.postMessage and to a bot's webhook, on three servers. The two
+// take turns, so that other load on the machine meets both.
 func BenchmarkPostMessage(b *testing.B) {
 	c := start(b, Config{}, realnettest.Options{Size: 3, NoSearch: true, Tuning: realnettest.Patient}).Upgraded()
 	bot := newAPIBot(b, c, "echo")
@@ -75,7 +76,8 @@ func BenchmarkPostMessage(b *testing.B) {
 	}
 }
 
-// BenchmarkUnreadSocket sends messages of 4,000 bytes to a bot that never reads its socket. It reports the heap that closing the socket frees.
+// BenchmarkUnreadSocket sends messages of 4,000 bytes to a bot that never reads its socket. It reports the heap that
+// closing the socket frees.
 func BenchmarkUnreadSocket(b *testing.B) {
 	heap := func() float64 {
 		var m runtime.MemStats

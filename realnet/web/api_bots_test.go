@@ -10,7 +10,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// With a repeat window, the same message to the same place is posted once, on any way in. Keys and edits count as before.
+// With a repeat window, the same message to the same place is posted once, on any way in. Keys and edits
+// count as before.
 func TestAPIRepeatWindow(t *testing.T) {
 	room, b := botInOps(t, 1)
 	post := func(b apiBot, more ...string) string {
@@ -119,9 +120,11 @@ func TestAPILegacySetting(t *testing.T) {
 		if read != want.read {
 			t.Errorf("with legacy-api %d, paging by latest reads %s, want %s", value, read, want.read)
 		}
-		deploy := b.ok("chat.postMessage", "channel", "@ada", "text", "deploy", "attachments", `[{"text": "running"}]`).get("ts")
+		deploy := b.ok("chat.postMessage", "channel", "@ada", "text", "deploy", "attachments",
+			`[{"text": "running"}]`).get("ts")
 		b.ok("chat.update", "channel", "@ada", "ts", deploy, "text", "done").has("text", want.byText, "warning", "")
-		b.ok("chat.update", "channel", "@ada", "ts", deploy, "attachments", `[{"text": "log"}]`).has("text", want.byAttachments)
+		b.ok("chat.update", "channel", "@ada", "ts", deploy, "attachments", `[{"text": "log"}]`).has("text",
+			want.byAttachments)
 	}
 	b.paged("5|4|3|2|1|", "messages.*.text", "conversations.history", "channel", "ops", "oldest", ts[0])
 }

@@ -35,7 +35,8 @@ func TestAPIReadsPinsAndReactions(t *testing.T) {
 		}
 	}
 	link := b.ok("chat.getPermalink", "channel", "ops", "message_ts", ts)
-	b.ok("pins.list", "channel", "ops").has("items.*.message.text", "new|old|", "items.0.type", "message", "items.0.created_by", me,
+	b.ok("pins.list", "channel", "ops").has("items.*.message.text",
+		"new|old|", "items.0.type", "message", "items.0.created_by", me,
 		"items.0.channel", link.get("channel"), "items.0.message.permalink", link.get("permalink"))
 
 	b.ok("reactions.add", "channel", "ops", "timestamp", ts, "name", "tada")
@@ -81,7 +82,8 @@ func TestLinkNamesOffMentionsNobody(t *testing.T) {
 		sent   = "warn @ada. before @channel gets @acme/widgets ＠home"
 		stored = "warn ＠ada. before ＠channel gets @acme/widgets ＠home"
 	)
-	b.ok("chat.postMessage", "channel", "ops", "text", sent, "link_names", "false").has("warning", "", "message.text", sent)
+	b.ok("chat.postMessage", "channel", "ops", "text", sent, "link_names", "false").has("warning",
+		"", "message.text", sent)
 	b.ok("chat.postMessage", "channel", "ops", "markdown_text", sent, "parse", "none").has("warning", "")
 	ts := b.ok("chat.postMessage", "channel", "ops", "text", "draft").get("ts")
 	b.ok("chat.update", "channel", "ops", "ts", ts, "text", sent, "link_names", "0").has("text", sent)
@@ -107,7 +109,8 @@ func TestLinkNamesOffInAnUpload(t *testing.T) {
 		begun := b.ok("files.getUploadURLExternal", "filename", "a.txt", "length", "1")
 		_, path, _ := strings.Cut(begun.get("upload_url"), "/api/")
 		b.want(http.StatusOK, "POST", "/api/"+path, "a")
-		b.ok("files.completeUploadExternal", "files", fmt.Sprintf(`[{"id": %q}]`, begun.get("file_id")), "channel_id", "ops",
+		b.ok("files.completeUploadExternal",
+			"files", fmt.Sprintf(`[{"id": %q}]`, begun.get("file_id")), "channel_id", "ops",
 			"initial_comment", "@here", "blocks", c.blocks, "link_names", "false")
 		want = append(want, chat.WithFiles(c.text, "a.txt"))
 	}

@@ -19,19 +19,23 @@ func TestAPIScheduledMessages(t *testing.T) {
 	room, b := botInOps(t, 1)
 	soon := secondsFromNow(time.Hour)
 	later := secondsFromNow(2 * time.Hour)
-	first := b.ok("chat.scheduleMessage", "channel", "ops", "post_at", soon, "text", "1 &lt; 2").has("post_at", soon, "warning", "")
+	first := b.ok("chat.scheduleMessage", "channel", "ops", "post_at", soon, "text", "1 &lt; 2").has("post_at",
+		soon, "warning", "")
 	id := first.get("scheduled_message_id")
-	direct := b.ok("chat.scheduleMessage", "channel", "@ada", "post_at", later+".000", "text", "@ada", "link_names", "false")
+	direct := b.ok("chat.scheduleMessage",
+		"channel", "@ada", "post_at", later+".000", "text", "@ada", "link_names", "false")
 	room.has("#ops")
 
 	const list = "chat.scheduledMessages.list"
-	b.ok(list).has("scheduled_messages.*.text", "1 &lt; 2|＠ada|", "scheduled_messages.0.id", id, "scheduled_messages.0.post_at", soon,
+	b.ok(list).has("scheduled_messages.*.text", "1 &lt; 2|＠ada|", "scheduled_messages.0.id",
+		id, "scheduled_messages.0.post_at", soon,
 		"scheduled_messages.*.channel_id", first.get("channel")+"|"+direct.get("channel")+"|")
 	b.ok(list, "channel", "ops").has("scheduled_messages.*.id", id+"|")
 	b.ok(list, "latest", soon).has("scheduled_messages.*.id", id+"|")
 	b.ok(list, "oldest", later).has("scheduled_messages.*.text", "＠ada|")
 	next := b.ok(list, "limit", "1").has("scheduled_messages.*.id", id+"|").get("response_metadata.next_cursor")
-	b.ok(list, "limit", "1", "cursor", next).has("scheduled_messages.*.text", "＠ada|", "response_metadata.next_cursor", "")
+	b.ok(list, "limit", "1", "cursor", next).has("scheduled_messages.*.text",
+		"＠ada|", "response_metadata.next_cursor", "")
 	b.fails("invalid_channel", list, "channel", "nowhere")
 	b.fails("invalid_arguments", list, "oldest", "NaN")
 
@@ -81,7 +85,8 @@ func TestAPIScheduledMessageIsSentOrKept(t *testing.T) {
 	room, b := botInOps(t, 1)
 	root := b.ok("chat.postMessage", "channel", "ops", "text", "root").get("ts")
 	for wait := 100 * time.Millisecond; ; wait *= 2 { // on a slow machine, the time may pass before the call
-		answer := b.calls("chat.scheduleMessage", "channel", "ops", "thread_ts", root, "text", "reply", "post_at", exactlyIn(wait))
+		answer := b.calls("chat.scheduleMessage",
+			"channel", "ops", "thread_ts", root, "text", "reply", "post_at", exactlyIn(wait))
 		if answer.get("error") != "time_in_past" {
 			break
 		}

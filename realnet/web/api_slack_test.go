@@ -25,12 +25,14 @@ func TestAPIDescribesTeamAndBots(t *testing.T) {
 	b.ok("users.profile.get", "user", ada).has("profile.real_name_normalized", "ada")
 	b.paged("ops|", "channels.*.name", "users.conversations")
 	room.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#board"}, Private: true})
-	b.paged("general|ops|", "channels.*.name", "users.conversations", "user", ada, "types", "public_channel,private_channel")
+	b.paged("general|ops|", "channels.*.name", "users.conversations",
+		"user", ada, "types", "public_channel,private_channel")
 	b.fails("bot_not_found", "bots.info", "bot", ada)
 	b.fails("team_not_found", "team.info", "team", "T1")
 	b.fails("users_not_found", "users.lookupByEmail", "email", "ada@example.com")
 
-	answer, _ := sender(t, room.c, 0).request("POST", room.path, `{"blocks": [{"type": "actions", "elements": [{"type": "datepicker"}]}]}`)
+	answer, _ := sender(t, room.c, 0).request("POST", room.path,
+		`{"blocks": [{"type": "actions", "elements": [{"type": "datepicker"}]}]}`)
 	contains(t, answer.Header.Get("Parley-Warning"), "parts_left_out")
 	hook := b.ok("conversations.history", "channel", "ops").get("messages.0.bot_id")
 	b.ok("users.info", "user", hook).has("user.deleted", "false")
@@ -41,7 +43,8 @@ func TestAPIDescribesTeamAndBots(t *testing.T) {
 // An update replaces the text, the attachments or both, and keeps what it does not name.
 func TestAPIUpdateKeepsUnnamedParts(t *testing.T) {
 	room, b := botInOps(t, 1)
-	b.want(http.StatusOK, "POST", webapi.HooksPath+b.token, `{"channel": "ops", "text": "a\n\nb", "attachments": [{"text": "x\ny"}]}`)
+	b.want(http.StatusOK, "POST", webapi.HooksPath+b.token,
+		`{"channel": "ops", "text": "a\n\nb", "attachments": [{"text": "x\ny"}]}`)
 	ts := b.ok("conversations.history", "channel", "ops").get("messages.0.ts")
 	operateOn(t, room.c, chat.Set{Name: "max-body", Value: "100"})
 	for _, step := range [][3]string{
@@ -55,7 +58,8 @@ func TestAPIUpdateKeepsUnnamedParts(t *testing.T) {
 		{`"attachments": ["` + strings.Repeat("z", 98) + `"]`, "f\n" + strings.Repeat("z", 98)},
 		{`"text": "fg"`, "fg\n" + strings.Repeat("z", 94) + "…", "message_truncated"},
 	} {
-		b.raw("chat.update", fmt.Sprintf(`{"channel": "ops", "ts": %q, %s}`, ts, step[0])).has("text", step[1], "warning", step[2])
+		b.raw("chat.update", fmt.Sprintf(`{"channel": "ops", "ts": %q, %s}`, ts, step[0])).has("text",
+			step[1], "warning", step[2])
 	}
 	b.ok("chat.postMessage", "channel", "ops", "text", strings.Repeat("x", 101), "username", "CI").
 		has("response_metadata.warnings.*", "argument_ignored|message_truncated|")
@@ -66,7 +70,8 @@ func TestAPIChangesRooms(t *testing.T) {
 	room, b := botInOps(t, 1)
 	me := b.ok("auth.test").get("user_id")
 	ada := b.ok("users.list").get("members.0.id")
-	id := b.keyed("a").ok("conversations.create", "name", "fire", "is_private", "1").has("channel.is_private", "true").get("channel.id")
+	id := b.keyed("a").ok("conversations.create", "name", "fire", "is_private", "1").has("channel.is_private",
+		"true").get("channel.id")
 	b.keyed("a").ok("conversations.create", "name", "fire").has("channel.id", id)
 	b.ok("conversations.setTopic", "channel", id, "topic", "ask <@"+ada+">").has("channel.topic.value", "ask @ada")
 	for _, c := range [][3]string{
@@ -128,18 +133,21 @@ func TestAPISharesFiles(t *testing.T) {
 	posted := b.ok("chat.postMessage", post...).has("warning", "")
 	b.ok("chat.postMessage", post...).has("ts", posted.get("ts"))
 	contains(t, bob.want(http.StatusOK, "GET", strings.TrimPrefix(link, b.url), ""), "hello")
-	b.ok("files.info", "file", id).has("file.mimetype", "text/plain", "file.shares.public."+posted.get("channel")+".0.ts", posted.get("ts"))
+	b.ok("files.info", "file", id).has("file.mimetype", "text/plain",
+		"file.shares.public."+posted.get("channel")+".0.ts", posted.get("ts"))
 
 	files := `[{"id":"` + b.sendsBytes("a.csv") + `","title":"For @ada"}]`
 	b.fails("not_in_channel", "files.completeUploadExternal", "files", files, "channels", "#general,#ops")
 	for range 2 {
-		b.ok("files.completeUploadExternal", "files", files, "channels", posted.get("channel")+",@ada", "initial_comment", "see")
+		b.ok("files.completeUploadExternal",
+			"files", files, "channels", posted.get("channel")+",@ada", "initial_comment", "see")
 	}
 	b.fails("file_not_found", "files.completeUploadExternal", "files", files, "channels", "#ops,@bob")
 	body := chat.WithFiles("see\n*For ＠ada* (a.csv)", "a.csv")
 	room.has("#ops", chat.WithFiles("Crashed", "crash.log"), body)
 	room.has("echo", body)
-	private := b.ok("conversations.history", "channel", "@ada").has("messages.0.files.0.title", "For ＠ada").get("messages.0.files.0.id")
+	private := b.ok("conversations.history", "channel", "@ada").has("messages.0.files.0.title",
+		"For ＠ada").get("messages.0.files.0.id")
 	b.ok("files.info", "file", private).has("file.mimetype", "text/csv")
 	other.fails("file_not_found", "files.info", "file", private)
 }
@@ -173,14 +181,16 @@ func mixedRoom(t *testing.T, room *hookedRoom) {
 		var list []chat.ImportMessage
 		for i, offset := range offsets {
 			ordinal++
-			list = append(list, chat.ImportMessage{Conversation: id, Seq: ordinal, Author: bob, Date: int64(1004+offset)*1000 + 500,
-				Body: fmt.Sprint(1004 + offset), Late: chat.LateImport{Update: update, Step: uint64(i + 1)}})
+			list = append(list,
+				chat.ImportMessage{Conversation: id, Seq: ordinal, Author: bob, Date: int64(1004+offset)*1000 + 500,
+					Body: fmt.Sprint(1004 + offset), Late: chat.LateImport{Update: update, Step: uint64(i + 1)}})
 		}
 		_, err := im.Messages(t.Context(), list)
 		check(t, err)
 	}
 	bring(0, []int{-4, -3, -2, -1})
-	operateOn(t, room.c, chat.FinishImport{Conversation: id, Name: "#old", Members: []chat.UID{bob}, Owners: []chat.UID{bob}})
+	operateOn(t, room.c, chat.FinishImport{Conversation: id, Name: "#old", Members: []chat.UID{bob},
+		Owners: []chat.UID{bob}})
 	room.do(chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{ID: id}})
 	for i, offsets := range slices.Collect(slices.Chunk(rand.New(rand.NewPCG(1, 2)).Perm(196), 98)) {
 		room.do(chat.Send{To: "#old", Body: fmt.Sprint(1200 + i)})
@@ -240,7 +250,8 @@ func TestSocketModeEdits(t *testing.T) {
 	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotEditEvents, Value: 1})
 	b.ok("chat.delete", "channel", "ops", "ts", b.ok("chat.postMessage", "channel", "ops", "text", "own").get("ts"))
 	room.do(chat.Edit{In: ops, Seq: seq, Body: "heard"})
-	s.next().has("payload.event.subtype", "message_changed", "payload.event.message.text", "heard", "payload.event.message.ts", ts)
+	s.next().has("payload.event.subtype", "message_changed", "payload.event.message.text",
+		"heard", "payload.event.message.ts", ts)
 	room.do(chat.Unsend{In: ops, Seq: seq})
 	s.next().has("payload.event.subtype", "message_deleted", "payload.event.deleted_ts", ts)
 }
@@ -257,7 +268,8 @@ func TestSocketModeSkipsABacklog(t *testing.T) {
 	s.next().has(eventText, "new")
 }
 
-// Readers get both the comment and the blocks of an upload. A comment that only stands in for the blocks is not doubled.
+// Readers get both the comment and the blocks of an upload. A comment that only stands in for the blocks
+// is not doubled.
 func TestAPIUploadShowsCommentAndBlocks(t *testing.T) {
 	_, b := botInOps(t, 1)
 	const failed = `[{"type": "section", "text": {"type": "plain_text", "text": "3 jobs of @ada failed"}}]`
@@ -269,7 +281,8 @@ func TestAPIUploadShowsCommentAndBlocks(t *testing.T) {
 		{"Report", `[{"type": `, "Report\nx", "argument_ignored"},
 	} {
 		b.ok("files.completeUploadExternal", "files", `[{"id":"`+b.sendsBytes("a.csv")+`"}]`, "channel_id", "ops",
-			"initial_comment", c.comment, "blocks", c.blocks, "attachments", `[{"text": "x"}]`).has("warning", c.warning)
+			"initial_comment", c.comment, "blocks", c.blocks, "attachments", `[{"text": "x"}]`).has("warning",
+			c.warning)
 		ts := b.ok("conversations.history", "channel", "ops").has("messages.0.text", c.want).get("messages.0.ts")
 		b.ok("chat.update", "channel", "ops", "ts", ts, "text", "new").has("text", "new\nx")
 	}

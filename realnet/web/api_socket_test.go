@@ -43,7 +43,8 @@ func (s apiSocket) next() apiJSON {
 }
 
 func (s apiSocket) ack(envelope apiJSON) apiJSON {
-	check(s.t, s.Write(s.ctx, websocket.MessageText, fmt.Appendf(nil, `{"envelope_id":%q}`, envelope.get("envelope_id"))))
+	check(s.t, s.Write(s.ctx, websocket.MessageText,
+		fmt.Appendf(nil, `{"envelope_id":%q}`, envelope.get("envelope_id"))))
 	return envelope
 }
 
@@ -60,11 +61,13 @@ func TestSocketModeEvents(t *testing.T) {
 	room.do(chat.Send{To: "#ops", Body: "@echo 1<2", ReplyTo: 3, Placement: chat.InThread})
 	s := b.connect()
 	for _, kind := range []string{"message", "app_mention"} {
-		s.ack(s.next()).has("payload.event.type", kind, eventText, "<@"+me+"> 1&lt;2", "payload.event.thread_ts", own.get("ts"), "payload.event.channel", own.get("channel"))
+		s.ack(s.next()).has("payload.event.type", kind, eventText, "<@"+me+"> 1&lt;2", "payload.event.thread_ts",
+			own.get("ts"), "payload.event.channel", own.get("channel"))
 	}
 	room.do(chat.Send{To: "echo", Body: "@echo"})
 	direct := s.next().has("payload.event.channel_type", "im")
-	b.ok("reactions.add", "channel", direct.get("payload.event.channel"), "timestamp", direct.get("payload.event.ts"), "name", "eyes")
+	b.ok("reactions.add", "channel", direct.get("payload.event.channel"), "timestamp",
+		direct.get("payload.event.ts"), "name", "eyes")
 	unused := b.ok("apps.connections.open").get("url")
 	operateOn(t, room.c, chat.SetBotToken{Name: "echo"})
 	s.next().has("type", "disconnect", "reason", "link_disabled")
@@ -97,8 +100,8 @@ func TestSocketModeRepeatsWhatIsNotAcknowledged(t *testing.T) {
 	})
 }
 
-// An unanswered envelope holds back no others. When the leader dies, it comes again at another server, and the acknowledged one
-// behind it does not.
+// An unanswered envelope holds back no others. When the leader dies, it comes again at another server, and the
+// acknowledged one behind it does not.
 func TestSocketModeRepeatsOnlyWhatIsUnanswered(t *testing.T) {
 	room, b := botInOps(t, 3)
 	c := room.c
@@ -122,7 +125,8 @@ func TestSocketModeRepeatsOnlyWhatIsUnanswered(t *testing.T) {
 	again.next().has(eventText, "last")
 }
 
-// A program that reads and handles in one loop finds a ping after at most 32 envelopes of its backlog. Its pongs bring the rest.
+// A program that reads and handles in one loop finds a ping after at most 32 envelopes of its backlog.
+// Its pongs bring the rest.
 func TestSocketModePingsWithinABacklog(t *testing.T) {
 	room, b := botInOps(t, 1)
 	const backlog = 50
@@ -155,7 +159,8 @@ func botAccount(t *testing.T, room *hookedRoom) chat.Account {
 // A bot gets only the events that its setting names.
 func TestSocketModeBringsChosenEvents(t *testing.T) {
 	room, b := botInOps(t, 1)
-	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotEvents, Value: uint64(chat.AppMentions | chat.DirectMessages)})
+	operateOn(t, room.c,
+		chat.SetBotOption{Name: "echo", Option: chat.BotEvents, Value: uint64(chat.AppMentions | chat.DirectMessages)})
 	s := b.connect()
 	room.do(chat.Send{To: "#ops", Body: "chatter"})
 	room.do(chat.Send{To: "#ops", Body: "@echo one"})
@@ -190,7 +195,8 @@ func TestSocketModeBesideATerminal(t *testing.T) {
 	signIn := func(takeover bool, want chat.Code) *realnettest.Person {
 		terminal := realnettest.NewPerson("echo", b.token, room.c.Addresses())
 		t.Cleanup(terminal.Close)
-		if r, err := terminal.Command(room.patient(), chat.Login{Name: "echo", Takeover: takeover}); err != nil || r.Result.Code != want {
+		if r, err := terminal.Command(room.patient(), chat.Login{Name: "echo", Takeover: takeover}); err != nil ||
+			r.Result.Code != want {
 			t.Fatalf("got %q, %v; want %q", r.Code, err, want)
 		}
 		return terminal

@@ -150,15 +150,18 @@ func TestAPIMessages(t *testing.T) {
 	in := first.get("channel")
 	ts := first.get("ts")
 	reply := b.ok("chat.postMessage", "channel", in, "text", "reply", "thread_ts", ts).get("ts")
-	both := b.ok("chat.postMessage", "channel", in, "text", "both", "thread_ts", reply, "reply_broadcast", "true").has("message.thread_ts", ts).get("ts")
-	last := b.ok("chat.postMessage", "channel", in, "blocks", `[{"type":"header","text":{"type":"plain_text","text":"last"}}]`).get("ts")
+	both := b.ok("chat.postMessage", "channel", in, "text", "both", "thread_ts", reply, "reply_broadcast",
+		"true").has("message.thread_ts", ts).get("ts")
+	last := b.ok("chat.postMessage", "channel", in, "blocks",
+		`[{"type":"header","text":{"type":"plain_text","text":"last"}}]`).get("ts")
 	room.has("#ops", "hi @ada & all", "reply", "both", "*last*")
 
 	b.ok("chat.update", "channel", in, "ts", reply, "text", "changed").has("ts", reply, "text", "changed")
 	thumb := []string{"channel", in, "timestamp", ts, "name", "thumbsup"}
 	b.ok("reactions.add", thumb...)
 	b.fails("already_reacted", "reactions.add", thumb...)
-	b.ok("conversations.history", "channel", in, "latest", ts, "inclusive", "1", "limit", "1").has("messages.*.text", "hi <@"+ada+"> &amp; all|",
+	b.ok("conversations.history", "channel", in, "latest", ts, "inclusive", "1", "limit", "1").has("messages.*.text",
+		"hi <@"+ada+"> &amp; all|",
 		"messages.0.reply_count", "2", "messages.0.latest_reply", both, "messages.0.reactions.0.users.*", me+"|")
 	b.ok("reactions.remove", thumb...)
 	b.fails("no_reaction", "reactions.remove", thumb...)
@@ -183,19 +186,24 @@ func TestAPIFindsATSByItsDate(t *testing.T) {
 	bob := operateOn(t, room.c, chat.ImportAccount{Source: "U1", Name: "bob", Role: chat.AsMember}).UID
 	id := operateOn(t, room.c, chat.BeginImport{Source: "C1", Name: "#old"}).Conversation
 	for i, date := range []int64{10_000, 20_123, 30_500, 30_500, 30_501, 40_007} {
-		_, err := im.Messages(t.Context(), []chat.ImportMessage{{Conversation: id, Seq: uint64(i + 1), Mark: fmt.Sprint(i), Author: bob, Date: date, Body: fmt.Sprint(date)}})
+		_, err := im.Messages(t.Context(),
+			[]chat.ImportMessage{{Conversation: id, Seq: uint64(i + 1), Mark: fmt.Sprint(i), Author: bob, Date: date,
+				Body: fmt.Sprint(date)}})
 		check(t, err)
 	}
-	operateOn(t, room.c, chat.FinishImport{Conversation: id, Name: "#old", Members: []chat.UID{bob}, Owners: []chat.UID{bob}})
+	operateOn(t, room.c, chat.FinishImport{Conversation: id, Name: "#old", Members: []chat.UID{bob},
+		Owners: []chat.UID{bob}})
 	for ts, text := range map[string]string{"10.000002": "10000|", "20.123456": "20123|", "40.007000": "40007|"} {
 		b.ok("conversations.replies", "channel", "old", "ts", ts).has("messages.*.text", text)
-		b.ok("conversations.history", "channel", "old", "oldest", ts, "latest", ts, "inclusive", "1").has("messages.*.text", text)
+		b.ok("conversations.history",
+			"channel", "old", "oldest", ts, "latest", ts, "inclusive", "1").has("messages.*.text", text)
 	}
 	for _, ts := range []string{"9.000000", "20.124000", "30.500000", "30.501000", "30.502000", "50.000000"} {
 		b.fails("message_not_found", "chat.getPermalink", "channel", "old", "message_ts", ts)
 	}
 	b.ok("conversations.join", "channel", "old")
-	b.ok("chat.postMessage", "channel", "old", "text", "hi", "thread_ts", "20.123456").has("message.thread_ts", "0000000020.000002")
+	b.ok("chat.postMessage", "channel", "old", "text", "hi", "thread_ts", "20.123456").has("message.thread_ts",
+		"0000000020.000002")
 }
 
 // Lists come in pages, an id from before a conversation's first message stays good, and imported ids are known.
@@ -214,7 +222,8 @@ func TestAPIDirectory(t *testing.T) {
 	group := b.ok("conversations.open", "users", ada+","+bob).get("channel.id")
 	b.ok("chat.postMessage", "channel", group, "text", "hi")
 	b.paged("hi|", "messages.*.text", "conversations.history", "channel", group)
-	b.paged(b.ok("conversations.members", "channel", "ops").get("members.*"), "members.*", "conversations.members", "channel", direct)
+	b.paged(b.ok("conversations.members", "channel", "ops").get("members.*"), "members.*", "conversations.members",
+		"channel", direct)
 
 	in := b.ok("conversations.info", "channel", "ops").has("channel.num_members", "2").get("channel.id")
 	room.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: ops})
@@ -240,7 +249,8 @@ func TestAPIBadInput(t *testing.T) {
 		{"bad_timestamp", "reactions.add", "channel=ops&name=tada&timestamp=now"},
 		{"invalid_name", "reactions.add", "channel=ops&name=no-such&timestamp=" + ts},
 		{"invalid_ts_oldest", "conversations.history", "channel=ops&oldest=NaN"},
-		{"invalid_cursor", "conversations.history", "channel=ops&cursor=" + b.ok("users.list", "limit", "1").get("response_metadata.next_cursor")},
+		{"invalid_cursor", "conversations.history",
+			"channel=ops&cursor=" + b.ok("users.list", "limit", "1").get("response_metadata.next_cursor")},
 		{"invalid_cursor", "conversations.list", "cursor=!"},
 		{"invalid_limit", "users.list", "limit=-1"},
 		{"invalid_types", "conversations.list", "types=all"},
@@ -289,7 +299,9 @@ func TestAPIRights(t *testing.T) {
 	room.do(chat.Send{To: "#board", Body: "before"})
 	room.do(chat.ChangeRoom{Op: chat.InviteMember, Room: board, User: "insider"})
 	secret := insider.ok("chat.postMessage", "channel", "board", "text", "secret")
-	if texts := insider.ok("conversations.history", "channel", "board").get("messages.*.text"); strings.Contains(texts, "before") {
+	if texts := insider.ok(
+		"conversations.history", "channel", "board",
+	).get("messages.*.text"); strings.Contains(texts, "before") {
 		t.Errorf("a bot reads what was said before it joined: %s", texts)
 	}
 	for _, method := range strings.Fields(`chat.postMessage chat.update chat.delete chat.getPermalink reactions.add
@@ -316,7 +328,8 @@ func TestAPIRights(t *testing.T) {
 	b.fails("message_limit_exceeded", "chat.postMessage", "channel", "ops", "text", "x")
 }
 
-// A call with a key takes effect once, at whichever servers it arrives, while a device of the bot is in use and when the leader dies.
+// A call with a key takes effect once, at whichever servers it arrives, while a device of the bot is in use and when
+// the leader dies.
 func TestAPICallTakesEffectOnce(t *testing.T) {
 	room, b := botInOps(t, 3)
 	c := room.c
@@ -373,23 +386,30 @@ func TestAPIUploads(t *testing.T) {
 	room, b := botInOps(t, 3)
 	stranger := sender(t, room.c, 1)
 	form := func(disposition string) [2]string {
-		return [2]string{"multipart/form-data; boundary=B", "--B\r\nContent-Disposition: form-data; name=token\r\n\r\nx\r\n" +
-			"--B\r\nContent-Disposition: form-data; " + disposition + "\r\n\r\na=b&c\r\n--B--\r\n"}
+		return [2]string{"multipart/form-data; boundary=B",
+			"--B\r\nContent-Disposition: form-data; name=token\r\n\r\nx\r\n" +
+				"--B\r\nContent-Disposition: form-data; " + disposition + "\r\n\r\na=b&c\r\n--B--\r\n"}
 	}
 	var files []string
 	var path string
-	for _, body := range [][2]string{{"application/x-www-form-urlencoded", "a=b&c"}, form("name=body"), form("name=filename; filename=x")} {
-		begun := parseAPIJSON(t, b.want(http.StatusOK, "GET", "/api/files.getUploadURLExternal?filename=a.txt&length=5", ""))
+	for _, body := range [][2]string{
+		{"application/x-www-form-urlencoded", "a=b&c"}, form("name=body"), form("name=filename; filename=x"),
+	} {
+		begun := parseAPIJSON(t,
+			b.want(http.StatusOK, "GET", "/api/files.getUploadURLExternal?filename=a.txt&length=5", ""))
 		path = strings.TrimPrefix(begun.get("upload_url"), b.url)
 		files = append(files, `{"id":"`+begun.get("file_id")+`"}`)
-		stranger.with("Content-Type", body[0]).want(http.StatusBadRequest, "POST", path, strings.Replace(body[1], "&c", "&cc", 1))
+		stranger.with("Content-Type", body[0]).want(http.StatusBadRequest, "POST", path,
+			strings.Replace(body[1], "&c", "&cc", 1))
 		stranger.with("Content-Type", body[0]).want(http.StatusOK, "POST", path, body[1])
 	}
 	for server := range 2 {
-		b.at(room.c, 2-server).ok("files.completeUploadExternal", "channel_id", "ops", "initial_comment", "see", "files", "["+strings.Join(files, ",")+"]")
+		b.at(room.c, 2-server).ok("files.completeUploadExternal",
+			"channel_id", "ops", "initial_comment", "see", "files", "["+strings.Join(files, ",")+"]")
 	}
 	room.has("#ops", chat.WithFiles("see", "a.txt", "a.txt", "a.txt"))
-	file := strings.TrimPrefix(b.ok("conversations.history", "channel", "ops").has("messages.0.text", "see").get("messages.0.files.2.url_private"), b.url)
+	file := strings.TrimPrefix(b.ok("conversations.history", "channel", "ops").has("messages.0.text",
+		"see").get("messages.0.files.2.url_private"), b.url)
 	contains(t, b.want(http.StatusOK, "GET", file, ""), "a=b&c")
 	visit(t, room.c, 0).signUp("bob").want(http.StatusForbidden, "GET", file, "")
 	stranger.want(http.StatusForbidden, "GET", strings.Replace(path, "/api/files", webapi.SocketPath, 1), "")

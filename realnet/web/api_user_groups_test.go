@@ -16,8 +16,10 @@ import (
 // oncall makes that user group with ada in it, and returns its id in the Web API.
 func oncall(t *testing.T, room *hookedRoom, b apiBot) string {
 	b.ok("usergroups.list").has("usergroups.*.id", "")
-	operateOn(t, room.c, chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Who is paged", People: "ada"})
-	return b.ok("usergroups.list").has("usergroups.*.handle", "oncall|", "usergroups.0.user_count", "1").get("usergroups.0.id")
+	operateOn(t, room.c,
+		chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Who is paged", People: "ada"})
+	return b.ok("usergroups.list").has("usergroups.*.handle", "oncall|", "usergroups.0.user_count",
+		"1").get("usergroups.0.id")
 }
 
 // A bot reads user groups, and sets the members of one that it may change.
@@ -26,7 +28,8 @@ func TestAPIRotatesTheDuty(t *testing.T) {
 	id := oncall(t, room, b)
 	me := b.ok("auth.test").get("user_id")
 	ada := b.ok("users.list").get("members.0.id")
-	b.ok("usergroups.list", "include_users", "true", "include_count", "true").has("usergroups.0.users.*", ada+"|", "warning", "")
+	b.ok("usergroups.list", "include_users", "true", "include_count", "true").has("usergroups.0.users.*",
+		ada+"|", "warning", "")
 	b.ok("usergroups.users.list", "usergroup", id).has("users.*", ada+"|")
 	b.fails("no_such_subteam", "usergroups.users.list", "usergroup", "S0")
 	b.fails("no_such_subteam", "usergroups.users.list")
@@ -36,11 +39,14 @@ func TestAPIRotatesTheDuty(t *testing.T) {
 	operateOn(t, room.c, chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", People: "echo"})
 	b.fails("no_users_provided", update, "usergroup", id, "users", "")
 	b.fails("invalid_users", update, "usergroup", id, "users", me+",U0")
-	b.ok(update, "usergroup", id, "users", ada+","+me).has("usergroup.users.*", ada+"|"+me+"|", "usergroup.handle", "oncall")
-	b.raw(update, fmt.Sprintf(`{"usergroup": "oncall", "users": [%q]}`, me)).has("ok", "true", "usergroup.users.*", me+"|")
+	b.ok(update, "usergroup", id, "users", ada+","+me).has("usergroup.users.*", ada+"|"+me+"|",
+		"usergroup.handle", "oncall")
+	b.raw(update, fmt.Sprintf(`{"usergroup": "oncall", "users": [%q]}`, me)).has("ok", "true",
+		"usergroup.users.*", me+"|")
 }
 
-// <!subteam^ID> mentions a user group, and comes back so. Neither literal text nor an unknown person's label mentions one.
+// <!subteam^ID> mentions a user group, and comes back so. Neither literal text nor an unknown person's
+// label mentions one.
 func TestAPIMentionsAUserGroup(t *testing.T) {
 	room, b := botInOps(t, 1)
 	id := oncall(t, room, b)

@@ -1,7 +1,8 @@
 package web
 
-// The files that people send: uploads, downloads and previews. The server checks rights, sizes and rates. This file turns its answers
-// into HTTP, and keeps a browser from running what it gets. docs/reference/security.md says what holds.
+// The files that people send: uploads, downloads and previews. The server checks rights, sizes and rates. This file
+// turns its answers into HTTP, and keeps a browser from running what it gets. docs/reference/security.md says what
+// holds.
 
 import (
 	"bytes"
@@ -33,13 +34,14 @@ const (
 	previewWithin = 20 * time.Second
 )
 
-// A file that is opened in a tab of its own runs no script, and loads nothing. Browsers wrap a picture in a document with inline
-// styles. Their player fetches the file again, and needs its origin to get the cookie.
+// A file that is opened in a tab of its own runs no script, and loads nothing. Browsers wrap a picture in a document
+// with inline styles. Their player fetches the file again, and needs its origin to get the cookie.
 const (
 	filePolicy     = "default-src 'none'; frame-ancestors 'none'; "
 	downloadPolicy = filePolicy + "sandbox allow-downloads"
 	picturePolicy  = filePolicy + "style-src 'unsafe-inline'; img-src 'self'; sandbox"
-	playerPolicy   = filePolicy + "style-src 'unsafe-inline'; media-src 'self'; sandbox allow-same-origin allow-downloads"
+	playerPolicy   = filePolicy +
+		"style-src 'unsafe-inline'; media-src 'self'; sandbox allow-same-origin allow-downloads"
 )
 
 // fileHandler answers a request of a device, or returns why it does not.
@@ -51,7 +53,8 @@ func (h *handler) transferring(next fileHandler) http.HandlerFunc {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // if the connection is closed, a write says so
 		var err error = &transfer.Refusal{Code: string(session.NoSession)}
 		if d := h.deviceOf(r); d != nil {
-			err = next(w, r, transfer.Caller{Device: session.DeviceID(d.id()), Token: wire.TokenOf([wire.SecretLen]byte(d.secret()))})
+			err = next(w, r, transfer.Caller{Device: session.DeviceID(d.id()),
+				Token: wire.TokenOf([wire.SecretLen]byte(d.secret()))})
 		}
 		if err != nil {
 			refuse(w, r, err)
@@ -64,7 +67,8 @@ func refuse(w http.ResponseWriter, r *http.Request, err error) {
 	if !ok {
 		refusal = &transfer.Refusal{Code: string(replica.Unavailable), Why: err.Error(), Again: true}
 	}
-	text, _ := json.Marshal(object{"code": refusal.Code, "label": refusal.Label, "why": refusal.Why}) // strings cannot fail
+	// strings cannot fail
+	text, _ := json.Marshal(object{"code": refusal.Code, "label": refusal.Label, "why": refusal.Why})
 	httpbase.AnswerEarly(w, r, refusalStatus(refusal), "application/json", string(text)+"\n")
 }
 
@@ -103,7 +107,8 @@ func queryNumber(r *http.Request, name string, bits int) (uint64, error) {
 	return n, nil
 }
 
-// checkUpload tells a page whether to begin. Browsers send the whole body before they read an answer, and most know no 100 Continue.
+// checkUpload tells a page whether to begin. Browsers send the whole body before they read an answer, and most know no
+// 100 Continue.
 func (h *handler) checkUpload(w http.ResponseWriter, r *http.Request, who transfer.Caller) error {
 	key, err := queryNumber(r, "key", 64)
 	if err != nil {
@@ -127,7 +132,8 @@ func (h *handler) upload(w http.ResponseWriter, r *http.Request, who transfer.Ca
 		return err
 	}
 	if r.ContentLength < 0 {
-		return &transfer.Refusal{Code: codeBadRequest, Why: "an upload needs a Content-Length, and a proxy must pass it on"}
+		return &transfer.Refusal{Code: codeBadRequest,
+			Why: "an upload needs a Content-Length, and a proxy must pass it on"}
 	}
 	file, err := h.gateway.Upload(r.Context(), httpbase.ConnOf(r), who, transfer.Upload{Key: key, Size: r.ContentLength,
 		Name: r.URL.Query().Get("name"), Body: r.Body, SetDeadline: http.NewResponseController(w).SetReadDeadline,
@@ -140,7 +146,8 @@ func (h *handler) upload(w http.ResponseWriter, r *http.Request, who transfer.Ca
 	return nil
 }
 
-// openFile checks the rights to the file that a request names. A key with another hash is of a history that a restore has replaced.
+// openFile checks the rights to the file that a request names. A key with another hash is of a history that a restore
+// has replaced.
 func (h *handler) openFile(r *http.Request, who transfer.Caller) (*transfer.Download, error) {
 	none := &transfer.Refusal{Code: string(chat.NoSuchFile)}
 	key, ok := chat.ParseFileKey(r.PathValue("key"))
@@ -168,7 +175,8 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.
 	defer d.Close()
 	etag := fmt.Sprintf(`"%x"`, d.File.Sum)
 	if r.Header.Get("If-None-Match") != etag {
-		if _, err := d.ReadAt(make([]byte, 1), 0); err != nil { // finds a damaged copy while there is still a status to choose
+		// finds a damaged copy while there is still a status to choose
+		if _, err := d.ReadAt(make([]byte, 1), 0); err != nil {
 			return err
 		}
 	}
@@ -178,7 +186,8 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.
 	}
 	describeFile(w.Header(), d.File.Name, kind, etag, kind != media.Download && !r.URL.Query().Has("download"))
 	cacheIfEmoji(w.Header(), d.File)
-	if strings.Contains(r.Header.Get("Range"), ",") { // no browser asks for several, and each would cost the check of a block
+	// no browser asks for several, and each would cost the check of a block
+	if strings.Contains(r.Header.Get("Range"), ",") {
 		r.Header.Del("Range")
 	}
 	httpbase.BeginAnswer(w)
@@ -229,7 +238,8 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	return nil
 }
 
-// describeFile sets the headers of a file. A browser may keep it, but has to ask again each time, so it loses it with its rights.
+// describeFile sets the headers of a file. A browser may keep it, but has to ask again each time, so it
+// loses it with its rights.
 func describeFile(header http.Header, name, kind, etag string, inline bool) {
 	disposition := "inline"
 	policy := playerPolicy
@@ -246,7 +256,8 @@ func describeFile(header http.Header, name, kind, etag string, inline bool) {
 	header.Set("ETag", etag)
 }
 
-// cacheIfEmoji lets a browser keep a custom emoji without asking again. Everybody may read it, and its address names its content.
+// cacheIfEmoji lets a browser keep a custom emoji without asking again. Everybody may read it, and its
+// address names its content.
 func cacheIfEmoji(header http.Header, f chat.File) {
 	if _, forEmoji := f.EmojiMediaType(); forEmoji {
 		header.Set("Cache-Control", "private, max-age=31536000, immutable, no-transform")

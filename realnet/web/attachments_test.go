@@ -51,7 +51,8 @@ func uploader(t *testing.T, c *realnettest.Cluster, server int, name string) *vi
 
 func (v *visitor) upload(name, content string) (f uploaded) {
 	v.t.Helper()
-	said := v.want(http.StatusOK, "POST", fmt.Sprintf("/api/files?key=%d&name=%s", rand.Uint64(), url.QueryEscape(name)), content)
+	said := v.want(http.StatusOK, "POST",
+		fmt.Sprintf("/api/files?key=%d&name=%s", rand.Uint64(), url.QueryEscape(name)), content)
 	check(v.t, json.Unmarshal([]byte(said), &f))
 	return f
 }
@@ -93,7 +94,8 @@ func storedFiles(dir string) (paths []string) {
 	return paths
 }
 
-// A file that was uploaded at a follower comes from every server: whole, in parts, and as a preview. The same key gives the same file.
+// A file that was uploaded at a follower comes from every server: whole, in parts, and as a preview. The same key gives
+// the same file.
 func TestUploadAndDownload(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 3})
@@ -102,20 +104,23 @@ func TestUploadAndDownload(t *testing.T) {
 	first := ada.want(http.StatusOK, "POST", "/api/files?key=18446744073709551615&name=a.png", content)
 	var f uploaded
 	check(t, json.Unmarshal([]byte(first), &f))
-	if want := (uploaded{fmt.Sprintf("%s-%x", f.id(), sha256.Sum256([]byte(content))), "a.png", "image/png", 1600, 100}); f != want {
+	if want := (uploaded{fmt.Sprintf("%s-%x", f.id(), sha256.Sum256([]byte(content))), "a.png", "image/png",
+		1600, 100}); f != want {
 		t.Fatalf("got %+v, want %+v", f, want)
 	}
 	for server := range 3 {
 		v := *ada // the page stays where it is, and turns to this server
 		v.url = visit(t, c, server).url
 		contains(t, v.want(http.StatusOK, "POST", "/api/files?key=18446744073709551615&name=a.png", content), f.Key)
-		if v.want(http.StatusOK, "GET", f.path(), "") != content || v.with("Range", "bytes=10-19").want(http.StatusPartialContent, "GET", f.path(), "") != content[10:20] {
+		if v.want(http.StatusOK, "GET", f.path(), "") != content ||
+			v.with("Range", "bytes=10-19").want(http.StatusPartialContent, "GET", f.path(), "") != content[10:20] {
 			t.Errorf("n%d gives other bytes", server+1)
 		}
 		contains(t, v.headers(http.StatusOK, f.path()), "Access-Control-Allow-Origin: "+ada.url)
 	}
 	etag := fmt.Sprintf(`"%x"`, sha256.Sum256([]byte(content)))
-	contains(t, ada.headers(http.StatusOK, f.path()), "Content-Type: image/png\r", "inline; ", "Etag: "+etag, "Accept-Ranges: bytes")
+	contains(t, ada.headers(http.StatusOK, f.path()), "Content-Type: image/png\r",
+		"inline; ", "Etag: "+etag, "Accept-Ranges: bytes")
 	contains(t, ada.headers(http.StatusOK, f.path()+"?download"), "attachment; ")
 	contains(t, ada.with("If-None-Match", etag).headers(http.StatusNotModified, f.path()), "private, no-cache")
 	ada.with("Range", "bytes=99999-").headers(http.StatusRequestedRangeNotSatisfiable, f.path())
@@ -132,7 +137,8 @@ func TestUploadAndDownload(t *testing.T) {
 	contains(t, preflight.Header.Get("Access-Control-Allow-Headers"), "Content-Type", "Range")
 }
 
-// A link is no key: each request has the rights of the file's message, also for a preview, and for what the browser has kept.
+// A link is no key: each request has the rights of the file's message, also for a preview, and for what
+// the browser has kept.
 func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{})
@@ -142,7 +148,9 @@ func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 	f := ada.upload("a.png", picture(2, 2))
 	gets := func(v *visitor, status int) {
 		t.Helper()
-		for _, path := range []string{f.path(), f.path() + "?download", f.path() + "/preview", f.path() + "/preview?square"} {
+		for _, path := range []string{
+			f.path(), f.path() + "?download", f.path() + "/preview", f.path() + "/preview?square",
+		} {
 			v.headers(status, path)
 			if status != http.StatusOK {
 				contains(t, v.with("If-None-Match", "*").headers(status, path), "no-store", "application/json")
@@ -152,7 +160,8 @@ func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 	gets(bob, http.StatusNotFound)
 	socket := ada.socket()
 	body := base64.StdEncoding.EncodeToString([]byte(chat.WithFiles("look", f.Name)))
-	contains(t, socket.call(fmt.Sprintf(`"dseq":2,"send":{"to":"bob","body":%q,"files":[%s]}`, body, f.id())), "CLASS_APPLIED")
+	contains(t, socket.call(fmt.Sprintf(`"dseq":2,"send":{"to":"bob","body":%q,"files":[%s]}`, body, f.id())),
+		"CLASS_APPLIED")
 	contains(t, bob.socket().call(`"history":{"with":"ada","limit":1}`), f.Key, `"type":"image/png"`, `"width":2`)
 	gets(bob, http.StatusOK)
 	contains(t, bob.headers(http.StatusOK, f.path()), "Cache-Control: private, no-cache")
@@ -173,7 +182,8 @@ func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 	gets(eve, http.StatusForbidden)
 }
 
-// Pages of other origins can neither upload a file nor embed one, although the browser sends them the cookie of the same site.
+// Pages of other origins can neither upload a file nor embed one, although the browser sends them the
+// cookie of the same site.
 func TestOtherPagesGetNoFiles(t *testing.T) {
 	t.Parallel()
 	ada := uploader(t, start(t, Config{}, realnettest.Options{}), 0, "ada")
@@ -188,13 +198,17 @@ func TestOtherPagesGetNoFiles(t *testing.T) {
 		other.headers(http.StatusForbidden, path)
 		fetch("same-site", "no-cors").headers(http.StatusForbidden, path)
 		fetch("cross-site", "no-cors").headers(http.StatusForbidden, path)
-		for _, v := range []*visitor{fetch("same-origin", "no-cors"), fetch("same-site", "navigate"), fetch("none", "navigate"), fetch("", "")} {
-			contains(t, v.headers(http.StatusOK, path), "Cross-Origin-Resource-Policy: same-origin", "frame-ancestors 'none'")
+		for _, v := range []*visitor{
+			fetch("same-origin", "no-cors"), fetch("same-site", "navigate"), fetch("none", "navigate"), fetch("", ""),
+		} {
+			contains(t, v.headers(http.StatusOK, path), "Cross-Origin-Resource-Policy: same-origin",
+				"frame-ancestors 'none'")
 		}
 	}
 }
 
-// The bytes decide what a browser shows. Nothing may run a script, and what could, or has too many pixels, is a download.
+// The bytes decide what a browser shows. Nothing may run a script, and what could, or has too many
+// pixels, is a download.
 func TestOnlyMediaIsInline(t *testing.T) {
 	t.Parallel()
 	ada := uploader(t, start(t, Config{}, realnettest.Options{}), 0, "ada").with("Content-Type", "image/png")
@@ -214,7 +228,8 @@ func TestOnlyMediaIsInline(t *testing.T) {
 			t.Errorf("%s: %s", c.name, headers)
 		}
 		if c.noPreview != "" {
-			contains(t, ada.want(http.StatusUnsupportedMediaType, "GET", f.path()+"/preview", ""), codeNoPreview, c.noPreview)
+			contains(t, ada.want(http.StatusUnsupportedMediaType, "GET", f.path()+"/preview", ""),
+				codeNoPreview, c.noPreview)
 		}
 	}
 }
@@ -224,8 +239,10 @@ func TestFileNames(t *testing.T) {
 	t.Parallel()
 	ada := uploader(t, start(t, Config{}, realnettest.Options{}), 0, "ada")
 	for given, want := range map[string]string{
-		"../../key.pem": "key.pem", `..\..\a`: "a", "": "file", `a"; filename="b.exe`: `a"; filename="b.exe`, "it's 100%.txt": "it's 100%.txt",
-		"a\r\nSet-Cookie: b=c": "a  Set-Cookie: b=c", "photo\u202egnp.exe": "photognp.exe", "Grüße שלום 🎉.txt": "Grüße שלום 🎉.txt",
+		"../../key.pem": "key.pem", `..\..\a`: "a", "": "file", `a"; filename="b.exe`: `a"; filename="b.exe`,
+		"it's 100%.txt":        "it's 100%.txt",
+		"a\r\nSet-Cookie: b=c": "a  Set-Cookie: b=c", "photo\u202egnp.exe": "photognp.exe",
+		"Grüße שלום 🎉.txt": "Grüße שלום 🎉.txt",
 	} {
 		f := ada.upload(given, "text")
 		answer, _ := ada.request("GET", f.path(), "")
@@ -242,7 +259,8 @@ func FuzzFileNameParameters(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name string) {
 		header := "inline; " + fileNameParameters(name)
 		_, got, err := mime.ParseMediaType(header)
-		if err != nil || len(got) != 1 || got["filename"] != name || strings.ContainsFunc(header, func(r rune) bool { return r < ' ' || r > '~' }) {
+		if err != nil || len(got) != 1 || got["filename"] != name ||
+			strings.ContainsFunc(header, func(r rune) bool { return r < ' ' || r > '~' }) {
 			t.Errorf("%q gives %s: %v", name, header, err)
 		}
 	})
@@ -254,7 +272,8 @@ func (v *visitor) beginUpload(length, begin string) net.Conn {
 	check(v.t, err)
 	v.t.Cleanup(func() { _ = conn.Close() })
 	check(v.t, conn.SetDeadline(time.Now().Add(realnettest.Patience)))
-	_, err = fmt.Fprintf(conn, "POST /api/files?key=7&name=a HTTP/1.1\r\nHost: %s\r\nOrigin: %s\r\nCookie: %s\r\n%s\r\n\r\n%s",
+	_, err = fmt.Fprintf(conn,
+		"POST /api/files?key=7&name=a HTTP/1.1\r\nHost: %s\r\nOrigin: %s\r\nCookie: %s\r\n%s\r\n\r\n%s",
 		conn.RemoteAddr(), v.url, v.header.Get("Cookie"), length, begin)
 	check(v.t, err)
 	return conn
@@ -277,15 +296,20 @@ func TestBadUploads(t *testing.T) {
 	ada := uploader(t, c, 0, "ada")
 	contains(t, ada.want(http.StatusBadRequest, "POST", "/api/files?key=1&name=a", ""), "E_EMPTY")
 	contains(t, ada.want(http.StatusBadRequest, "POST", "/api/files/check?key=1&size=0", ""), "E_EMPTY")
-	contains(t, ada.want(http.StatusRequestEntityTooLarge, "POST", "/api/files/check?key=1&size=104857601", ""), "E_TOO_LARGE", "max-file=100MiB")
-	for _, query := range []string{"key=1", "size=1", "key=1&size=-1", "key=x&size=1", "key=1&size=9223372036854775808"} {
+	contains(t, ada.want(http.StatusRequestEntityTooLarge, "POST", "/api/files/check?key=1&size=104857601", ""),
+		"E_TOO_LARGE", "max-file=100MiB")
+	for _, query := range []string{
+		"key=1", "size=1", "key=1&size=-1", "key=x&size=1", "key=1&size=9223372036854775808",
+	} {
 		contains(t, ada.want(http.StatusBadRequest, "POST", "/api/files/check?"+query, ""), codeBadRequest)
 	}
-	contains(t, ada.with("Cookie", "").want(http.StatusForbidden, "POST", "/api/files?key=1&name=a", "a"), "E_NO_SESSION")
+	contains(t, ada.with("Cookie", "").want(http.StatusForbidden, "POST", "/api/files?key=1&name=a", "a"),
+		"E_NO_SESSION")
 
 	contains(t, firstAnswer(t, ada.beginUpload("Content-Length: 104857601", "")), "413", "max-file=100MiB")
 	contains(t, firstAnswer(t, ada.beginUpload("Content-Length: 104857601\r\nExpect: 100-continue", "")), "413")
-	contains(t, firstAnswer(t, ada.beginUpload("Transfer-Encoding: chunked", "1\r\na\r\n0\r\n\r\n")), "400", "Content-Length")
+	contains(t, firstAnswer(t, ada.beginUpload("Transfer-Encoding: chunked", "1\r\na\r\n0\r\n\r\n")),
+		"400", "Content-Length")
 	contains(t, firstAnswer(t, ada.beginUpload("Content-Length: 1000", "a part")), "408", "E_STALLED")
 	check(t, ada.beginUpload("Content-Length: 1000", "a part").Close())
 	c.Until("no file on the disk", func() bool { return len(storedFiles(c.Dir(0))) == 0 })
@@ -306,11 +330,13 @@ func TestDamagedFileIsNotServed(t *testing.T) {
 	// What a browser has in its cache needs no copy here.
 	_, sum, _ := strings.Cut(f.Key, "-")
 	ada.with("If-None-Match", `"`+sum+`"`).headers(http.StatusNotModified, f.path())
-	contains(t, ada.with("If-None-Match", `W/"`+sum+`-square"`).headers(http.StatusNotModified, f.path()+"/preview?square"), picturePolicy)
+	contains(t, ada.with("If-None-Match", `W/"`+sum+`-square"`).headers(http.StatusNotModified,
+		f.path()+"/preview?square"), picturePolicy)
 	ada.headers(http.StatusGone, f.path()+"/preview")
 }
 
-// The rest of a refused upload is read for a while. A proxy that is still sending would get a reset, and answer 502 instead.
+// The rest of a refused upload is read for a while. A proxy that is still sending would get a reset, and
+// answer 502 instead.
 func TestRefusedUploadIsRead(t *testing.T) {
 	t.Parallel()
 	ada := uploader(t, start(t, Config{}, realnettest.Options{}), 0, "ada")

@@ -45,10 +45,12 @@ func TestAttentionCases(t *testing.T) {
 	check(t, err)
 	startClient := func(t *testing.T, w *attentiontest.World) attentiontest.Client {
 		v := visit(t, c, 0)
-		v.want(http.StatusOK, "POST", "/api/session", fmt.Sprintf(`{"login":{"name":%q},"password":%q}`, w.Ada.Name, attentiontest.Password))
+		v.want(http.StatusOK, "POST", "/api/session", fmt.Sprintf(`{"login":{"name":%q},"password":%q}`,
+			w.Ada.Name, attentiontest.Password))
 		tab := scriptTab{t, goja.New()}
 		check(t, tab.vm.Set("call", v.socket().call))
-		check(t, tab.vm.Set("world", map[string]any{"me": int(w.Ada.UID), "id": int(w.Conversation), "root": int(w.Root)}))
+		check(t, tab.vm.Set("world",
+			map[string]any{"me": int(w.Ada.UID), "id": int(w.Conversation), "root": int(w.Root)}))
 		_, err := tab.vm.RunProgram(program)
 		check(t, err)
 		tab.run("settle()")
@@ -86,7 +88,8 @@ func (s scriptTab) Sign() (sign attentiontest.Sign) {
 	return sign
 }
 
-// The page of somebody who has walked away reads nothing, and notifies of the open conversation. A reload does not change that.
+// The page of somebody who has walked away reads nothing, and notifies of the open conversation. A reload
+// does not change that.
 func TestPresence(t *testing.T) {
 	const there = "reads, silent"
 	const away = "keeps, notifies"

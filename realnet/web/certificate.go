@@ -66,15 +66,19 @@ func (c *certificate) watch(ctx context.Context, g *realnet.Gateway) {
 func (c *certificate) report(g *realnet.Gateway) {
 	leaf := c.warn(g.Warn, time.Now())
 	name := cmp.Or(certifiedHost(leaf, nil), strings.Join(leaf.DNSNames, " "), c.certFile)
-	g.Certificates().ShowCertificate(&wire.CertificateStatus{Name: name, NotBeforeMs: leaf.NotBefore.UnixMilli(), NotAfterMs: leaf.NotAfter.UnixMilli()})
+	g.Certificates().ShowCertificate(&wire.CertificateStatus{Name: name, NotBeforeMs: leaf.NotBefore.UnixMilli(),
+		NotAfterMs: leaf.NotAfter.UnixMilli()})
 }
 
-// warn begins and ends the warnings about the certificate, and returns it. Each has a topic of its own, so each is logged when it begins.
+// warn begins and ends the warnings about the certificate, and returns it. Each has a topic of its own, so each is
+// logged when it begins.
 func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.Certificate {
 	var unusable, invalid, ending string
 	pair, err := c.load()
 	if err != nil {
-		unusable = fmt.Sprintf("the page keeps its old certificate, because --web-cert and --web-key cannot be used: %v", err)
+		unusable = fmt.Sprintf(
+			"the page keeps its old certificate, because --web-cert and --web-key cannot be used: %v", err,
+		)
 	}
 	date := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 	for i, cert := range needed(pair) {
@@ -86,17 +90,20 @@ func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.C
 		}
 		switch {
 		case now.After(cert.NotAfter):
-			invalid = cmp.Or(invalid, fmt.Sprintf("%s expired on %s, so browsers refuse the page: %s", what, date(cert.NotAfter), remedy))
+			invalid = cmp.Or(invalid, fmt.Sprintf("%s expired on %s, so browsers refuse the page: %s",
+				what, date(cert.NotAfter), remedy))
 		case now.Before(cert.NotBefore):
-			invalid = cmp.Or(invalid, fmt.Sprintf("%s is not valid yet: check this server's clock, or wait until %s", what, date(cert.NotBefore)))
+			invalid = cmp.Or(invalid, fmt.Sprintf("%s is not valid yet: check this server's clock, or wait until %s",
+				what, date(cert.NotBefore)))
 		case cert.NotAfter.Sub(now) < min(endsSoon, cert.NotAfter.Sub(cert.NotBefore)/4):
 			ending = cmp.Or(ending, fmt.Sprintf("%s expires on %s: %s", what, date(cert.NotAfter), remedy))
 		}
 	}
 	for _, name := range c.names {
 		if pair.Leaf.VerifyHostname(name) != nil {
-			invalid = cmp.Or(invalid, fmt.Sprintf("the page's certificate in %s is not for %s, so browsers refuse that name: get one for %s",
-				c.certFile, name, strings.Join(c.names, " and ")))
+			invalid = cmp.Or(invalid,
+				fmt.Sprintf("the page's certificate in %s is not for %s, so browsers refuse that name: get one for %s",
+					c.certFile, name, strings.Join(c.names, " and ")))
 		}
 	}
 	warn("certificate files", unusable)
@@ -105,11 +112,12 @@ func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.C
 	return pair.Leaf
 }
 
-// endsSoon is how long before its end a certificate causes a warning. One that lasts only days does so in its last quarter,
-// because ACME clients renew when a third is left.
+// endsSoon is how long before its end a certificate causes a warning. One that lasts only days does so in its last
+// quarter, because ACME clients renew when a third is left.
 const endsSoon = 14 * 24 * time.Hour
 
-// needed lists the certificates of a pair that a browser checks: the leaf and its issuers. Browsers have their own roots.
+// needed lists the certificates of a pair that a browser checks: the leaf and its issuers. Browsers have
+// their own roots.
 func needed(pair *tls.Certificate) []*x509.Certificate {
 	path := []*x509.Certificate{pair.Leaf}
 	for _, der := range pair.Certificate[1:] {

@@ -33,7 +33,8 @@ type issuedPair struct {
 func issue(t testing.TB, name string, by *issuedPair, from, until time.Duration) *issuedPair {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	check(t, err)
-	p := &issuedPair{&x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(from), NotAfter: time.Now().Add(until)}, key}
+	p := &issuedPair{&x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(from),
+		NotAfter: time.Now().Add(until)}, key}
 	if by == nil {
 		by = p
 	}

@@ -14,7 +14,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// A page keeps its origin, and turns to other servers when its own fails. Each server has an address of its own for that:
+// A page keeps its origin, and turns to other servers when its own fails. Each server has an address of
+// its own for that:
 //
 //   - On loopback it is a port. Cookies reach all ports of a host.
 //   - Under a domain it is a name such as n1.chat.example.com. Each name has a cookie of its own: see tickets.go.
@@ -40,7 +41,8 @@ func (s *Site) baseURL(r *http.Request) string {
 // atOwnName says whether a request was sent to this server's name under the domain.
 func (s *Site) atOwnName(r *http.Request) bool { return s.ownName != "" && s.origin(r) == s.ownName }
 
-// underDomain says whether a request was sent to the shared name, or to this server's name under it, and not through a proxy.
+// underDomain says whether a request was sent to the shared name, or to this server's name under it, and
+// not through a proxy.
 func (s *Site) underDomain(r *http.Request) bool {
 	return (s.shared() != "" && s.origin(r) == s.shared()) || s.atOwnName(r)
 }
@@ -62,8 +64,8 @@ func (h *handler) atOwnPort(r *http.Request) bool {
 	return pages.IsLoopback(h.address) && h.spelledLike(r, h.address) == h.origin(r)
 }
 
-// spelledLike writes a loopback address with the request's name for this machine, because localhost and 127.0.0.1 have different
-// cookies. It is empty for an address that the request's cookies would not reach.
+// spelledLike writes a loopback address with the request's name for this machine, because localhost and 127.0.0.1 have
+// different cookies. It is empty for an address that the request's cookies would not reach.
 func (h *handler) spelledLike(r *http.Request, address string) string {
 	origin := h.origin(r)
 	host := pages.Host(address)
@@ -115,8 +117,8 @@ func (h *handler) tellServers(ctx context.Context, r *http.Request, write func(o
 	}
 }
 
-// otherServers is what the content policy allows besides the page's origin. The policy is fixed when the page loads, so it also
-// covers servers that join later. It has no way to name an IPv6 address.
+// otherServers is what the content policy allows besides the page's origin. The policy is fixed when the page loads, so
+// it also covers servers that join later. It has no way to name an IPv6 address.
 func (h *handler) otherServers(r *http.Request) string {
 	scheme, _, _ := strings.Cut(h.origin(r), ":")
 	hosts := pages.Host(h.origin(r))
@@ -129,7 +131,8 @@ func (h *handler) otherServers(r *http.Request) string {
 	return fmt.Sprintf(" %s://%s:*", scheme, hosts)
 }
 
-// ready answers the health checks of proxies. Its parameters are for whoever stops another server once this one is ready.
+// ready answers the health checks of proxies. Its parameters are for whoever stops another server once
+// this one is ready.
 func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	var err error
@@ -150,8 +153,8 @@ func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
 
 const notReady = "the server does not reach a majority, or is still catching up"
 
-// DNSAdvice says which DNS records to delete when a server is removed; empty: none. dir is the directory of any member. That
-// forgets the server's names with its removal, so ask before.
+// DNSAdvice says which DNS records to delete when a server is removed; empty: none. dir is the directory of any member.
+// That forgets the server's names with its removal, so ask before.
 func DNSAdvice(dir, server string) string {
 	id, _ := realnet.ParseNode(server)
 	known, _ := pages.Open(dir, 0) // the server has logged the error

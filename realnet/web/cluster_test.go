@@ -64,11 +64,13 @@ func TestPagesFollowOnLoopback(t *testing.T) {
 	page, _ := ada.request("GET", "/", "")
 	contains(t, page.Header.Get("Content-Security-Policy"), "connect-src 'self' http://127.0.0.1:* ws://127.0.0.1:*")
 	local := func(url string) string { return strings.Replace(url, "127.0.0.1", "localhost", 1) }
-	ada.with("Host", strings.TrimPrefix(local(ada.url), "http://")).knows(local(urls[0]), local(urls[1]), local(urls[2]))
+	ada.with("Host", strings.TrimPrefix(local(ada.url), "http://")).knows(local(urls[0]),
+		local(urls[1]), local(urls[2]))
 	ada.with("Host", "127.0.0.1:1").knows([]string{}...) // through a proxy
 
 	c.Stop(gone)
-	_, err := realnet.ChangeMembers(t.Context(), c.Dir(leader), replica.Change{Kind: replica.Remove, IDs: []raft.ID{raft.ID(gone + 1)}})
+	_, err := realnet.ChangeMembers(t.Context(), c.Dir(leader),
+		replica.Change{Kind: replica.Remove, IDs: []raft.ID{raft.ID(gone + 1)}})
 	check(t, err)
 	for told := urls[gone]; !strings.Contains(told, `"servers"`) || strings.Contains(told, urls[gone]); {
 		_, text, err := s.Read(s.ctx)
@@ -79,7 +81,9 @@ func TestPagesFollowOnLoopback(t *testing.T) {
 	c.Stop(stays)
 	c.Restart(stays)
 	ada.url = visit(t, c, stays).url
-	for origin, want := range map[string]bool{urls[gone]: true, urls[leader]: true, "http://127.0.0.1:1": false, local(urls[leader]): false, "null": false} {
+	for origin, want := range map[string]bool{
+		urls[gone]: true, urls[leader]: true, "http://127.0.0.1:1": false, local(urls[leader]): false, "null": false,
+	} {
 		if ada.allows(origin) != want {
 			t.Errorf("%s: want allowed %t", origin, want)
 		}
@@ -98,7 +102,8 @@ func TestReadyNeedsAMajority(t *testing.T) {
 		c.Until(ready, func() bool {
 			answer, _ := v.with("Host", "10.0.0.1:8056").request("GET", readyPath, "")
 			_, said := v.request("GET", "/api/session", "")
-			return answer.StatusCode == status && strings.Contains(said, ready) && strings.Contains(said, `"servers":[]`)
+			return answer.StatusCode == status && strings.Contains(said, ready) &&
+				strings.Contains(said, `"servers":[]`)
 		})
 	}
 	says(http.StatusOK, `"ready":true`)
@@ -106,15 +111,20 @@ func TestReadyNeedsAMajority(t *testing.T) {
 	says(http.StatusServiceUnavailable, `"ready":false`)
 
 	// The server cannot know whether a cookie is good, so it does not say that it is bad.
-	v.with("Cookie", cookie+"="+strings.Repeat("ab", len(device{}))).want(http.StatusServiceUnavailable, "POST", "/api/tickets", "")
+	v.with("Cookie", cookie+"="+strings.Repeat("ab", len(device{}))).want(http.StatusServiceUnavailable,
+		"POST", "/api/tickets", "")
 }
 
 // Traefik says wss for a WebSocket, and some proxies append to the header.
 func TestForwardedSchemes(t *testing.T) {
 	site, err := New(behindProxy)
 	check(t, err)
-	for says, want := range map[string]bool{"https": true, "wss": true, "HTTPS": true, "https, wss": true, "": false, "ws": false, "https,http": false} {
-		if site.encrypted(&http.Request{RemoteAddr: "127.0.0.1:5", Header: http.Header{"X-Forwarded-Proto": {says}}}) != want {
+	for says, want := range map[string]bool{
+		"https": true, "wss": true, "HTTPS": true, "https, wss": true, "": false, "ws": false, "https,http": false,
+	} {
+		if site.encrypted(
+			&http.Request{RemoteAddr: "127.0.0.1:5", Header: http.Header{"X-Forwarded-Proto": {says}}},
+		) != want {
 			t.Errorf("%q: want %t", says, want)
 		}
 	}
@@ -129,7 +139,8 @@ func certificateFor(t *testing.T, names ...string) string {
 	check(t, err)
 	key, _ := x509.MarshalPKCS8PrivateKey(private)
 	file := filepath.Join(t.TempDir(), "both.pem")
-	both := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
+	both := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
 	check(t, os.WriteFile(file, both, 0o600))
 	return file
 }
@@ -147,7 +158,8 @@ func startDomain(t *testing.T) *domain {
 	cert := certificateFor(t, "chat.test", "*.chat.test")
 	d.Cluster = realnettest.Start(t, realnettest.Options{Size: 2, Web: func(ctx context.Context, g *realnet.Gateway) {
 		id := g.Hello().GetId()
-		site, err := New(Config{Listen: d.listen[id-1], Cert: cert, URL: sharedURL, Name: fmt.Sprintf("n%d.chat.test", id)})
+		site, err := New(Config{Listen: d.listen[id-1], Cert: cert, URL: sharedURL,
+			Name: fmt.Sprintf("n%d.chat.test", id)})
 		if err != nil {
 			t.Error(err)
 			return
@@ -166,14 +178,16 @@ var anyCertificate = &http.Client{Transport: &http.Transport{TLSClientConfig: &t
 
 // at is the page at the shared name, as it reaches a server under a host name. It has no cookie yet.
 func (d *domain) at(server int, host string) *visitor {
-	return &visitor{t: d.t, url: "https://" + d.listen[server], header: http.Header{"Origin": {sharedURL}, "Host": {host}}, client: anyCertificate}
+	return &visitor{t: d.t, url: "https://" + d.listen[server],
+		header: http.Header{"Origin": {sharedURL}, "Host": {host}}, client: anyCertificate}
 }
 
 func (v *visitor) tickets() string {
 	return v.want(http.StatusOK, "POST", "/api/tickets?device="+v.device, "")
 }
 
-// A ticket works once, and only at its server. The cookie that it gives works only there, and neither shows the device's secret.
+// A ticket works once, and only at its server. The cookie that it gives works only there, and neither shows the
+// device's secret.
 func TestTicketsAndCookiesOfNames(t *testing.T) {
 	d := startDomain(t)
 	ada := d.at(0, "chat.test").signUp("ada")
@@ -191,7 +205,8 @@ func TestTicketsAndCookiesOfNames(t *testing.T) {
 	n1 := d.at(0, "n1.chat.test")
 	n2 := d.at(1, "n2.chat.test")
 	n1.want(http.StatusForbidden, "POST", "/api/cookie", only["https://n2.chat.test"])
-	n2.with("Origin", "https://n9.chat.test").want(http.StatusForbidden, "POST", "/api/cookie", only["https://n2.chat.test"])
+	n2.with("Origin", "https://n9.chat.test").want(http.StatusForbidden, "POST", "/api/cookie",
+		only["https://n2.chat.test"])
 	answer, _ := n2.request("POST", "/api/cookie", only["https://n2.chat.test"])
 	cookie := answer.Header.Get("Set-Cookie")
 	contains(t, cookie, "__Host-parley-", "HttpOnly", "Secure", "SameSite=Strict")
@@ -199,8 +214,11 @@ func TestTicketsAndCookiesOfNames(t *testing.T) {
 		t.Errorf("the cookie is of use elsewhere: %s", cookie)
 	}
 	d.at(1, "n2.chat.test").want(http.StatusForbidden, "POST", "/api/cookie", only["https://n2.chat.test"])
-	contains(t, n1.with("Cookie", n2.header.Get("Cookie")).want(http.StatusOK, "GET", "/api/session", ""), "E_NO_SESSION")
-	for _, bad := range []string{"", `{"tickets":[{"ticket":"?"}]}`, `{"tickets":[` + strings.Repeat("{},", maxTickets) + "{}]}"} {
+	contains(t, n1.with("Cookie", n2.header.Get("Cookie")).want(http.StatusOK, "GET", "/api/session", ""),
+		"E_NO_SESSION")
+	for _, bad := range []string{
+		"", `{"tickets":[{"ticket":"?"}]}`, `{"tickets":[` + strings.Repeat("{},", maxTickets) + "{}]}",
+	} {
 		n1.want(http.StatusBadRequest, "POST", "/api/cookie", bad)
 	}
 
@@ -235,7 +253,8 @@ func TestTicketsExpire(t *testing.T) {
 	}
 }
 
-// A server's own name serves the API to the shared name alone, and sends visitors there. Other names serve the page as ever.
+// A server's own name serves the API to the shared name alone, and sends visitors there. Other names
+// serve the page as ever.
 func TestOwnNamesServeOnlyTheAPI(t *testing.T) {
 	d := startDomain(t)
 	n2 := d.at(1, "n2.chat.test")
@@ -246,20 +265,25 @@ func TestOwnNamesServeOnlyTheAPI(t *testing.T) {
 		}
 	}
 	n2.posts(webapi.HooksPath+"a", "no JSON", "400 invalid_payload") // a webhook is not redirected
-	for origin, want := range map[string]bool{sharedURL: true, "https://n1.chat.test": false, sharedURL + ":8443": false, sharedURL + ".evil": false, "http://chat.test": false} {
+	for origin, want := range map[string]bool{sharedURL: true, "https://n1.chat.test": false,
+		sharedURL + ":8443": false, sharedURL + ".evil": false, "http://chat.test": false} {
 		if n2.allows(origin) != want {
 			t.Errorf("%s: want allowed %t", origin, want)
 		}
 	}
-	for host, want := range map[string]string{"chat.test": "connect-src 'self' https://*.chat.test:* wss://*.chat.test:*", "old.test": "connect-src 'self'"} {
+	for host, want := range map[string]string{
+		"chat.test": "connect-src 'self' https://*.chat.test:* wss://*.chat.test:*", "old.test": "connect-src 'self'",
+	} {
 		answer, _ := d.at(1, host).request("GET", "/", "")
-		if policy := answer.Header.Get("Content-Security-Policy"); answer.StatusCode != http.StatusOK || !strings.Contains(policy+";", want+";") {
+		if policy := answer.Header.Get("Content-Security-Policy"); answer.StatusCode != http.StatusOK ||
+			!strings.Contains(policy+";", want+";") {
 			t.Errorf("%s: status %d, policy %s", host, answer.StatusCode, policy)
 		}
 	}
 	for host, others := range map[string]string{"chat.test": " https://*.chat.test:*", "old.test": ""} {
 		answer, _ := d.at(1, host).request("GET", "/", "")
-		contains(t, answer.Header.Get("Content-Security-Policy"), "img-src 'self' blob:"+others+";", "media-src 'self' blob:"+others+";")
+		contains(t, answer.Header.Get("Content-Security-Policy"), "img-src 'self' blob:"+others+";",
+			"media-src 'self' blob:"+others+";")
 	}
 	d.Until("advice", func() bool { return DNSAdvice(d.Dir(0), "n2") != "" })
 	contains(t, DNSAdvice(d.Dir(0), "n2"), "records of chat.test that point at n2, and all of n2.chat.test")
@@ -269,8 +293,10 @@ func TestOwnNamesServeOnlyTheAPI(t *testing.T) {
 func TestWebName(t *testing.T) {
 	cert := certificateFor(t, "chat.test")
 	for name, want := range map[string]string{
-		"N1.chat.test": "https://n1.chat.test:8443", "https://n1.chat.test:443/": "https://n1.chat.test", "a.b.chat.test:9": "https://a.b.chat.test:9",
-		"chat.test": "", "n1chat.test": "", "n1.test": "", "*.chat.test": "", "n1.chat.test:x": "", "n1.chat.test/x": "", ".chat.test": "",
+		"N1.chat.test": "https://n1.chat.test:8443", "https://n1.chat.test:443/": "https://n1.chat.test",
+		"a.b.chat.test:9": "https://a.b.chat.test:9",
+		"chat.test":       "", "n1chat.test": "", "n1.test": "", "*.chat.test": "", "n1.chat.test:x": "",
+		"n1.chat.test/x": "", ".chat.test": "",
 	} {
 		if site, err := New(Config{Cert: cert, URL: sharedURL + ":8443", Name: name}); want == "" {
 			contains(t, fmt.Sprint(err), "want a name under")

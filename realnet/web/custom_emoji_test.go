@@ -11,7 +11,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// The server refuses what cannot be an emoji, and says why. Every account may fetch one and keep it, until it is removed.
+// The server refuses what cannot be an emoji, and says why. Every account may fetch one and keep it,
+// until it is removed.
 func TestEmojiOverHTTP(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{})
@@ -28,7 +29,8 @@ func TestEmojiOverHTTP(t *testing.T) {
 		{"../party", small, http.StatusBadRequest, "E_BAD_EMOJI_NAME"},
 		{"tada", small, http.StatusConflict, `"label":"standard"`},
 		{"party", "", http.StatusBadRequest, "E_EMPTY"},
-		{"party", small + strings.Repeat("x", chat.MaxEmojiBytes), http.StatusRequestEntityTooLarge, "emoji-file=256KiB"},
+		{"party", small + strings.Repeat("x", chat.MaxEmojiBytes), http.StatusRequestEntityTooLarge,
+			"emoji-file=256KiB"},
 		{"party", `<svg xmlns="http://www.w3.org/2000/svg"/>`, http.StatusBadRequest, "holds SVG"},
 		{"party", small[:len(small)-1], http.StatusBadRequest, "cut off"},
 		{"party", billionPixels(), http.StatusBadRequest, "40000×25000"},
@@ -36,7 +38,8 @@ func TestEmojiOverHTTP(t *testing.T) {
 		contains(t, ada.want(bad.status, "POST", path(bad.name), bad.content), bad.says)
 	}
 	socket := ada.socket()
-	contains(t, socket.call(`"dseq":2,"addEmoji":{"name":"party","file":`+ada.upload("party", small).id()+`}`), "E_BAD_FILE")
+	contains(t, socket.call(`"dseq":2,"addEmoji":{"name":"party","file":`+ada.upload("party", small).id()+`}`),
+		"E_BAD_FILE")
 
 	var f uploaded
 	check(t, json.Unmarshal([]byte(ada.want(http.StatusOK, "POST", path("party"), small)), &f))
@@ -44,7 +47,8 @@ func TestEmojiOverHTTP(t *testing.T) {
 	contains(t, socket.call(`"dseq":3,"addEmoji":{"name":"party","file":`+f.id()+`}`), "CLASS_APPLIED")
 	contains(t, bob.socket().call(`"listEmoji":{}`), f.Key, `"type":"image/png"`, `"by":"ada"`, `"mayAdd":true`)
 	for _, address := range []string{f.path(), f.path() + "/preview"} {
-		contains(t, bob.headers(http.StatusOK, address), "Content-Type: image/png\r", "private, max-age=31536000, immutable")
+		contains(t, bob.headers(http.StatusOK, address), "Content-Type: image/png\r",
+			"private, max-age=31536000, immutable")
 		contains(t, bob.with("Cookie", "").headers(http.StatusForbidden, address), "no-store")
 	}
 	hasVersion := func() bool {

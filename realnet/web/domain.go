@@ -27,11 +27,12 @@ import (
 	"parley/realnet/wire"
 )
 
-// While the cluster has a domain, a server has a second site: on port 443, under the shared name and its own, with the cluster's
-// certificates. The site of its flags stays on loopback.
+// While the cluster has a domain, a server has a second site: on port 443, under the shared name and its own, with the
+// cluster's certificates. The site of its flags stays on loopback.
 
-// ParseDomain makes the command that gives a cluster a domain, or none if name is "off". directory is the URL of a CA, and rootFile
-// has what that CA's own TLS certificate is signed by. Both may be empty. Its errors name the flags of parleyd.
+// ParseDomain makes the command that gives a cluster a domain, or none if name is "off". directory is the URL of a CA,
+// and rootFile has what that CA's own TLS certificate is signed by. Both may be empty. Its errors name the flags of
+// parleyd.
 func ParseDomain(name, directory, rootFile string) (chat.SetDomain, error) {
 	name = strings.TrimRight(strings.TrimPrefix(strings.ToLower(strings.TrimSpace(name)), "https://"), "./")
 	cmd := chat.SetDomain{Name: name, Directory: directory, AccountKey: certs.NewKey()}
@@ -39,11 +40,13 @@ func ParseDomain(name, directory, rootFile string) (chat.SetDomain, error) {
 	case name == "off" && directory+rootFile == "":
 		cmd.Name = ""
 	case name == "" || name == "off":
-		return cmd, errors.New("name the domain, such as chat.example.com: --acme-directory and --acme-root need one, too")
+		return cmd,
+			errors.New("name the domain, such as chat.example.com: --acme-directory and --acme-root need one, too")
 	case directory == "" && rootFile != "":
 		return cmd, errors.New("--acme-root needs --acme-directory URL: it is for a private CA")
 	case directory != "" && (err != nil || !isPlainHTTPS(u) || u.String() != directory):
-		return cmd, fmt.Errorf("--acme-directory is %q, want a URL such as https://ca.example.com/acme/directory", directory)
+		return cmd, fmt.Errorf("--acme-directory is %q, want a URL such as https://ca.example.com/acme/directory",
+			directory)
 	case rootFile != "":
 		if cmd.Root, err = readRoots(rootFile); err != nil {
 			return cmd, fmt.Errorf("read --acme-root: %w", err)
@@ -85,10 +88,12 @@ func RequestedDomain(dir string) string {
 // DNSRecords lists the records that a server needs under a domain.
 func DNSRecords(domain string, server realnet.Member) []*wire.DNSRecord {
 	id := uint64(server.ID)
-	return []*wire.DNSRecord{certs.Record(domain, id, server.Address), certs.Record((&chat.Domain{Name: domain}).ServerName(id), id, server.Address)}
+	return []*wire.DNSRecord{certs.Record(domain, id, server.Address),
+		certs.Record((&chat.Domain{Name: domain}).ServerName(id), id, server.Address)}
 }
 
-// announcer tells the status and the other servers of one page: that of the domain if there is one, else that of the flags.
+// announcer tells the status and the other servers of one page: that of the domain if there is one, else
+// that of the flags.
 type announcer struct {
 	mu                sync.Mutex
 	ofFlags, ofDomain *handler
@@ -129,10 +134,13 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *annou
 	}
 }
 
-func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Domain, page *announcer, previewer *media.Previewer) (stop func()) {
+func (s *Site) startDomain(
+	ctx context.Context, g *realnet.Gateway, d *chat.Domain, page *announcer, previewer *media.Previewer,
+) (stop func()) {
 	if s.cert != nil || len(s.proxies) > 0 {
-		g.Warn("domain", fmt.Sprintf("it does not serve the domain %s, because its page has --web-cert or --web-proxy: "+
-			"start it once with --web-cert off, and without --web-proxy. Or run parleyd domain off", d.Name))
+		g.Warn("domain",
+			fmt.Sprintf("it does not serve the domain %s, because its page has --web-cert or --web-proxy: "+
+				"start it once with --web-cert off, and without --web-proxy. Or run parleyd domain off", d.Name))
 		return func() { g.Warn("domain", "") }
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -143,7 +151,8 @@ func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Doma
 	keeper := certs.NewKeeper(g.Certificates(), d)
 	address := cmp.Or(s.cfg.DomainListen, ":443")
 	page.set(&page.ofDomain, h)
-	g.Logger().Info("the cluster has a domain", "domain", d.Name, "acme-directory", d.Directory, "domain-listen", address, "to end it", "parleyd domain off")
+	g.Logger().Info("the cluster has a domain",
+		"domain", d.Name, "acme-directory", d.Directory, "domain-listen", address, "to end it", "parleyd domain off")
 
 	var work sync.WaitGroup
 	work.Go(func() { keeper.Run(ctx) })
@@ -206,7 +215,8 @@ func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain st
 	}
 }
 
-// redirect sends visitors of port 80 to the page. It asks for the port only once, so that it never takes it from a program that restarts.
+// redirect sends visitors of port 80 to the page. It asks for the port only once, so that it never takes it from a
+// program that restarts.
 func (s *Site) redirect(ctx context.Context, g *realnet.Gateway, address string) {
 	l, err := host.Listen(ctx, address)
 	if err != nil {

@@ -97,7 +97,8 @@ func TestPlannedStopMovesPages(t *testing.T) {
 	_ = stays.CloseNow() // so the server need not wait for its turn
 }
 
-// A server that drains asks a bot in Socket Mode to connect again. Another server has what the bot has not acknowledged.
+// A server that drains asks a bot in Socket Mode to connect again. Another server has what the bot has not
+// acknowledged.
 func TestPlannedStopMovesSocketModeBots(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

@@ -2,9 +2,10 @@ package web
 
 // The page's files, and how a page gets all of them from one version.
 //
-// A version is the hash of all files. index.html names scripts and styles as /v/VERSION/PATH, each with its own hash, and a server of
-// another version does not have these. page/start.js then tries again. page/chat/update.js decides when a browser changes its version.
-// The files below page/parts stand in a template, so a browser fetches them only when page/chat/on_demand.js asks for them.
+// A version is the hash of all files. index.html names scripts and styles as /v/VERSION/PATH, each with its own hash,
+// and a server of another version does not have these. page/start.js then tries again. page/chat/update.js decides when
+// a browser changes its version. The files below page/parts stand in a template, so a browser fetches them only when
+// page/chat/on_demand.js asks for them.
 
 import (
 	"bytes"
@@ -30,7 +31,8 @@ import (
 //go:embed page
 var embedded embed.FS
 
-// emojiKeywords are for page/parts/picker, which fetches them when it is first used. tools/emoji-keywords writes the file.
+// emojiKeywords are for page/parts/picker, which fetches them when it is first used. tools/emoji-keywords
+// writes the file.
 //
 //go:embed emoji_keywords.txt
 var emojiKeywords string
@@ -43,8 +45,9 @@ type file struct {
 
 // kinds does not depend on the system's table, as package mime does.
 var kinds = map[string]string{
-	".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml", ".json": "application/json",
-	".png": "image/png", ".txt": "text/plain",
+	".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml",
+	".json": "application/json",
+	".png":  "image/png", ".txt": "text/plain",
 }
 
 // relations say how index.html links to a file.
@@ -61,8 +64,9 @@ const partsFolder = "parts/"
 
 // pageVersion is the page as a server sends it.
 type pageVersion struct {
-	texts        map[string]string // by URL path
-	scriptPolicy string            // the directive of the content policy that allows index.html's two inline scripts, by their hashes
+	texts map[string]string // by URL path
+	// the directive of the content policy that allows index.html's two inline scripts, by their hashes
+	scriptPolicy string
 }
 
 var indentation = regexp.MustCompile(`\n +`)
@@ -70,10 +74,12 @@ var indentation = regexp.MustCompile(`\n +`)
 // pageSources returns the embedded files by their path below page, such as lib/dom.js.
 func pageSources() map[string]string {
 	sources := map[string]string{}
-	_ = fs.WalkDir(embedded, "page", func(name string, e fs.DirEntry, _ error) error { // nothing here can fail: all is in memory
+	// nothing here can fail: all is in memory
+	_ = fs.WalkDir(embedded, "page", func(name string, e fs.DirEntry, _ error) error {
 		if !e.IsDir() {
 			text, _ := embedded.ReadFile(name)
-			sources[strings.TrimPrefix(name, "page/")] = strings.ReplaceAll(string(text), "\r\n", "\n") // as a browser does before it hashes an inline script
+			// as a browser does before it hashes an inline script
+			sources[strings.TrimPrefix(name, "page/")] = strings.ReplaceAll(string(text), "\r\n", "\n")
 		}
 		return nil
 	})
@@ -134,14 +140,16 @@ func linkPage(sources map[string]string) pageVersion {
 	for _, name := range joined {
 		imports["/"+name] = versionsPath + version + "/" + sharedModule
 	}
-	importMap, _ := json.Marshal(map[string]any{"imports": imports}) // so /PATH and a relative import are the same module
+	// so /PATH and a relative import are the same module
+	importMap, _ := json.Marshal(map[string]any{"imports": imports})
 	texts["/index.html"] = strings.NewReplacer(
 		"{{version}}", version,
 		"<!-- start.js -->", "<script>"+sources["start.js"]+"</script>",
 		"<!-- modules -->", `<script type="importmap">`+string(importMap)+"</script>",
 		"<!-- on demand -->", onDemand,
 	).Replace(index)
-	return pageVersion{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'", hashOf(sources["start.js"]), hashOf(string(importMap)))}
+	return pageVersion{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'",
+		hashOf(sources["start.js"]), hashOf(string(importMap)))}
 }
 
 // hashOf is for integrity attributes and the content policy.

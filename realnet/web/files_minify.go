@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// withoutComments removes indentation from a script or style sheet, the comments that begin or end a line, and types within one. These are over a quarter
-// of the page's source, and no browser needs them. Line numbers stay, so a stack trace fits the source.
+// withoutComments removes indentation from a script or style sheet, the comments that begin or end a line, and types
+// within one. These are over a quarter of the page's source, and no browser needs them. Line numbers stay, so a stack
+// trace fits the source.
 //
 // It knows no strings, so no string may span lines. ESLint checks that.
 func withoutComments(source string) string {
@@ -34,7 +35,8 @@ var inlineType = regexp.MustCompile(`/\*\* @type \{[^*]*\} \*/ `)
 
 var lastComment = regexp.MustCompile(`^(.*?[;{},]) (?://[^*]*|/\*[^*]*\*/)$`)
 
-// withoutLastComment cuts a comment that follows a statement, a brace or a comma. If it may be part of a string, it stays.
+// withoutLastComment cuts a comment that follows a statement, a brace or a comma. If it may be part of a
+// string, it stays.
 func withoutLastComment(line string) string {
 	if !strings.Contains(line, " //") && !strings.HasSuffix(line, "*/") {
 		return line

@@ -2,7 +2,8 @@ package web
 
 import "testing"
 
-// Indentation and the comments that begin or end a line go. Strings stay whole, and code behind a comment stays on its line.
+// Indentation and the comments that begin or end a line go. Strings stay whole, and code behind a comment
+// stays on its line.
 func TestWithoutComments(t *testing.T) {
 	for source, want := range map[string]string{
 		"// why\nf();\n":                                "\nf();\n",
@@ -26,7 +27,8 @@ func TestWithoutComments(t *testing.T) {
 	}
 }
 
-// Spaces around punctuation go, but none in a string, a pattern or a template, and none that parts two words or two operators.
+// Spaces around punctuation go, but none in a string, a pattern or a template, and none that parts two
+// words or two operators.
 func TestWithoutSpaces(t *testing.T) {
 	for source, want := range map[string]string{
 		"const f = (a, b) => a ? { b: [1, 2] } : a && b;\n": "const f=(a,b)=>a?{b:[1,2]}:a&&b;\n",

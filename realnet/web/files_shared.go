@@ -1,13 +1,15 @@
 package web
 
-// A browser spends more time on fetching fifty modules from its cache than on running them. So the server joins them into one file.
-// That is a classic script, because Chromium compiles a module from the worker's cache anew at each visit.
+// A browser spends more time on fetching fifty modules from its cache than on running them. So the server joins them
+// into one file. That is a classic script, because Chromium compiles a module from the worker's cache anew at each
+// visit.
 //
-// Each module becomes a function that returns its exports. These share one scope, so imports need no code. That works for modules
-// without cycles whose exports are constants with unique names, and which rename none. TestSharedModule and TestPageImports check that.
+// Each module becomes a function that returns its exports. These share one scope, so imports need no code. That works
+// for modules without cycles whose exports are constants with unique names, and which rename none. TestSharedModule and
+// TestPageImports check that.
 //
-// The modules of each part are joined in the same way, and so are its styles. One file compresses about a fifth better than many,
-// and index.html needs only one hash for it.
+// The modules of each part are joined in the same way, and so are its styles. One file compresses about a fifth better
+// than many, and index.html needs only one hash for it.
 
 import (
 	"fmt"
@@ -19,10 +21,12 @@ import (
 )
 
 const (
-	sharedScript = "shared.js"                       // has all modules of the first visit but entryModules, and puts their exports into window.Shared
+	// has all modules of the first visit but entryModules, and puts their exports into window.Shared
+	sharedScript = "shared.js"
 	sharedModule = partsFolder + "shared/exports.js" // exports these again, for the parts
 
-	// The first line makes V8 compile all functions at once. Its code cache would otherwise lack those that draw the messages.
+	// The first line makes V8 compile all functions at once. Its code cache would otherwise lack those
+	// that draw the messages.
 	sharedBegin = "//# allFunctionsCalledOnLoad\nwindow.Shared = (function (Shared) { 'use strict';\n"
 	sharedEnd   = "return Shared; })({});\n"
 
@@ -65,7 +69,8 @@ func joinModules(sources map[string]string) []string {
 	var exports []string
 	joined := map[string]bool{}
 	for _, name := range importsOf(sources, entryModules...) {
-		call, names := asFunction(name, strings.ReplaceAll(sources[name], "import('../"+partsFolder, "import('./"+partsFolder))
+		call, names := asFunction(name,
+			strings.ReplaceAll(sources[name], "import('../"+partsFolder, "import('./"+partsFolder))
 		fmt.Fprintf(&code, "const {%s} = Object.assign(Shared, %s);\n", strings.Join(names, ","), call)
 		exports = append(exports, names...)
 		joined[name] = true
@@ -79,7 +84,8 @@ func joinModules(sources map[string]string) []string {
 	return slices.Sorted(maps.Keys(joined))
 }
 
-// importShared rewrites a file's imports of joined modules. entryModules read Shared, so the page starts without sharedModule.
+// importShared rewrites a file's imports of joined modules. entryModules read Shared, so the page starts without
+// sharedModule.
 func importShared(name, source string, joined map[string]bool) string {
 	isEntry := slices.Contains(entryModules, name)
 	source = importStatement.ReplaceAllStringFunc(source, func(statement string) string {
@@ -105,7 +111,8 @@ func partEntry(name string) string {
 	return folder + "/" + path.Base(folder) + ".js"
 }
 
-// joinParts leaves each part one script and at most one style sheet, which have the name of its folder. It follows joinModules.
+// joinParts leaves each part one script and at most one style sheet, which have the name of its folder.
+// It follows joinModules.
 func joinParts(sources map[string]string) {
 	styles := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
@@ -139,10 +146,12 @@ func joinPart(sources map[string]string, entry string) {
 		delete(sources, name)
 	}
 	slices.Sort(shared)
-	sources[entry] = fmt.Sprintf("import {%s} from '../../%s';\n%s", strings.Join(slices.Compact(shared), ","), sharedModule, &code)
+	sources[entry] = fmt.Sprintf("import {%s} from '../../%s';\n%s",
+		strings.Join(slices.Compact(shared), ","), sharedModule, &code)
 }
 
-// asFunction returns an expression that runs a module, and gives its exports. It keeps the module's lines, below one that names it.
+// asFunction returns an expression that runs a module, and gives its exports. It keeps the module's lines, below one
+// that names it.
 func asFunction(name, source string) (call string, exports []string) {
 	source = importStatement.ReplaceAllStringFunc(source, func(statement string) string {
 		return strings.Repeat("\n", strings.Count(statement, "\n"))

@@ -23,7 +23,8 @@ func TestJoinModules(t *testing.T) {
 		"main.js":                 needShared + "const { p } = Shared;\n",
 		"parts/find/find.js":      "import { n } from '../../parts/shared/exports.js';\nimport './list.js';\n",
 		"parts/shared/exports.js": "export const {n,f,p} = Shared;\n",
-		"shared.js": sharedBegin + "const {n,f} = Object.assign(Shared, (function () { // lib/dom.js\nconst n = 1;\nasync function f() {}\nreturn {n,f}; })());\n" +
+		"shared.js": sharedBegin +
+			"const {n,f} = Object.assign(Shared, (function () { // lib/dom.js\nconst n = 1;\nasync function f() {}\nreturn {n,f}; })());\n" +
 			"const {p} = Object.assign(Shared, (function () { // chat/row.js\n\n\n\nconst p = () => import('./parts/find/find.js');\nreturn {p}; })());\n" + sharedEnd,
 	}
 	joinModules(sources)
@@ -64,7 +65,9 @@ var (
 func joiningFaults(sources map[string]string) (faults []string) {
 	report := func(format string, args ...any) { faults = append(faults, fmt.Sprintf(format, args...)) }
 	shared := importsOf(sources, entryModules...)
-	entries := slices.DeleteFunc(slices.Collect(maps.Keys(sources)), func(name string) bool { return name != partEntry(name) })
+	entries := slices.DeleteFunc(slices.Collect(maps.Keys(sources)), func(name string) bool {
+		return name != partEntry(name)
+	})
 	inParts := append(importsOf(sources, entries...), entries...)
 	origins := map[[2]string]string{} // by the joined file, and a name in its scope
 	claim := func(file, name, origin string) {
@@ -160,7 +163,8 @@ func brokenImports(sources map[string]string) (broken []string) {
 	return broken
 }
 
-// Every import still works after the modules are joined. A browser would notice a lost one only when a part loads, or the name is used.
+// Every import still works after the modules are joined. A browser would notice a lost one only when a part loads, or
+// the name is used.
 func TestImportsSurviveJoining(t *testing.T) {
 	sources := pageSources()
 	for name, text := range sources {
@@ -174,7 +178,8 @@ func TestImportsSurviveJoining(t *testing.T) {
 		"lib/dom.js":         "export const a = 1, b = 2;\nconst c = 3;\nexport { c };\n",
 		"parts/find/find.js": "import * as dom from '../../lib/dom.js';\n",
 	})
-	if want := []string{"main.js: b", "main.js: c", "parts/find/find.js: ../../lib/dom.js"}; !slices.Equal(planted, want) {
+	if want := []string{"main.js: b", "main.js: c",
+		"parts/find/find.js: ../../lib/dom.js"}; !slices.Equal(planted, want) {
 		t.Errorf("got %q, want %q", planted, want)
 	}
 }

@@ -24,12 +24,14 @@ func TestPageNamesItsFiles(t *testing.T) {
 	if len(inline) != 2 {
 		t.Fatalf("%d inline scripts, want 2", len(inline))
 	}
-	contains(t, answer.Header.Get("Content-Security-Policy"), "script-src-elem 'self' '"+hashOf(inline[0][1])+"' '"+hashOf(inline[1][1])+"'",
+	contains(t, answer.Header.Get("Content-Security-Policy"),
+		"script-src-elem 'self' '"+hashOf(inline[0][1])+"' '"+hashOf(inline[1][1])+"'",
 		"worker-src 'self'", "trusted-types service-worker")
 
 	// Pages of other versions get none of these files, and no cache remembers that.
 	for _, at := range []string{"/v/0123456789abcdef/lib/dom.js", "/chat/row.js", "/page.css"} {
-		if answer, _ := v.request("GET", at, ""); answer.StatusCode != http.StatusNotFound || answer.Header.Get("Cache-Control") != "no-store" {
+		if answer, _ := v.request("GET", at, ""); answer.StatusCode != http.StatusNotFound ||
+			answer.Header.Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: %s, %v", at, answer.Status, answer.Header)
 		}
 	}

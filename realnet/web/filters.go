@@ -8,8 +8,8 @@ import (
 	"parley/realnet/internal/words"
 )
 
-// filters takes a search apart for the page, so the page needs no copy of the rules. Only the browser knows its time zone. So it
-// sends what its clock shows as if that were UTC, and reads the dates of the answer in the same way.
+// filters takes a search apart for the page, so the page needs no copy of the rules. Only the browser knows its time
+// zone. So it sends what its clock shows as if that were UTC, and reads the dates of the answer in the same way.
 func (h *handler) filters(w http.ResponseWriter, r *http.Request) {
 	_, who := h.identify(r)
 	if who.GetCode() != "" {
@@ -24,7 +24,8 @@ func (h *handler) filters(w http.ResponseWriter, r *http.Request) {
 	var f words.Filters
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4<<10)).Decode(&asked)
 	if err == nil {
-		f, err = words.CutFilters(asked.Words, who.GetIdentity().GetName(), time.UnixMilli(asked.Now).UTC(), asked.Forgiving)
+		f, err = words.CutFilters(asked.Words, who.GetIdentity().GetName(),
+			time.UnixMilli(asked.Now).UTC(), asked.Forgiving)
 	}
 	if err != nil {
 		writeJSON(w, http.StatusBadRequest, badRequest(err))

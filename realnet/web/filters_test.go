@@ -13,6 +13,7 @@ func TestFiltersForThePage(t *testing.T) {
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
 	const asked = `{"words":"plan from:me in:#ops before:today","now":86400123}`
 	v.want(http.StatusForbidden, "POST", "/api/filters", asked)
-	contains(t, v.signUp("ada").want(http.StatusOK, "POST", "/api/filters", asked), `{"from":"ada","in":"#ops","since":0,"until":86400000,"words":"plan"}`)
+	contains(t, v.signUp("ada").want(http.StatusOK, "POST", "/api/filters", asked),
+		`{"from":"ada","in":"#ops","since":0,"until":86400000,"words":"plan"}`)
 	contains(t, v.want(http.StatusBadRequest, "POST", "/api/filters", `{"words":"after:lunch"}`), "needs a date")
 }

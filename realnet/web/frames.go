@@ -47,7 +47,8 @@ func decodeFrame(text []byte, d *device) (f *wire.ClientFrame, refused []*wire.R
 	f.Calls = slices.DeleteFunc(f.Calls, func(c *wire.Call) bool {
 		err := prepareCall(c, d)
 		if err != nil {
-			refused = append(refused, &wire.Reply{Id: c.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: codeBadRequest, Why: err.Error()})
+			refused = append(refused,
+				&wire.Reply{Id: c.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: codeBadRequest, Why: err.Error()})
 		}
 		return err != nil
 	})

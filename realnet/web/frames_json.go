@@ -6,9 +6,10 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// A page gets messages as scripts want them. Unlike in protobuf's JSON form, all numbers are numbers, a body is text, and zeros and
-// empty lists are there. Nothing that the page uses exceeds 2^53. A server writes such JSON for each delivery, so the code for it is
-// generated: reflection takes several times as long. This file has what that code calls.
+// A page gets messages as scripts want them. Unlike in protobuf's JSON form, all numbers are numbers, a body is text,
+// and zeros and empty lists are there. Nothing that the page uses exceeds 2^53. A server writes such JSON for each
+// delivery, so the code for it is generated: reflection takes several times as long. This file has what that code
+// calls.
 //go:generate go run -C ../../tools ./protogen -json ../realnet/web/frames_json.gen.go -import parley/realnet/wire -dir ../realnet/wire parley.proto
 
 // closeJSON ends a list or an object in which a comma follows each member.

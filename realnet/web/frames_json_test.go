@@ -70,10 +70,14 @@ func TestJSONHasEveryField(t *testing.T) {
 
 // Whatever people write stays one string of a frame.
 func FuzzJSONText(f *testing.F) {
-	for _, text := range []string{"", `","error":"`, "\\\x00\n\u2028</script>", "half \xe2\x82", "\xed\xa0\x80", strings.Repeat("👍", 300)} {
+	for _, text := range []string{
+		"", `","error":"`, "\\\x00\n\u2028</script>", "half \xe2\x82", "\xed\xa0\x80", strings.Repeat("👍", 300),
+	} {
 		f.Add(text, int64(-len(text)))
 	}
 	f.Fuzz(func(t *testing.T, text string, n int64) {
-		checkJSON(t, &wire.ServerFrame{Pushes: []*wire.Push{{Room: text, Message: &wire.Message{Body: []byte(text), Chain: []byte(text), Date: n, Seq: uint64(n)}}}})
+		checkJSON(t, &wire.ServerFrame{Pushes: []*wire.Push{
+			{Room: text, Message: &wire.Message{Body: []byte(text), Chain: []byte(text), Date: n, Seq: uint64(n)}},
+		}})
 	})
 }

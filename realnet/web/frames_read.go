@@ -16,9 +16,10 @@ import (
 	"parley/realnet/wire"
 )
 
-// readFrame reads a ClientFrame in protobuf's JSON form. Package protojson takes as long for that as a server takes to deliver a
-// message. So plain JSON, which nearly every frame of the page is, becomes protobuf's bytes first, for wire.Codec to read. Plain means
-// no spaces, escapes, nulls, enums, signs or unknown fields. FuzzPlainFrame checks that both ways give the same.
+// readFrame reads a ClientFrame in protobuf's JSON form. Package protojson takes as long for that as a server takes to
+// deliver a message. So plain JSON, which nearly every frame of the page is, becomes protobuf's bytes first, for
+// wire.Codec to read. Plain means no spaces, escapes, nulls, enums, signs or unknown fields. FuzzPlainFrame checks that
+// both ways give the same.
 func readFrame(text []byte, f *wire.ClientFrame) error {
 	r := plainJSON{rest: text}
 	if b := r.message(make([]byte, 0, len(text)), clientFrameFields); !r.odd && len(r.rest) == 0 {

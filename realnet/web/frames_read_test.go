@@ -30,10 +30,14 @@ func TestUsualFramesArePlain(t *testing.T) {
 
 // The short way takes only what protojson takes, and reads the same.
 func FuzzPlainFrame(f *testing.F) {
-	for _, text := range append(plainFrames, ``, `{}x`, `{,}`, `{"acks":[,]}`, `{"acks":[{}{}]}`, `{"acks":[],"acks":[]}`, `{"acks":[{"n":01}]}`,
-		`{"acks":[{"n":1e3}]}`, `{"acks":[{"n":"1"}]}`, `{"acks":[{"n":99999999999999999999}]}`, `{"acks":[{"now":truex}]}`, `{"later":1}`,
-		`{"calls":[{"whoami":{},"logout":{}}]}`, `{"calls":[{"history":{"limit":4294967296}}]}`, `{"calls":[{"send":{"to":"a\u007b"}}]}`,
-		"{\"calls\":[{\"send\":{\"to\":\"\xff\"}}]}", "{\"calls\":[{\"send\":{\"body\":\"aG\nk=\"}}]}", `{"calls":[{"send":{"body":"aGk"}}]}`) {
+	for _, text := range append(plainFrames, ``, `{}x`, `{,}`, `{"acks":[,]}`, `{"acks":[{}{}]}`,
+		`{"acks":[],"acks":[]}`, `{"acks":[{"n":01}]}`,
+		`{"acks":[{"n":1e3}]}`, `{"acks":[{"n":"1"}]}`, `{"acks":[{"n":99999999999999999999}]}`,
+		`{"acks":[{"now":truex}]}`, `{"later":1}`,
+		`{"calls":[{"whoami":{},"logout":{}}]}`, `{"calls":[{"history":{"limit":4294967296}}]}`,
+		`{"calls":[{"send":{"to":"a\u007b"}}]}`,
+		"{\"calls\":[{\"send\":{\"to\":\"\xff\"}}]}", "{\"calls\":[{\"send\":{\"body\":\"aG\nk=\"}}]}",
+		`{"calls":[{"send":{"body":"aGk"}}]}`) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -11,9 +11,9 @@ import (
 	"parley/realnet/web/internal/webapi"
 )
 
-// contentPolicy allows nothing from elsewhere but connections to the other servers and their files, and nothing inline but what
-// files.go names by its hash. A blob: is a file that the page is about to upload. With Trusted Types, no string can become markup,
-// and only the policy that registers the service worker can name a script.
+// contentPolicy allows nothing from elsewhere but connections to the other servers and their files, and nothing inline
+// but what files.go names by its hash. A blob: is a file that the page is about to upload. With Trusted Types, no
+// string can become markup, and only the policy that registers the service worker can name a script.
 func (h *handler) contentPolicy(r *http.Request) string {
 	if r.URL.Path == "/worker.js" { // it gives a notification its icons as data: URLs
 		return "default-src 'none'; connect-src 'self'; img-src 'self' data:"
@@ -53,28 +53,35 @@ func preflight(w http.ResponseWriter, _ *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// checkTransport allows plain HTTP only from this machine, and only under a name for it. Another site could point its own name at
-// 127.0.0.1, and would then pass for this page.
+// checkTransport allows plain HTTP only from this machine, and only under a name for it. Another site could point its
+// own name at 127.0.0.1, and would then pass for this page.
 func (s *Site) checkTransport(r *http.Request) error {
 	if s.encrypted(r) || (s.clientAddr(r).IsLoopback() && isLoopback(r.Host)) {
 		return nil
 	}
-	return errors.New("plain HTTP is served only as localhost: use https. A proxy must be named in --web-proxy, and send X-Forwarded-Proto")
+	return errors.New(
+		"plain HTTP is served only as localhost: use https. A proxy must be named in --web-proxy, and send X-Forwarded-Proto",
+	)
 }
 
-// ownPageOnly refuses what pages of other origins ask for. SameSite does not: to it, all ports and subdomains are one site.
+// ownPageOnly refuses what pages of other origins ask for. SameSite does not: to it, all ports and
+// subdomains are one site.
 func (h *handler) ownPageOnly(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !h.fromOwnPage(r) {
-			writeJSON(w, http.StatusForbidden, badRequest(errors.New("it comes from another site. A proxy must pass Host on, or --web-url must name it")))
+			writeJSON(w, http.StatusForbidden,
+				badRequest(
+					errors.New("it comes from another site. A proxy must pass Host on, or --web-url must name it"),
+				))
 			return
 		}
 		next(w, r)
 	}
 }
 
-// notForOtherPages guards what the page embeds or links to. Such requests name an origin only if they use CORS, as the page's do at
-// another server. Without CORS, other origins may only navigate here. Cross-Origin-Resource-Policy says the same to older browsers.
+// notForOtherPages guards what the page embeds or links to. Such requests name an origin only if they use CORS, as the
+// page's do at another server. Without CORS, other origins may only navigate here. Cross-Origin-Resource-Policy says
+// the same to older browsers.
 func (h *handler) notForOtherPages(next http.HandlerFunc) http.HandlerFunc {
 	checked := h.ownPageOnly(next)
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -101,8 +108,8 @@ func (s *Site) encrypted(r *http.Request) bool {
 	return r.TLS != nil || (s.isProxy(parseAddr(r.RemoteAddr)) && !slices.ContainsFunc(schemes, plain))
 }
 
-// clientAddr is the address for which a request counts. Each proxy appends to X-Forwarded-For whom it has heard from. What
-// stands before the last stranger, that stranger may have made up.
+// clientAddr is the address for which a request counts. Each proxy appends to X-Forwarded-For whom it has heard from.
+// What stands before the last stranger, that stranger may have made up.
 func (s *Site) clientAddr(r *http.Request) netip.Addr {
 	from := parseAddr(r.RemoteAddr)
 	for _, hop := range slices.Backward(strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")) {

@@ -28,7 +28,8 @@ func TestSecretStaysInItsCookie(t *testing.T) {
 	c := start(t, Config{}, realnettest.Options{})
 	v := visit(t, c, 0)
 	answer, said := v.request("POST", "/api/session", signup("ada"))
-	contains(t, answer.Header.Get("Set-Cookie"), "HttpOnly", "SameSite=Strict", fmt.Sprintf("parley-%x=", c.Birth.Cluster[:8]))
+	contains(t, answer.Header.Get("Set-Cookie"), "HttpOnly", "SameSite=Strict",
+		fmt.Sprintf("parley-%x=", c.Birth.Cluster[:8]))
 	said += v.want(http.StatusOK, "GET", "/api/session", "")
 	contains(t, said, v.device)
 	if strings.Contains(said, answer.Cookies()[0].Value[32:]) {
@@ -41,7 +42,9 @@ func TestSecretStaysInItsCookie(t *testing.T) {
 // Pages of other origins can neither open the socket, nor sign anybody in or out.
 func TestOtherOriginsAreRefused(t *testing.T) {
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0).signUp("ada")
-	for _, origin := range []string{"", "null", "http://127.0.0.1:1", v.url + ".example", strings.Replace(v.url, "http", "https", 1)} {
+	for _, origin := range []string{
+		"", "null", "http://127.0.0.1:1", v.url + ".example", strings.Replace(v.url, "http", "https", 1),
+	} {
 		other := v.with("Origin", origin)
 		_, err := other.dial()
 		contains(t, fmt.Sprint(err), "403")
@@ -60,7 +63,8 @@ func TestSocketNeedsItsCookie(t *testing.T) {
 		contains(t, fmt.Sprint(err), "403")
 	}
 	cookie := ada.header.Get("Cookie")
-	contains(t, ada.with("Cookie", cookie[:len(cookie)-64]+strings.Repeat("0", 64)).socket().call(`"whoami":{}`), "E_NO_SESSION")
+	contains(t, ada.with("Cookie", cookie[:len(cookie)-64]+strings.Repeat("0", 64)).socket().call(`"whoami":{}`),
+		"E_NO_SESSION")
 }
 
 // Every answer forbids inline code that it does not name by a hash, other sources, frames and referrers.
@@ -69,14 +73,16 @@ func TestSecurityHeaders(t *testing.T) {
 	for _, path := range []string{"/", "/join", "/outbox.js", "/api/session", "/missing"} {
 		answer, _ := v.request("GET", path, "")
 		all := fmt.Sprint(answer.Header)
-		contains(t, all, "default-src 'none'", "script-src 'self';", "frame-ancestors 'none'", "require-trusted-types-for", "no-referrer", "nosniff")
+		contains(t, all, "default-src 'none'", "script-src 'self';", "frame-ancestors 'none'",
+			"require-trusted-types-for", "no-referrer", "nosniff")
 		if strings.Contains(all, "unsafe") {
 			t.Errorf("%s: %s", path, all)
 		}
 	}
 }
 
-// The list of servers is text, whatever its random keys are. With LP at offset 34, net/http would guess that it is a font.
+// The list of servers is text, whatever its random keys are. With LP at offset 34, net/http would guess
+// that it is a font.
 func TestListOfServersIsAlwaysText(t *testing.T) {
 	answer := httptest.NewRecorder()
 	writeLine(answer, "parley://127.0.0.1:2056/#abcdefghiLPjklmnopqrstuv")
@@ -103,7 +109,8 @@ func TestOnlyProxiesAreBelieved(t *testing.T) {
 		{"[::ffff:10.0.0.1]:5", "2001:db8::1", "2001:db8::1 true"},
 		{"10.0.0.1:5", "192.0.2.9, unknown", "10.0.0.1 true"},
 	} {
-		r := &http.Request{RemoteAddr: c.peer, Header: http.Header{"X-Forwarded-For": {c.says}, "X-Forwarded-Proto": {"https"}}}
+		r := &http.Request{RemoteAddr: c.peer,
+			Header: http.Header{"X-Forwarded-For": {c.says}, "X-Forwarded-Proto": {"https"}}}
 		if got := fmt.Sprint(site.clientAddr(r), site.encrypted(r)); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
@@ -120,12 +127,14 @@ func TestGuessesCountForTheBrowser(t *testing.T) {
 		_, said := v.from("192.0.2.1").request("POST", "/api/session", `{"login":{"name":"ada"},"password":"wrong"}`)
 		return strings.Contains(said, "E_TOO_MANY_GUESSES")
 	})
-	v.from("192.0.2.2").want(http.StatusOK, "POST", "/api/session", `{"login":{"name":"ada","takeover":true},"password":"right"}`)
+	v.from("192.0.2.2").want(http.StatusOK, "POST", "/api/session",
+		`{"login":{"name":"ada","takeover":true},"password":"right"}`)
 }
 
 // Open pages count against --max-per-address, by the address that the proxy names.
 func TestPagesOfOneAddress(t *testing.T) {
-	v := visit(t, start(t, behindProxy, realnettest.Options{Limits: realnet.Limits{OfOne: 1}}), 0).from("192.0.2.200").signUp("ada")
+	v := visit(t, start(t, behindProxy, realnettest.Options{Limits: realnet.Limits{OfOne: 1}}), 0).from("192.0.2.200").
+		signUp("ada")
 	for i := range 40 { // more than the proxy's own address could have
 		contains(t, v.from(fmt.Sprint("192.0.2.", i)).socket().call(`"whoami":{}`), `"name":"ada"`)
 	}
@@ -137,7 +146,8 @@ func TestSilentConnectionsCount(t *testing.T) {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	check(t, err)
 	defer log.Close()
-	c := start(t, Config{}, realnettest.Options{Limits: realnet.Limits{Connections: 2}, Logger: slog.New(slog.NewTextHandler(log, nil))})
+	c := start(t, Config{},
+		realnettest.Options{Limits: realnet.Limits{Connections: 2}, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	v := visit(t, c, 0)
 	for range 40 {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(v.url, "http://"))
@@ -170,7 +180,8 @@ func TestHalfAFrameCounts(t *testing.T) {
 	w, err := s.Writer(s.ctx, websocket.MessageText)
 	check(t, err)
 	_, _ = w.Write(make([]byte, 200<<10))
-	if _, said, err := s.Read(s.ctx); err == nil || s.ctx.Err() != nil { // the connection may close before the reason is read
+	// the connection may close before the reason is read
+	if _, said, err := s.Read(s.ctx); err == nil || s.ctx.Err() != nil {
 		contains(t, string(said), "--buffers")
 	}
 }
@@ -178,7 +189,8 @@ func TestHalfAFrameCounts(t *testing.T) {
 // Large requests and answers count against --buffers, too. One that is larger than all buffers loses its connection.
 func TestRequestsAndAnswersCount(t *testing.T) {
 	t.Parallel()
-	v := uploader(t, start(t, Config{}, realnettest.Options{NoSearch: true, Limits: realnet.Limits{Buffers: 32 << 10}}), 0, "ada")
+	v := uploader(t, start(t, Config{}, realnettest.Options{NoSearch: true, Limits: realnet.Limits{Buffers: 32 << 10}}),
+		0, "ada")
 	noise := image.NewNRGBA(image.Rect(0, 0, 128, 128))
 	file := new(strings.Builder)
 	rand.Read(noise.Pix)
@@ -203,7 +215,8 @@ func TestRequestsAndAnswersCount(t *testing.T) {
 
 // Only administrators see the cluster.
 func TestClusterViewIsForAdministrators(t *testing.T) {
-	c := start(t, Config{Cluster: func(_ context.Context, k realnet.ClusterKeys) any { return k.Servers }}, realnettest.Options{})
+	c := start(t, Config{Cluster: func(_ context.Context, k realnet.ClusterKeys) any { return k.Servers }},
+		realnettest.Options{})
 	v := visit(t, c, 0)
 	v.want(http.StatusForbidden, "GET", "/api/cluster", "")
 	v.signUp("ada").want(http.StatusForbidden, "GET", "/api/cluster", "")

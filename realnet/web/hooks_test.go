@@ -116,7 +116,8 @@ func TestHookAtEveryServer(t *testing.T) {
 	for range 2 {
 		sender(t, c, 0).posts(room.path, `{"text": "twice"}`, "200 ok")
 	}
-	if got := room.posted("#ops"); len(got) < 4 || got[3] != "twice" { // more, if a slow machine has made a post be repeated
+	// more, if a slow machine has made a post be repeated
+	if got := room.posted("#ops"); len(got) < 4 || got[3] != "twice" {
 		t.Errorf("#ops has %q", got)
 	}
 }
@@ -136,7 +137,8 @@ func (b *lockedBuffer) Write(p []byte) (int, error) {
 func TestHookAnswers(t *testing.T) {
 	t.Parallel()
 	var log lockedBuffer
-	c := start(t, Config{}, realnettest.Options{NoSearch: true, Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
+	c := start(t, Config{}, realnettest.Options{NoSearch: true,
+		Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
 	room := hookRoom(t, c)
 	v := sender(t, c, 0)
 	hello := `{"text": "hello", "channel": "#general", "username": "ada"}`
@@ -148,8 +150,10 @@ func TestHookAnswers(t *testing.T) {
 	contains(t, v.want(http.StatusMethodNotAllowed, "GET", room.path, ""), "POST")
 	contains(t, v.with("Host", "chat.test").want(http.StatusForbidden, "POST", room.path, hello), "use https")
 	v.with("Idempotency-Key", "1").with("Origin", "https://other.test").posts(room.path, hello, "200 ok")
-	v.with("Idempotency-Key", "2").posts(room.path, `{"text": "`+strings.Repeat("ä", webapi.LargePayload)+`"}`, "200 ok")
-	v.posts(webapi.HooksPath+"unknown", strings.Repeat("no JSON", webapi.LargePayload), "404 no_service") // it is not even read
+	v.with("Idempotency-Key", "2").posts(room.path,
+		`{"text": "`+strings.Repeat("ä", webapi.LargePayload)+`"}`, "200 ok")
+	// it is not even read
+	v.posts(webapi.HooksPath+"unknown", strings.Repeat("no JSON", webapi.LargePayload), "404 no_service")
 	room.has("#ops", "hello", chat.CutText(strings.Repeat("ä", webapi.LargePayload), chat.DefaultSettings().MaxBody))
 
 	room.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: ops})
@@ -193,7 +197,8 @@ func TestBotPostsToChannel(t *testing.T) {
 	posts("#OPS", "403 action_prohibited")
 }
 
-// A payload that is too large is refused with the limit, also while its sender goes on, and whether or not it says its length.
+// A payload that is too large is refused with the limit, also while its sender goes on, and whether or
+// not it says its length.
 func TestHookPayloadTooLarge(t *testing.T) {
 	t.Parallel()
 	v := sender(t, start(t, Config{}, realnettest.Options{NoSearch: true}), 0)

@@ -26,7 +26,8 @@ type keyFile struct {
 	unread error    // what else the file has, and what to do about it
 }
 
-// pemBlock is more lenient than encoding/pem, which skips a block that is indented, quoted, or not at the start of a line.
+// pemBlock is more lenient than encoding/pem, which skips a block that is indented, quoted, or not at the
+// start of a line.
 var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END`)
 
 func parseKeyFile(name string, data []byte) *keyFile {
@@ -115,7 +116,8 @@ func (f *keyFile) explainDER(data []byte) {
 	const pkcs = "\x2a\x86\x48\x86\xf7\x0d\x01" // the OID 1.2.840.113549.1
 	head := string(data[:min(len(data), 32)])
 	switch isDER := head[0] == 0x30; {
-	case isDER && strings.Contains(head, "\x02\x01\x03\x30") && strings.Contains(head, pkcs+"\x07"): // version 3, then PKCS#7 data
+	case isDER && strings.Contains(head, "\x02\x01\x03\x30") && strings.Contains(head, pkcs+"\x07"):
+		// version 3, then PKCS#7 data
 		f.noteCommand(pkcs12)
 	case isDER && strings.Contains(head, pkcs+"\x07\x02"):
 		f.noteCommand(pkcs7 + " -inform DER")
@@ -139,7 +141,8 @@ func (f *keyFile) noteCommand(text string) {
 func pairUp(cert, key *keyFile) (*tls.Certificate, error) {
 	certs := slices.Concat(cert.certs, key.certs)
 	keys := slices.Concat(key.keys, cert.keys)
-	// A file may keep an old certificate beside its renewal. Those that are valid come first, and else the file's order stays.
+	// A file may keep an old certificate beside its renewal. Those that are valid come first, and else
+	// the file's order stays.
 	now := time.Now()
 	invalid := func(c *x509.Certificate) bool { return now.Before(c.NotBefore) || now.After(c.NotAfter) }
 	valid := slices.DeleteFunc(slices.Clone(certs), invalid)
@@ -158,17 +161,20 @@ func pairUp(cert, key *keyFile) (*tls.Certificate, error) {
 	case len(certs) == 0:
 		return nil, cmp.Or(cert.unread, key.unread, fmt.Errorf("there is no certificate in %s, only a key", names))
 	case len(keys) == 0:
-		return nil, cmp.Or(key.unread, cert.unread, fmt.Errorf("there is no private key in %s, only certificates", names))
+		return nil, cmp.Or(key.unread, cert.unread,
+			fmt.Errorf("there is no private key in %s, only certificates", names))
 	}
 	var subjects []string
 	for _, c := range certs {
 		subjects = append(subjects, cmp.Or(c.Subject.CommonName, strings.Join(c.DNSNames, " ")))
 	}
-	return nil, cmp.Or(cert.unread, key.unread, fmt.Errorf("the key belongs to none of the certificates in %s, which are for %q: "+
-		"give the page's own certificate, and the key with which it was requested", names, subjects))
+	return nil, cmp.Or(cert.unread, key.unread,
+		fmt.Errorf("the key belongs to none of the certificates in %s, which are for %q: "+
+			"give the page's own certificate, and the key with which it was requested", names, subjects))
 }
 
-// chainOf lists the leaf, then each certificate's issuer, then the others: a browser may reach another root through those.
+// chainOf lists the leaf, then each certificate's issuer, then the others: a browser may reach another
+// root through those.
 func chainOf(leaf *x509.Certificate, others []*x509.Certificate) (chain [][]byte) {
 	for next := leaf; ; {
 		chain = append(chain, next.Raw)

@@ -21,8 +21,8 @@ const (
 	ports     = 8000
 )
 
-// ListenLoopback listens on a free port that is none of the servers'. The same seed leads to the same port whenever that is free:
-// browsers store unsent messages by port, and open pages wait for their server to come back.
+// ListenLoopback listens on a free port that is none of the servers'. The same seed leads to the same port whenever
+// that is free: browsers store unsent messages by port, and open pages wait for their server to come back.
 func ListenLoopback(seed string, servers []string) (l net.Listener, err error) {
 	for _, address := range loopbackAddresses(seed, servers) {
 		if l, err = net.Listen("tcp", address); err == nil {
@@ -36,7 +36,9 @@ func ListenLoopback(seed string, servers []string) (l net.Listener, err error) {
 func loopbackAddresses(seed string, servers []string) (list []string) {
 	reserved := strings.Join(servers, ",") + ","
 	for i := range uint32(100) {
-		if port := fmt.Sprint(":", firstPort+(crc32.ChecksumIEEE([]byte(seed))+i)%ports); !strings.Contains(reserved, port+",") {
+		if port := fmt.Sprint(
+			":", firstPort+(crc32.ChecksumIEEE([]byte(seed))+i)%ports,
+		); !strings.Contains(reserved, port+",") {
 			list = append(list, "127.0.0.1"+port)
 		}
 	}
@@ -49,7 +51,10 @@ func listenAtDefault(g *realnet.Gateway) (net.Listener, error) {
 	l, err := ListenLoopback(g.Addr(), servers)
 	if usual := loopbackAddresses(g.Addr(), servers)[0]; err == nil && l.Addr().String() != usual {
 		g.PortTaken(usual)
-		g.Logger().Warn("the page has another port, because its usual one is in use. Browsers keep drafts and unsent texts by port", "usual", usual)
+		g.Logger().Warn(
+			"the page has another port, because its usual one is in use. Browsers keep drafts and unsent texts by port",
+			"usual", usual,
+		)
 	}
 	return l, err
 }
@@ -74,7 +79,8 @@ func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) 
 	}
 }
 
-// url is where people find a page that listens at addr. If nothing tells, it is empty, and the operator is asked for it.
+// url is where people find a page that listens at addr. If nothing tells, it is empty, and the operator
+// is asked for it.
 func (s *Site) url(addr net.Addr, g *realnet.Gateway) string {
 	if s.cfg.URL != "" {
 		return s.cfg.URL
@@ -93,17 +99,20 @@ func (s *Site) url(addr net.Addr, g *realnet.Gateway) string {
 		}
 	}
 	cert, _ := s.cert.load()
-	if parseAddr(host).IsUnspecified() || len(cert.Leaf.DNSNames) > 0 { // else the certificate fits no better under any other name
+	// else the certificate fits no better under any other name
+	if parseAddr(host).IsUnspecified() || len(cert.Leaf.DNSNames) > 0 {
 		host = ""
 	}
 	if host = cmp.Or(certifiedHost(cert.Leaf, given), host); host == "" {
-		g.Warn("address", "invites are no links, because the page's certificate names no single host: start the server with --web-url https://NAME")
+		g.Warn("address",
+			"invites are no links, because the page's certificate names no single host: start the server with --web-url https://NAME")
 		return ""
 	}
 	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")
 }
 
-// certifiedHost is the first host that a certificate names. A wildcard names none, but may cover one of the given host:ports.
+// certifiedHost is the first host that a certificate names. A wildcard names none, but may cover one of
+// the given host:ports.
 func certifiedHost(leaf *x509.Certificate, given []string) string {
 	for _, name := range leaf.DNSNames {
 		if !strings.Contains(name, "*") {

@@ -1,6 +1,7 @@
 package web
 
-// What a browser needs to install the page: the manifest and its icons. They belong to no version, and the page starts without them.
+// What a browser needs to install the page: the manifest and its icons. They belong to no version, and the page starts
+// without them.
 
 import (
 	"cmp"
@@ -34,7 +35,8 @@ func iconFiles() map[string]string {
 // manifest needs no sign-in. It tells the team's name, as the form for signing in does.
 func (h *handler) manifest(w http.ResponseWriter, r *http.Request) {
 	hello := h.gateway.Hello()
-	newFile("application/manifest+json", manifestOf(cmp.Or(hello.GetPolicy().GetTeamName(), hello.GetClusterName()))).serve(w, r, "no-cache")
+	newFile("application/manifest+json",
+		manifestOf(cmp.Or(hello.GetPolicy().GetTeamName(), hello.GetClusterName()))).serve(w, r, "no-cache")
 }
 
 func manifestOf(cluster string) []byte {

@@ -11,12 +11,14 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A stranger gets the manifest that index.html names, and small icons of the sizes that it states. The content policy allows them.
+// A stranger gets the manifest that index.html names, and small icons of the sizes that it states. The
+// content policy allows them.
 func TestManifestAndIcons(t *testing.T) {
 	t.Parallel()
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
 	answer, index := v.request("GET", "/", "")
-	contains(t, index, `rel="manifest" href="`+manifestPath+`"`, `rel="apple-touch-icon" href="/icons/apple.png"`, "viewport-fit=cover")
+	contains(t, index, `rel="manifest" href="`+manifestPath+`"`, `rel="apple-touch-icon" href="/icons/apple.png"`,
+		"viewport-fit=cover")
 	contains(t, answer.Header.Get("Content-Security-Policy"), "manifest-src 'self'")
 
 	answer, text := v.request("GET", manifestPath, "")
@@ -38,7 +40,8 @@ func TestManifestAndIcons(t *testing.T) {
 		answer, text := v.request("GET", want.Src, "")
 		size, err := png.DecodeConfig(strings.NewReader(text))
 		check(t, err)
-		if fmt.Sprintf("%dx%d", size.Width, size.Height) != want.Sizes || len(text) > 5000 || answer.Header.Get("Content-Type") != "image/png" {
+		if fmt.Sprintf("%dx%d", size.Width, size.Height) != want.Sizes || len(text) > 5000 ||
+			answer.Header.Get("Content-Type") != "image/png" {
 			t.Errorf("%v has %d×%d pixels, %d bytes and %v", want, size.Width, size.Height, len(text), answer.Header)
 		}
 		contains(t, answer.Header.Get("Cache-Control"), "max-age=604800")

@@ -14,8 +14,8 @@ import (
 // maxMatching is the most bytes of a request for matches: a page of 20 hits of the longest kind.
 const maxMatching = 2 << 20
 
-// matches tells the page what to highlight in the texts that a search has found, so the page needs no copy of the rules.
-// For each text it gives pairs of offsets in UTF-16, as JavaScript counts.
+// matches tells the page what to highlight in the texts that a search has found, so the page needs no copy of the
+// rules. For each text it gives pairs of offsets in UTF-16, as JavaScript counts.
 func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
 	if _, who := h.identify(r); who.GetCode() != "" {
 		writeJSON(w, statusOf(who), replyJSON(who))
@@ -37,7 +37,8 @@ func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(answer) // or the browser has gone
 }
 
-// findMatches waits for its turn until ctx ends. It decodes and encodes within the turn, because that takes many times the request's bytes.
+// findMatches waits for its turn until ctx ends. It decodes and encodes within the turn, because that takes many times
+// the request's bytes.
 func (h *handler) findMatches(ctx context.Context, request []byte) ([]byte, error) {
 	select {
 	case h.matching <- struct{}{}:

@@ -23,9 +23,12 @@ func TestSocketSaysNotifyChanged(t *testing.T) {
 			}
 		}
 	}
-	check(t, live.Write(live.ctx, websocket.MessageText, []byte(`{"attaches":[{"sub":1,"fromCursor":true,"level":7,"live":true}]}`)))
+	check(t, live.Write(live.ctx, websocket.MessageText,
+		[]byte(`{"attaches":[{"sub":1,"fromCursor":true,"level":7,"live":true}]}`)))
 	await(`"attached":[{`)
-	contains(t, other.call(`"dseq":2,"setNotify":{"parts":3,"settings":{"pausedUntil":9007199254740991,"offsetMin":-210}}`), `"CLASS_APPLIED"`)
+	contains(t, other.call(
+		`"dseq":2,"setNotify":{"parts":3,"settings":{"pausedUntil":9007199254740991,"offsetMin":-210}}`,
+	), `"CLASS_APPLIED"`)
 	if frame := await(`"notifyChanged":true`); strings.Contains(frame, `"event"`) {
 		t.Errorf("it comes with an event: %s", frame)
 	}

@@ -1,7 +1,8 @@
 package web
 
-// The scripts of the page make some codes of their own, which no server sends. They are explained here, and not in the scripts, because
-// browsers load those with their comments. docs/reference/errors.md is generated from these paragraphs.
+// The scripts of the page make some codes of their own, which no server sends. They are explained here, and not in the
+// scripts, because browsers load those with their comments. docs/reference/errors.md is generated from these
+// paragraphs.
 
 // E_OFFLINE means that the web app is not connected to a server, and the action cannot be queued.
 // Not applied: try again when you are back online.

@@ -12,12 +12,15 @@ import (
 	"parley/internal/tier"
 )
 
-// layers are the folders of the first visit, lowest first. Each part, and the page's root with main.js, stands above them all.
+// layers are the folders of the first visit, lowest first. Each part, and the page's root with main.js,
+// stands above them all.
 var layers = []string{"lib", "net", "chat"}
 
 var (
-	staticImport = regexp.MustCompile(`(?m)(?:^|;)\s*(?:import|(?:import|export)\b[\w\s{},*$]*\bfrom)\s*['"]([^'"]+)['"]`)
-	partLoader   = regexp.MustCompile(`\bloader\('(\w+)', [^'\n]*import\('([^']+)'\)`)
+	staticImport = regexp.MustCompile(
+		`(?m)(?:^|;)\s*(?:import|(?:import|export)\b[\w\s{},*$]*\bfrom)\s*['"]([^'"]+)['"]`,
+	)
+	partLoader = regexp.MustCompile(`\bloader\('(\w+)', [^'\n]*import\('([^']+)'\)`)
 )
 
 func mayImport(folder, other string) bool {
@@ -95,9 +98,11 @@ func TestPageImportsFindPlantedFaults(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	for _, c := range []struct{ file, line, want string }{
-		{"chat/people.js", `import { textOf } from './attachments.js';`, "a cycle: chat/people.js → chat/attachments.js → chat/people.js"},
+		{"chat/people.js", `import { textOf } from './attachments.js';`,
+			"a cycle: chat/people.js → chat/attachments.js → chat/people.js"},
 		{"parts/upload/store.js", `import './upload.js';`, "a cycle: parts/upload/"},
-		{"net/refusals.js", "import {\n  fold,\n} from \"../chat/text.js\";", "net/refusals.js imports chat/text.js, which is not in a lower"},
+		{"net/refusals.js", "import {\n  fold,\n} from \"../chat/text.js\";",
+			"net/refusals.js imports chat/text.js, which is not in a lower"},
 		{"lib/state.js", `export * from '../net/failover.js';`, "not in a lower layer"},
 		{"main.js", `import * as admin from './parts/admin/admin.js';`, "not in a lower layer"},
 		{"parts/find/find.js", `export { showPicker } from '../picker/picker.js';`, "not in a lower layer"},

@@ -9,11 +9,12 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-// An open feed renews its device's lease, so a socket must end when its browser is gone. TCP takes a quarter of an hour to notice,
-// and behind a proxy it never does. A browser answers the pings of RFC 6455 without the page's scripts, so hidden and throttled
-// tabs and pages of any version answer. A page that has just sent a frame needs no ping.
+// An open feed renews its device's lease, so a socket must end when its browser is gone. TCP takes a quarter of an hour
+// to notice, and behind a proxy it never does. A browser answers the pings of RFC 6455 without the page's scripts, so
+// hidden and throttled tabs and pages of any version answer. A page that has just sent a frame needs no ping.
 const (
-	// A ping costs two deliveries. With so many sockets a server waits longer, and most pages acknowledge something meanwhile.
+	// A ping costs two deliveries. With so many sockets a server waits longer, and most pages acknowledge
+	// something meanwhile.
 	crowd          = 500
 	crowdPingEvery = 15 * time.Second
 

@@ -10,7 +10,8 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-// A socket ends 15 s after its last pong or frame, or later by the time that its backlog may take. The clock is virtual.
+// A socket ends 15 s after its last pong or frame, or later by the time that its backlog may take. The
+// clock is virtual.
 func TestSocketEndsWithoutPongs(t *testing.T) {
 	const (
 		never = 2 * time.Hour

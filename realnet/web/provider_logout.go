@@ -11,8 +11,8 @@ import (
 
 const maxLogout = 16 << 10 // bytes of a request
 
-// providerLogout is the endpoint of OpenID Connect Back-Channel Logout. The token's signature is the only credential, so no
-// cookie and no origin counts.
+// providerLogout is the endpoint of OpenID Connect Back-Channel Logout. The token's signature is the only credential,
+// so no cookie and no origin counts.
 func (h *handler) providerLogout(w http.ResponseWriter, r *http.Request) {
 	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
 	defer held.Release()
@@ -20,7 +20,8 @@ func (h *handler) providerLogout(w http.ResponseWriter, r *http.Request) {
 	form, _ := url.ParseQuery(string(body))
 	w.Header().Set("Cache-Control", "no-store")
 	if err != nil || !form.Has("logout_token") {
-		writeJSON(w, http.StatusBadRequest, object{"error": "invalid_request", "error_description": "want a form of at most 16 KiB with logout_token"})
+		writeJSON(w, http.StatusBadRequest,
+			object{"error": "invalid_request", "error_description": "want a form of at most 16 KiB with logout_token"})
 		return
 	}
 	switch code := h.gateway.EndProviderSession(r.Context(), httpbase.ConnOf(r), form.Get("logout_token")); code {

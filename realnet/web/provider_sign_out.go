@@ -99,7 +99,8 @@ func (h *handler) finishSignOut(w http.ResponseWriter, r *http.Request) {
 		}
 	case refusal == "login_required":
 		outcome = "nobody"
-	case refusal != "access_denied" && strings.HasPrefix(state, silentSignOut): // it must ask something, or lacks prompt=none
+	case refusal != "access_denied" && strings.HasPrefix(state, silentSignOut):
+		// it must ask something, or lacks prompt=none
 		if address := h.beginSignOut(r, key, promptedSignOut); address != "" {
 			http.Redirect(w, r, address, http.StatusSeeOther)
 			return

@@ -36,14 +36,17 @@ func TestSignOutAtTheProvider(t *testing.T) {
 	check(t, err)
 
 	jar, _ := cookiejar.New(nil)
-	browser := &http.Client{Jar: jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	browser := &http.Client{Jar: jar, CheckRedirect: func(*http.Request, []*http.Request) error {
+		return http.ErrUseLastResponse
+	}}
 	defer browser.CloseIdleConnections()
 	// ask returns where the answer redirects to, or else its body.
 	ask := func(method, address, dest string, form url.Values) string {
 		t.Helper()
 		r, err := http.NewRequest(method, address, strings.NewReader(form.Encode()))
 		check(t, err)
-		r.Header = http.Header{"Origin": {page}, "Sec-Fetch-Dest": {dest}, "Content-Type": {"application/x-www-form-urlencoded"}}
+		r.Header = http.Header{"Origin": {page}, "Sec-Fetch-Dest": {dest},
+			"Content-Type": {"application/x-www-form-urlencoded"}}
 		answer, err := browser.Do(r)
 		check(t, err)
 		defer answer.Body.Close()
@@ -53,7 +56,8 @@ func TestSignOutAtTheProvider(t *testing.T) {
 		body, err := io.ReadAll(answer.Body)
 		check(t, err)
 		if strings.Contains(string(body), "id_token_hint") {
-			contains(t, answer.Header.Get("Referrer-Policy")+" "+answer.Header.Get("Cache-Control"), "no-referrer no-store")
+			contains(t, answer.Header.Get("Referrer-Policy")+" "+answer.Header.Get("Cache-Control"),
+				"no-referrer no-store")
 		}
 		return string(body)
 	}
@@ -94,7 +98,8 @@ func TestSignOutAtTheProvider(t *testing.T) {
 	contains(t, open(back), "outcome=failed")
 
 	provider.SignInAs("ada")
-	provider.Behave(oidctest.Behavior{Discovery: offersIt, IDToken: oidctest.Claims{"groups": strings.Repeat("g", 12<<10)}})
+	provider.Behave(oidctest.Behavior{Discovery: offersIt,
+		IDToken: oidctest.Claims{"groups": strings.Repeat("g", 12<<10)}})
 	form := open(passOn(link()))
 	token := url.Values{"id_token_hint": {find(`name="id_token_hint" value="([^"]+)`, form)}}
 	contains(t, ask("POST", find(`action="([^"]+)`, form), "document", token), "ada is signed out")

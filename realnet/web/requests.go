@@ -4,7 +4,8 @@ import "sync"
 
 // openRequests lets a server wait for its requests. http.Server does not wait for WebSockets.
 //
-// It is no sync.RWMutex, because a wait for that stops the clock of the storm in virtual time, which a request may need to end.
+// It is no sync.RWMutex, because a wait for that stops the clock of the storm in virtual time, which a
+// request may need to end.
 type openRequests struct {
 	mu     sync.Mutex
 	closed bool

@@ -22,7 +22,8 @@ func (s *testSocket) readUntil(text string) (all string) {
 	return all
 }
 
-// A page gets typists only of what is on its screen, and reactions of all. One that says nothing of its screen, as that of 0.2, gets both.
+// A page gets typists only of what is on its screen, and reactions of all. One that says nothing of its screen, as that
+// of 0.2, gets both.
 func TestScreenLeavesOutTypists(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -30,8 +31,11 @@ func TestScreenLeavesOutTypists(t *testing.T) {
 	c.Upgraded()
 	ada := visit(t, c, 0).signUp("ada").socket()
 	bob := visit(t, c, 0).signUp("bob")
-	id := regexp.MustCompile(`"conversation":(\d+)`).FindStringSubmatch(ada.call(`"dseq":2,"send":{"to":"bob","body":"aGk="}`))[1]
-	pages := map[string]*testSocket{"": bob.socket(), `"screen":{"conversations":[` + id + `]},`: bob.socket(), `"screen":{},`: bob.socket()}
+	id := regexp.MustCompile(`"conversation":(\d+)`).FindStringSubmatch(
+		ada.call(`"dseq":2,"send":{"to":"bob","body":"aGk="}`),
+	)[1]
+	pages := map[string]*testSocket{"": bob.socket(), `"screen":{"conversations":[` + id + `]},`: bob.socket(),
+		`"screen":{},`: bob.socket()}
 	for screen, s := range pages {
 		s.write(`{` + screen + `"attaches":[{"sub":1,"live":true,"level":7}]}`)
 		s.readUntil(`"body":"hi"`)

@@ -32,7 +32,8 @@ const (
 	maxSignIn  = 32 << 10            // bytes of a request
 )
 
-// cookieName names the cluster, as all ports of a host share their cookies. A restored cluster keeps the name, and so its browsers.
+// cookieName names the cluster, as all ports of a host share their cookies. A restored cluster keeps the name, and so
+// its browsers.
 func (h *handler) cookieName(r *http.Request) string {
 	hello := h.gateway.Hello()
 	cluster := hello.GetOrigin()
@@ -58,7 +59,8 @@ func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, d *device) {
 		value = d[:]
 		life = cookieLife
 	}
-	http.SetCookie(w, &http.Cookie{Name: h.cookieName(r), Value: hex.EncodeToString(value), Path: "/", MaxAge: int(life.Seconds()),
+	http.SetCookie(w, &http.Cookie{Name: h.cookieName(r), Value: hex.EncodeToString(value), Path: "/",
+		MaxAge:   int(life.Seconds()),
 		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: h.encrypted(r)})
 }
 
@@ -80,8 +82,8 @@ func meansDevice(r *http.Request, d *device) bool {
 	return d != nil && r.URL.Query().Get("device") == hex.EncodeToString(d.id())
 }
 
-// identify asks who has sent a request. This server's own knowledge comes first, so that the page and the cluster view open without
-// a majority. It may not have heard of a new device yet, so a refusal needs the majority.
+// identify asks who has sent a request. This server's own knowledge comes first, so that the page and the cluster view
+// open without a majority. It may not have heard of a new device yet, so a refusal needs the majority.
 func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
 	d := h.deviceOf(r)
 	if d == nil {
@@ -102,7 +104,8 @@ func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
 func (h *handler) session(w http.ResponseWriter, r *http.Request) {
 	d, who := h.identify(r)
 	ready := statusOf(who) != http.StatusServiceUnavailable && h.gateway.Ready(r.Context())
-	answer := object{"hello": json.RawMessage(appendServerHelloJSON(nil, h.gateway.Hello())), "code": who.GetCode(), "why": who.GetWhy(), "url": h.cfg.URL,
+	answer := object{"hello": json.RawMessage(appendServerHelloJSON(nil, h.gateway.Hello())), "code": who.GetCode(),
+		"why": who.GetWhy(), "url": h.cfg.URL,
 		"ready": ready, "servers": h.servers(r, h.gateway.Pages().View())}
 	if d != nil {
 		answer["device"] = hex.EncodeToString(d.id())
@@ -158,16 +161,18 @@ func (h *handler) onlyPasskeysAt(r *http.Request, name string) (hosts []string) 
 	return hosts
 }
 
-// logOut ends the device whose cookie a link or a return from the provider replaces. It may be another account's, whose open tabs would
-// stay signed in. If this fails, its owner can still end it from the list of devices.
+// logOut ends the device whose cookie a link or a return from the provider replaces. It may be another account's, whose
+// open tabs would stay signed in. If this fails, its owner can still end it from the list of devices.
 func (h *handler) logOut(r *http.Request, d *device) {
 	if d == nil {
 		return
 	}
 	const beyondAll = 1 << 52 // a Void with this number is answered with the device's next one
-	next := h.decide(r, &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: beyondAll, What: &wire.Call_Void{Void: &wire.Void{}}})
+	next := h.decide(r,
+		&wire.Call{Device: d.id(), Secret: d.secret(), Dseq: beyondAll, What: &wire.Call_Void{Void: &wire.Void{}}})
 	if next.GetCode() == string(session.SeqGap) {
-		h.decide(r, &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: next.GetExpected(), What: &wire.Call_Logout{Logout: &wire.Logout{}}})
+		h.decide(r, &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: next.GetExpected(),
+			What: &wire.Call_Logout{Logout: &wire.Logout{}}})
 	}
 }
 
@@ -180,7 +185,8 @@ func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
 	if protojson.Unmarshal(text, call) != nil || !opensDevice(call) {
 		return nil, errors.New("want a signup or a login, or the use of a reset link, or a signIn, as JSON")
 	}
-	call = &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: 1, Password: call.GetPassword(), Way: call.GetWay(), Proof: call.GetProof(), What: call.GetWhat()}
+	call = &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: 1, Password: call.GetPassword(), Way: call.GetWay(),
+		Proof: call.GetProof(), What: call.GetWhat()}
 	_, _, err = wire.DecodeCall(call)
 	return call, err
 }
@@ -191,7 +197,8 @@ func (h *handler) forgetDevice(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, object{})
 }
 
-// decide repeats a call while the cluster cannot answer it, for up to httpbase.DecideWithin. Then its outcome is unknown.
+// decide repeats a call while the cluster cannot answer it, for up to httpbase.DecideWithin. Then its
+// outcome is unknown.
 func (h *handler) decide(r *http.Request, call *wire.Call) *wire.Reply {
 	ctx, cancel := context.WithTimeout(r.Context(), httpbase.DecideWithin)
 	defer cancel()

@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// A whole company may return from its provider at one moment. Passwords wait for the few workers that hash them, but nothing else would
-// spread these sign-ins out, and everybody's messages would wait behind them.
+// A whole company may return from its provider at one moment. Passwords wait for the few workers that hash them, but
+// nothing else would spread these sign-ins out, and everybody's messages would wait behind them.
 const (
-	signInGap     = 15 * time.Millisecond
-	longestSpread = 3 * time.Second // so strangers can delay a sign-in, but not prevent it. The leader limits their attempts
+	signInGap = 15 * time.Millisecond
+	// so strangers can delay a sign-in, but not prevent it. The leader limits their attempts
+	longestSpread = 3 * time.Second
 )
 
 // signInSpacing keeps the company sign-ins of one server apart.

@@ -1,7 +1,7 @@
 package web
 
-// What a page asks for on its way to a proof: the provider's address, a challenge for a passkey, or the seed for an authenticator app.
-// Strangers may ask too, because these routes store nothing and tell nothing about an account.
+// What a page asks for on its way to a proof: the provider's address, a challenge for a passkey, or the seed for an
+// authenticator app. Strangers may ask too, because these routes store nothing and tell nothing about an account.
 
 import (
 	"context"
@@ -33,7 +33,8 @@ func (h *handler) providerAddress(w http.ResponseWriter, r *http.Request) {
 	}
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxStepRequest)).Decode(&asked)
 	if err != nil || !base64Of32Bytes.MatchString(asked.State) || !base64Of32Bytes.MatchString(asked.Challenge) {
-		writeJSON(w, http.StatusBadRequest, badRequest(errors.New("want JSON with a state and a challenge, each 32 bytes in base64url")))
+		writeJSON(w, http.StatusBadRequest,
+			badRequest(errors.New("want JSON with a state and a challenge, each 32 bytes in base64url")))
 		return
 	}
 	if h.gateway.SignInPage() == "" {
@@ -42,19 +43,21 @@ func (h *handler) providerAddress(w http.ResponseWriter, r *http.Request) {
 	}
 	address, err := h.gateway.SignInAddress(r.Context(), asked.State, asked.Challenge, asked.Fresh)
 	if err != nil { // the cause is for the operator, and is in the log
-		writeJSON(w, http.StatusFailedDependency, object{"code": chat.ProviderAway}) // after a 503, a proxy might stop using this server
+		// after a 503, a proxy might stop using this server
+		writeJSON(w, http.StatusFailedDependency, object{"code": chat.ProviderAway})
 		return
 	}
 	writeJSON(w, http.StatusOK, object{"address": address})
 }
 
-// passkeyChallenge binds a challenge to the asking page. Its host is the relying party's ID. Under a domain that is the shared name,
-// because a server's own name serves no page.
+// passkeyChallenge binds a challenge to the asking page. Its host is the relying party's ID. Under a domain that is the
+// shared name, because a server's own name serves no page.
 func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
 	origin := strings.ToLower(r.Header.Get("Origin"))
 	host := pages.Host(origin)
 	if !isName(host) && host != "localhost" {
-		writeJSON(w, http.StatusBadRequest, badRequest(errors.New("passkeys do not work at an IP address: open the page by its name, or as localhost")))
+		writeJSON(w, http.StatusBadRequest,
+			badRequest(errors.New("passkeys do not work at an IP address: open the page by its name, or as localhost")))
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestWithin)
@@ -67,7 +70,8 @@ func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, object{"challenge": challenge})
 }
 
-// authenticatorSeed draws a seed, and encodes it for an app's camera. It belongs to no account until a command enrols it.
+// authenticatorSeed draws a seed, and encodes it for an app's camera. It belongs to no account until a
+// command enrols it.
 func (h *handler) authenticatorSeed(w http.ResponseWriter, r *http.Request) {
 	var asked struct{ Name string }
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxStepRequest)).Decode(&asked)

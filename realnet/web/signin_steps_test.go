@@ -27,7 +27,8 @@ func TestSignInStepsRefuseBadRequests(t *testing.T) {
 	} {
 		_, answer := v.request("POST", c.path, c.body)
 		contains(t, answer, c.want)
-		contains(t, v.with("Origin", "https://other.example").want(http.StatusForbidden, "POST", c.path, c.body), "another site")
+		contains(t, v.with("Origin", "https://other.example").want(http.StatusForbidden, "POST", c.path, c.body),
+			"another site")
 	}
 }
 
@@ -53,8 +54,10 @@ func TestSecondFactorThroughAFollower(t *testing.T) {
 	contains(t, drawn.URI, "/Parley:ada%40127.0.0.1%20")
 	app := onetime.Enrolment{Seed: drawn.Seed, Recovery: onetime.NewRecovery()}
 	ada.want(http.StatusOK, "POST", "/api/session",
-		fmt.Sprintf(`{"signup":{"name":"ada"},"password":"right","way":"WAY_NEW_FACTOR","proof":%q}`, app.Proof(onetime.Code(app.Seed, time.Now()))))
-	contains(t, ada.socket().call(`"dseq":2,"signIn":{},"way":"WAY_APPROVAL"`), "signing in is a request to /api/session")
+		fmt.Sprintf(`{"signup":{"name":"ada"},"password":"right","way":"WAY_NEW_FACTOR","proof":%q}`,
+			app.Proof(onetime.Code(app.Seed, time.Now()))))
+	contains(t, ada.socket().call(`"dseq":2,"signIn":{},"way":"WAY_APPROVAL"`),
+		"signing in is a request to /api/session")
 
 	login := `{"login":{"name":"ada","takeover":true},"password":"right"`
 	contains(t, other.want(http.StatusForbidden, "POST", "/api/session", login+"}"), "E_CODE_NEEDED")

@@ -25,13 +25,15 @@ func signsScript() string {
 	return sources["chat/unread.js"] + sources["chat/signs.js"]
 }
 
-// playSigns runs the page's script in the world of testdata/signs.js. It returns the first failure, and the steps that led there.
+// playSigns runs the page's script in the world of testdata/signs.js. It returns the first failure, and
+// the steps that led there.
 func playSigns(t *testing.T, script string, seed int) (failure string) {
 	t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 		settings := realnettest.Settings()
 		settings.MultiLogin = true
 		c := start(t, Config{}, realnettest.Options{Settings: &settings, NoSearch: true}).Upgraded()
-		visitors := map[string]*visitor{"laptop": visit(t, c, 0).signUp("ada"), "bob": visit(t, c, 0).signUp("bob"), "phone": visit(t, c, 0)}
+		visitors := map[string]*visitor{"laptop": visit(t, c, 0).signUp("ada"), "bob": visit(t, c, 0).signUp("bob"),
+			"phone": visit(t, c, 0)}
 		visit(t, c, 0).signUp("cy")
 		visitors["phone"].want(http.StatusOK, "POST", "/api/session", `{"login":{"name":"ada"},"password":"right"}`)
 		sockets := map[string]*testSocket{}
@@ -53,8 +55,8 @@ func playSigns(t *testing.T, script string, seed int) (failure string) {
 	return failure
 }
 
-// Whatever waits has a sign, and each sign leads to something unseen. That holds on two devices, after each of many random
-// messages, replies, edits, mutes, invitations and reads.
+// Whatever waits has a sign, and each sign leads to something unseen. That holds on two devices, after each of many
+// random messages, replies, edits, mutes, invitations and reads.
 func TestSignsFollowTheRule(t *testing.T) {
 	tier.Again(t, "sweeps")
 	for seed := range max(*signSeeds, tier.Size(3, 100)) {
@@ -86,7 +88,9 @@ func TestSignsFindPlantedBugs(t *testing.T) {
 				t.Fatalf("the page does not have %q exactly once", bug.right)
 			}
 			for seed := range 100 {
-				if failure := playSigns(t, strings.Replace(signsScript(), bug.right, bug.wrong, 1), seed); strings.HasPrefix(failure, "wrong sign") {
+				if failure := playSigns(
+					t, strings.Replace(signsScript(), bug.right, bug.wrong, 1), seed,
+				); strings.HasPrefix(failure, "wrong sign") {
 					t.Logf("seed %d: %s", seed, strings.Split(failure, "\n")[0])
 					return
 				} else if failure != "" {

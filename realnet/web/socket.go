@@ -22,8 +22,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// beatEvery is how long a page waits for a frame at most: then it gets an empty one. That keeps proxies from closing the connection,
-// and a page of version 0.2 notices silence.
+// beatEvery is how long a page waits for a frame at most: then it gets an empty one. That keeps proxies from closing
+// the connection, and a page of version 0.2 notices silence.
 const beatEvery = 20 * time.Second
 
 // frameBuffers hold a frame while it is read or written. A socket has none of its own, because most are idle.
@@ -55,7 +55,8 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	}
 	conn := httpbase.ConnOf(r)
 	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{
-		InsecureSkipVerify: true,                                                              // ownPageOnly has checked the origin
+		// ownPageOnly has checked the origin
+		InsecureSkipVerify: true,
 		OnPingReceived:     func(context.Context, []byte) bool { return conn.Flush() == nil }, // pongs must not pile up
 	})
 	if err != nil {
@@ -87,7 +88,8 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) {
 			return p.sendAway(f, &wire.Beat{}) // its turn has come, so a hidden page need not wait
 		}
-		if slices.ContainsFunc(f.GetClosings(), isPlainResume) && h.sockets.Load() > searchingPages && !p.traffic.lags() {
+		if slices.ContainsFunc(f.GetClosings(), isPlainResume) && h.sockets.Load() > searchingPages &&
+			!p.traffic.lags() {
 			return p.sendAway(f, f.Beat)
 		}
 		if err := p.writeFrame(f); err != nil || !slices.ContainsFunc(f.GetClosings(), isEndedByOthers) {
@@ -131,8 +133,9 @@ func (p *relay) writeFrame(f *wire.ServerFrame) error {
 	return p.writeText(func(b []byte) []byte { return appendServerFrameJSON(b, f) })
 }
 
-// writeText writes a text frame (RFC 6455, section 5.2) past the library, whose locks and buffer add a sixth to the cost of a delivery.
-// That is safe, because each frame is one write to the connection: ours, and the library's pings and pongs.
+// writeText writes a text frame (RFC 6455, section 5.2) past the library, whose locks and buffer add a sixth to the
+// cost of a delivery. That is safe, because each frame is one write to the connection: ours, and the library's pings
+// and pongs.
 func (p *relay) writeText(appendText func([]byte) []byte) error {
 	const (
 		finalText   = 0x81
@@ -157,7 +160,8 @@ func (p *relay) writeText(appendText func([]byte) []byte) error {
 	return err
 }
 
-// readAll waits after each frame while the page does not read. So refusals do not pile up, and a page that only writes counts as silent.
+// readAll waits after each frame while the page does not read. So refusals do not pile up, and a page that only writes
+// counts as silent.
 func (p *relay) readAll() (err error) {
 	for err == nil {
 		if err = p.read(); err == nil {
@@ -167,7 +171,8 @@ func (p *relay) readAll() (err error) {
 	return err
 }
 
-// read passes one frame on. A call that the server would end the session for is refused here: the page would repeat it for ever.
+// read passes one frame on. A call that the server would end the session for is refused here: the page
+// would repeat it for ever.
 func (p *relay) read() error {
 	_, r, err := p.ws.Reader(context.Background())
 	if err != nil {

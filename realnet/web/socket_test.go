@@ -33,7 +33,8 @@ func (l smallSockets) Accept() (net.Conn, error) {
 	return conn, conn.(*net.TCPConn).SetWriteBuffer(32 << 10)
 }
 
-// A page that does not read delays no other page. The server keeps only a part of its messages, and then closes its feed.
+// A page that does not read delays no other page. The server keeps only a part of its messages, and then
+// closes its feed.
 func TestPageThatDoesNotRead(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -55,7 +56,8 @@ func TestPageThatDoesNotRead(t *testing.T) {
 	var last string
 	for n := range 60 { // each is short enough for the writers that all pages share
 		last = fmt.Sprintf("message %d.", n)
-		sender.call(fmt.Sprintf(`"dseq":%d,"send":{"to":"ada","body":%q}`, n+2, base64.StdEncoding.EncodeToString([]byte(last+strings.Repeat("x", 12000)))))
+		sender.call(fmt.Sprintf(`"dseq":%d,"send":{"to":"ada","body":%q}`,
+			n+2, base64.StdEncoding.EncodeToString([]byte(last+strings.Repeat("x", 12000)))))
 		reader.readUntil(last)
 	}
 	if strings.Contains(stuck.readUntil("WHY_RESUME"), last) {
@@ -74,12 +76,13 @@ func (f *freezer) Told(time.Duration, replica.Input) {
 	defer f.Unlock()
 }
 
-// The pages of a follower share one stream to the leader. When that freezes, each command in the stream is answered, and its
-// repeat goes to the next leader.
+// The pages of a follower share one stream to the leader. When that freezes, each command in the stream is answered,
+// and its repeat goes to the next leader.
 func TestPagesLeaveAFrozenLeader(t *testing.T) {
 	t.Parallel()
 	var freezers [3]freezer
-	c := start(t, Config{}, realnettest.Options{Size: 3, NoSearch: true, Diary: func(i int) realnet.Diary { return &freezers[i] }})
+	c := start(t, Config{},
+		realnettest.Options{Size: 3, NoSearch: true, Diary: func(i int) realnet.Diary { return &freezers[i] }})
 	leader := c.Leader()
 	pages := map[string]*testSocket{}
 	send := func(name string, dseq int) string {
@@ -87,7 +90,8 @@ func TestPagesLeaveAFrozenLeader(t *testing.T) {
 	}
 	for _, name := range []string{"ada", "bob"} {
 		pages[name] = visit(t, c, (leader+1)%3).signUp(name).socket()
-		contains(t, pages[name].call(`"whoami":{}`), name) // only a session that the follower knows uses the shared stream
+		// only a session that the follower knows uses the shared stream
+		contains(t, pages[name].call(`"whoami":{}`), name)
 		contains(t, pages[name].call(send(name, 2)), `"seq":1`)
 	}
 	freezers[leader].Lock()

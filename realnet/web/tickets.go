@@ -14,15 +14,16 @@ import (
 	"parley/realnet/wire"
 )
 
-// A cookie for a whole domain would go to every host under it, also to a removed server whose IP address has a new owner. So each
-// name has a __Host- cookie of its own, and tickets carry a device from one name to the next:
+// A cookie for a whole domain would go to every host under it, also to a removed server whose IP address has a new
+// owner. So each name has a __Host- cookie of its own, and tickets carry a device from one name to the next:
 //
 //  1. A server that gets the device's cookie seals the device for each member, with that member's ticket key.
 //  2. The page passes each ticket to its server. Scripts cannot open it.
-//  3. That server opens it once, and sets a cookie. At its own name it seals the cookie with a key that no other server has.
+//  3. That server opens it once, and sets a cookie. At its own name it seals the cookie with a key that
+//     no other server has.
 //
-// A server draws a new ticket key every minute, and keeps the one before. So tickets expire without a shared clock, and none
-// outlasts a restart.
+// A server draws a new ticket key every minute, and keeps the one before. So tickets expire without a shared clock, and
+// none outlasts a restart.
 const (
 	ticketKeyLife = time.Minute
 	maxTickets    = 8 << 10 // bytes of a request
@@ -120,7 +121,8 @@ func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, object{"tickets": tickets})
 }
 
-// redeemTicket sets the cookie. It takes a list, because the page cannot know which server it reaches under the shared name.
+// redeemTicket sets the cookie. It takes a list, because the page cannot know which server it reaches
+// under the shared name.
 func (h *handler) redeemTicket(w http.ResponseWriter, r *http.Request) {
 	var asked struct{ Tickets []ticket }
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxTickets)).Decode(&asked); err != nil {

@@ -78,7 +78,8 @@ func TestPageReadsTimes(t *testing.T) {
 				isRight = got.Due == want.UnixMilli()
 			}
 			if !isRight || got.repeat() != c.Every {
-				t.Errorf("%q at %s: %+v (%s), want %s %s", c.Typed, m.Now, got, time.UnixMilli(got.Due).UTC(), c.Want, c.Every)
+				t.Errorf("%q at %s: %+v (%s), want %s %s",
+					c.Typed, m.Now, got, time.UnixMilli(got.Due).UTC(), c.Want, c.Every)
 			}
 		}
 	}

@@ -80,7 +80,8 @@ func (d declarations) fieldMismatches(kind string, o object) (list []string) {
 	return list
 }
 
-// populate gives m all its messages, and an item in each list. With scalars, it also sets all other fields; enums get the number enum.
+// populate gives m all its messages, and an item in each list. With scalars, it also sets all other fields; enums get
+// the number enum.
 func populate(m protoreflect.Message, scalars bool, enum protoreflect.EnumNumber) {
 	for i := range m.Descriptor().Fields().Len() {
 		f := m.Descriptor().Fields().Get(i)
@@ -106,7 +107,8 @@ func populate(m protoreflect.Message, scalars bool, enum protoreflect.EnumNumber
 	}
 }
 
-// What a server writes to a page has the types that wire.d.ts declares: with zeros, with values, and with enum values that have no name.
+// What a server writes to a page has the types that wire.d.ts declares: with zeros, with values, and with enum values
+// that have no name.
 func TestPageTypesDescribeTheFrames(t *testing.T) {
 	text, err := os.ReadFile("wire.d.ts")
 	check(t, err)
@@ -124,10 +126,12 @@ func TestPageTypesDescribeTheFrames(t *testing.T) {
 		return list
 	}
 	if found := mismatches(string(text)); len(found) > 0 {
-		t.Fatalf("run go generate ./realnet/web. If that does not help, the two outputs of tools/protogen disagree:\n%s", strings.Join(found, "\n"))
+		t.Fatalf("run go generate ./realnet/web. If that does not help, the two outputs of tools/protogen disagree:\n%s",
+			strings.Join(found, "\n"))
 	}
 	for right, wrong := range map[string]string{
-		"seq: number": "seq: string", "body: string": "body: Base64", " | null": "", "hello?": "hello", " | number;": ";", "replyTo": "reply_to",
+		"seq: number": "seq: string", "body: string": "body: Base64", " | null": "", "hello?": "hello",
+		" | number;": ";", "replyTo": "reply_to",
 	} {
 		if len(mismatches(strings.ReplaceAll(string(text), right, wrong))) == 0 {
 			t.Errorf("%q in the place of %q is not noticed", wrong, right)
@@ -135,10 +139,12 @@ func TestPageTypesDescribeTheFrames(t *testing.T) {
 	}
 }
 
-// The page knows the events of the server that it comes from. Otherwise it would show them as messages that say to upgrade.
+// The page knows the events of the server that it comes from. Otherwise it would show them as messages
+// that say to upgrade.
 func TestPageKnowsTheNewestLevel(t *testing.T) {
 	script, err := os.ReadFile("page/net/connection.js")
-	if want := fmt.Sprintf("const LEVEL = %d;", chat.NewestLevel); err != nil || !strings.Contains(string(script), want) {
+	if want := fmt.Sprintf("const LEVEL = %d;", chat.NewestLevel); err != nil ||
+		!strings.Contains(string(script), want) {
 		t.Errorf("page/net/connection.js does not say %q (error: %v)", want, err)
 	}
 }

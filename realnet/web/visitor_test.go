@@ -59,7 +59,8 @@ func (v visitor) with(name, value string) *visitor {
 
 // from is the visitor behind a proxy that ends TLS.
 func (v *visitor) from(address string) *visitor {
-	return v.with("X-Forwarded-For", address).with("X-Forwarded-Proto", "https").with("Origin", strings.Replace(v.url, "http", "https", 1))
+	return v.with("X-Forwarded-For", address).with("X-Forwarded-Proto", "https").with("Origin",
+		strings.Replace(v.url, "http", "https", 1))
 }
 
 func (v *visitor) request(method, path, body string) (*http.Response, string) {
@@ -107,7 +108,8 @@ type testSocket struct {
 func (v *visitor) dial() (*testSocket, error) {
 	ctx, cancel := context.WithTimeout(v.t.Context(), realnettest.Patience)
 	v.t.Cleanup(cancel)
-	ws, _, err := websocket.Dial(ctx, v.url+"/api/socket?device="+v.device, &websocket.DialOptions{HTTPHeader: v.header})
+	ws, _, err := websocket.Dial(ctx, v.url+"/api/socket?device="+v.device,
+		&websocket.DialOptions{HTTPHeader: v.header})
 	if err == nil {
 		ws.SetReadLimit(-1)
 		v.t.Cleanup(func() { _ = ws.CloseNow() })

@@ -22,8 +22,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// routeHandlers has each handler that a route names, with a request for it. FILE is a file of the account, and SECRET a credential.
-// Those without a request act for no account.
+// routeHandlers has each handler that a route names, with a request for it. FILE is a file of the account, and SECRET a
+// credential. Those without a request act for no account.
 var routeHandlers = map[string]string{
 	"serveFile": "", "manifest": "", "ready": "", "preflight": "", "webapi.ExplainHook": "",
 	"forgetDevice": "", "func": "", // the list of servers
@@ -64,14 +64,16 @@ func TestEveryRouteIsListed(t *testing.T) {
 	if len(found) != len(routeHandlers) {
 		t.Errorf("%d routes found, and %d listed", len(found), len(routeHandlers))
 	}
-	// TestAccessTestsKnowEveryCall has the service Chat. Admin is on the operator's socket, and Peers and Succession are for servers.
-	if services := wire.File_parley_proto.Services(); services.Len() != 5 || services.ByName("Files").Methods().Len() != 2 {
+	// TestAccessTestsKnowEveryCall has the service Chat. Admin is on the operator's socket, and Peers and Succession
+	// are for servers.
+	if services := wire.File_parley_proto.Services(); services.Len() != 5 ||
+		services.ByName("Files").Methods().Len() != 2 {
 		t.Error("there is a new service, or Files has a new method")
 	}
 }
 
-// An administrator links her account, and the provider removes her. Then no route and no rpc takes her former password, her cookie,
-// her device's secret, or a ticket from before (G22).
+// An administrator links her account, and the provider removes her. Then no route and no rpc takes her former password,
+// her cookie, her device's secret, or a ticket from before (G22).
 func TestNoRouteOutlastsARemoval(t *testing.T) {
 	d := startDomain(t)
 	provider := oidctest.Start()
@@ -84,7 +86,8 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 		check(t, os.WriteFile(filepath.Join(d.Dir(server), openid.SecretFile), []byte(oidctest.ClientSecret), 0o600))
 	}
 	for _, cmd := range []chat.Command{chat.SetRole{Name: "ada", Admin: true},
-		chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: oidctest.ClientID, RefreshSec: 1, Epoch: 1,
+		chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: oidctest.ClientID,
+			RefreshSec: 1, Epoch: 1,
 			Options: `{"page":"` + sharedURL + `"}`}}} {
 		_, err := realnet.Operate(t.Context(), d.Dir(0), cmd)
 		check(t, err)
@@ -145,7 +148,9 @@ func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 	for _, method := range webapi.MethodNames {
 		requests[method] = "GET /api/" + method
 	}
-	refusal := regexp.MustCompile(`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service|E_NO_SUCH_HOOK|this URL is not valid`)
+	refusal := regexp.MustCompile(
+		`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service|E_NO_SUCH_HOOK|this URL is not valid`,
+	)
 	for name, request := range requests {
 		if request == "" {
 			continue
@@ -153,7 +158,9 @@ func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 		method, path, _ := strings.Cut(strings.NewReplacer("FILE", file.Key, "SECRET", secret).Replace(request), " ")
 		body := map[string]string{"signIn": `{"login":{"name":"ada"},"password":"` + secret + `"}`,
 			"bots.ServeHook": `{"text":"hi"}`, "upload": "x"}[name]
-		if answer, said := v.request(method, path+"?key=1&size=1&name=x&ticket="+secret+"&device="+device, body); !refusal.MatchString(said) {
+		if answer, said := v.request(
+			method, path+"?key=1&size=1&name=x&ticket="+secret+"&device="+device, body,
+		); !refusal.MatchString(said) {
 			v.t.Errorf("%s: status %d: %.200s", request, answer.StatusCode, said)
 		}
 	}

@@ -42,14 +42,16 @@ type Config struct {
 	Proxies   []string // addresses or networks whose X-Forwarded-For and X-Forwarded-Proto are believed
 	URL       string   // under which people open the page; empty: from the certificate, or the address
 
-	// Cluster describes the given servers for administrators, as parleyd status --json does. nil: there is no such view.
+	// Cluster describes the given servers for administrators, as parleyd status --json does. nil: there
+	// is no such view.
 	Cluster func(context.Context, realnet.ClusterKeys) any
 
-	// Name is this server's own name under that of URL, such as n1.chat.example.com. It may have a port; the default is that of
-	// URL. Pages turn to these names when their server fails. Empty: they do not turn to this server.
+	// Name is this server's own name under that of URL, such as n1.chat.example.com. It may have a port; the default is
+	// that of URL. Pages turn to these names when their server fails. Empty: they do not turn to this server.
 	Name string
 
-	// DomainListen is the host:port at which the cluster's domain is served, while it has one. Empty: port 443 of all addresses.
+	// DomainListen is the host:port at which the cluster's domain is served, while it has one. Empty:
+	// port 443 of all addresses.
 	DomainListen string
 }
 
@@ -73,7 +75,8 @@ func New(cfg Config) (*Site, error) {
 	}
 	if cfg.URL != "" {
 		u, err := url.Parse(strings.ToLower(cfg.URL))
-		if err != nil || u.Scheme != "https" || u.Hostname() == "" || strings.TrimSuffix(u.String(), "/") != "https://"+u.Host {
+		if err != nil || u.Scheme != "https" || u.Hostname() == "" ||
+			strings.TrimSuffix(u.String(), "/") != "https://"+u.Host {
 			return nil, fmt.Errorf("--web-url is %q, want https://NAME without a path", cfg.URL)
 		}
 		s.cfg.URL = "https://" + strings.TrimSuffix(u.Host, ":443")
@@ -110,15 +113,19 @@ func (s *Site) takeName() error {
 	case len(s.proxies) > 0:
 		return errors.New("--web-name cannot go with --web-proxy: behind a proxy, the proxy chooses the server")
 	case s.shared() == "":
-		return errors.New("--web-name needs --web-url with the name that all servers share, such as https://chat.example.com")
+		return errors.New(
+			"--web-name needs --web-url with the name that all servers share, such as https://chat.example.com",
+		)
 	}
 	domain := pages.Host(s.cfg.URL)
-	host, port, hasPort := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(s.cfg.Name), "https://"), "/"), ":")
+	host, port, hasPort := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(s.cfg.Name), "https://"),
+		"/"), ":")
 	labels, under := strings.CutSuffix(host, domain)
 	n, err := strconv.ParseUint(port, 10, 16)
 	hasBadPort := hasPort && (err != nil || n == 0)
 	if !under || !nameLabels.MatchString(labels) || hasBadPort {
-		return fmt.Errorf("--web-name is %q, want a name under that of --web-url, such as n1.%s or n1.%[2]s:8443", s.cfg.Name, domain)
+		return fmt.Errorf("--web-name is %q, want a name under that of --web-url, such as n1.%s or n1.%[2]s:8443",
+			s.cfg.Name, domain)
 	}
 	s.ownName = strings.Replace(s.cfg.URL, "https://"+domain, "https://"+host, 1)
 	if hasPort {

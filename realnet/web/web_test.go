@@ -73,7 +73,9 @@ func TestBadFramesOfAPage(t *testing.T) {
 	if got := s.exchange(`{"calls":[{"whoami":{}}]}` + strings.Repeat(" ", maxFrame)); strings.Contains(got, "ada") {
 		t.Error("a frame above the limit was read")
 	}
-	for _, body := range []string{"", `{"whoami":{}}`, signup(strings.Repeat("x", 2000)), signup(strings.Repeat("x", maxSignIn))} {
+	for _, body := range []string{
+		"", `{"whoami":{}}`, signup(strings.Repeat("x", 2000)), signup(strings.Repeat("x", maxSignIn)),
+	} {
 		v.want(http.StatusBadRequest, "POST", "/api/session", body)
 	}
 }
@@ -90,7 +92,8 @@ func FuzzPageFrame(f *testing.F) {
 			calls = append(calls, call)
 		}
 		for _, c := range calls {
-			if _, _, err := wire.DecodeCall(c); err != nil || !bytes.Equal(c.Device, d.id()) || c.GetHistory().GetLimit() > maxHistory {
+			if _, _, err := wire.DecodeCall(c); err != nil || !bytes.Equal(c.Device, d.id()) ||
+				c.GetHistory().GetLimit() > maxHistory {
 				t.Errorf("%v passes: %v", c, err)
 			}
 		}
@@ -104,7 +107,8 @@ func FuzzPageFrame(f *testing.F) {
 
 // The compressed bytes that a browser receives stay within the page's budget. A second visit transfers nothing.
 func TestPageSize(t *testing.T) {
-	v := visit(t, start(t, Config{}, realnettest.Options{}), 0).with("Accept-Encoding", "gzip") // so Go's client does not decompress
+	// so Go's client does not decompress
+	v := visit(t, start(t, Config{}, realnettest.Options{}), 0).with("Accept-Encoding", "gzip")
 	total := 0
 	byPart := map[string]int{}
 	for path := range thePage().texts {
@@ -113,7 +117,8 @@ func TestPageSize(t *testing.T) {
 		part, _, _ := strings.Cut(inParts, "/")
 		byPart[part] += len(body)
 		total += len(body)
-		if answer.Header.Get("Content-Encoding") != "gzip" || !strings.Contains(answer.Header.Get("Content-Type"), "/") {
+		if answer.Header.Get("Content-Encoding") != "gzip" ||
+			!strings.Contains(answer.Header.Get("Content-Type"), "/") {
 			t.Errorf("%s: not compressed, or without a type: %v", path, answer.Header)
 		}
 		v.with("If-None-Match", answer.Header.Get("ETag")).want(http.StatusNotModified, "GET", path, "")
@@ -177,7 +182,9 @@ func TestCertificateIsReadAgain(t *testing.T) {
 	cfg := Config{Cert: filepath.Join(t.TempDir(), "cert"), Key: filepath.Join(t.TempDir(), "key")}
 	writeCertificate(t, cfg, 1)
 	v := visit(t, start(t, cfg, realnettest.Options{}), 0)
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	client := http.Client{
+		Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}},
+	}
 	shows := func(want byte) {
 		r, _ := http.NewRequest("POST", v.url+"/api/session", strings.NewReader(signup(fmt.Sprint("ada", want))))
 		r.Header = v.header

@@ -68,14 +68,16 @@ func encodeDevices(l *replica.DeviceList) *DeviceList {
 	}
 	w := &DeviceList{Name: l.Name}
 	for _, d := range l.Devices {
-		w.Devices = append(w.Devices, &Device{Id: clone(d.ID[:]), Label: d.Label, Since: d.Since, IdleNs: d.IdleNs, Online: d.Online, Current: d.Current})
+		w.Devices = append(w.Devices, &Device{Id: clone(d.ID[:]), Label: d.Label, Since: d.Since, IdleNs: d.IdleNs,
+			Online: d.Online, Current: d.Current})
 	}
 	return w
 }
 
 func decodeDevices(w *DeviceList) (*replica.DeviceList, error) {
 	list, err := decodeEach("devices", w.GetDevices(), func(m *Device) (chat.Device, error) {
-		d := chat.Device{Label: m.GetLabel(), Since: m.GetSince(), IdleNs: m.GetIdleNs(), Online: m.GetOnline(), Current: m.GetCurrent()}
+		d := chat.Device{Label: m.GetLabel(), Since: m.GetSince(), IdleNs: m.GetIdleNs(), Online: m.GetOnline(),
+			Current: m.GetCurrent()}
 		err := errors.Join(fillAll("device", d.ID[:], m.GetId()), text("label", d.Label))
 		return d, err
 	})
@@ -89,14 +91,17 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 	}
 	w := &AccountsReply{Next: l.Next}
 	for _, a := range l.Accounts {
-		w.Accounts = append(w.Accounts, &Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended, FileBytes: a.FileBytes,
-			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated, Guest: a.Guest,
-			Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, TokenHolder: a.TokenHolder, Linked: a.Linked, Removed: a.Removed,
-			RepeatSec: a.Options.RepeatSec, BacklogSec: a.Options.BacklogSec, EditEvents: a.Options.EditEvents,
-			LegacyApi: a.Options.LegacyAPI, Events: uint32(a.Options.Events), RetryForever: a.Options.RetryForever,
-			LegacyMentions: a.Options.LegacyMentions, LegacyRetries: a.Options.LegacyRetries,
-			LastRefusal: encodeBotRefusal(a.LastRefusal), GivenUp: encodeGivenUp(a.GivenUp),
-			OutsideRules: a.OutsideRules, InDoubt: a.InDoubt, App: a.App, Passkeys: uint32(a.Passkeys), PasskeyHost: a.PasskeyHost})
+		w.Accounts = append(w.Accounts,
+			&Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended, FileBytes: a.FileBytes,
+				Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated, Guest: a.Guest,
+				Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, TokenHolder: a.TokenHolder,
+				Linked: a.Linked, Removed: a.Removed,
+				RepeatSec: a.Options.RepeatSec, BacklogSec: a.Options.BacklogSec, EditEvents: a.Options.EditEvents,
+				LegacyApi: a.Options.LegacyAPI, Events: uint32(a.Options.Events), RetryForever: a.Options.RetryForever,
+				LegacyMentions: a.Options.LegacyMentions, LegacyRetries: a.Options.LegacyRetries,
+				LastRefusal: encodeBotRefusal(a.LastRefusal), GivenUp: encodeGivenUp(a.GivenUp),
+				OutsideRules: a.OutsideRules, InDoubt: a.InDoubt, App: a.App, Passkeys: uint32(a.Passkeys),
+				PasskeyHost: a.PasskeyHost})
 	}
 	return w
 }
@@ -107,17 +112,24 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 		refusal, err := decodeBotRefusal(a.GetLastRefusal())
 		givenUp, tooLong := decodeGivenUp(a.GetGivenUp())
 		err = errors.Join(err, tooLong)
-		return chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(), Suspended: a.GetSuspended(), FileBytes: a.GetFileBytes(),
-			Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(), Recreated: a.GetRecreated(), Guest: a.GetGuest(),
-			Bot: a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed(), TokenHolder: a.GetTokenHolder(),
-			Linked: a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()), PasskeyHost: a.GetPasskeyHost(),
-			OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal, GivenUp: givenUp,
-			Options: chat.BotOptions{
-				RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(), LegacyAPI: a.GetLegacyApi(),
-				Events: chat.EventSet(a.GetEvents()), RetryForever: a.GetRetryForever(),
-				LegacyMentions: a.GetLegacyMentions(), LegacyRetries: a.GetLegacyRetries(),
-			},
-		}, errors.Join(err, text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()), text("host", a.GetPasskeyHost()))
+		return chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(),
+				Suspended: a.GetSuspended(), FileBytes: a.GetFileBytes(),
+				Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(),
+				Recreated: a.GetRecreated(),
+				Guest:     a.GetGuest(),
+				Bot:       a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed(),
+				TokenHolder: a.GetTokenHolder(),
+				Linked:      a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()),
+				PasskeyHost:  a.GetPasskeyHost(),
+				OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal, GivenUp: givenUp,
+				Options: chat.BotOptions{
+					RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(),
+					LegacyAPI: a.GetLegacyApi(),
+					Events:    chat.EventSet(a.GetEvents()), RetryForever: a.GetRetryForever(),
+					LegacyMentions: a.GetLegacyMentions(), LegacyRetries: a.GetLegacyRetries(),
+				},
+			}, errors.Join(err, text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()),
+				text("host", a.GetPasskeyHost()))
 	})
 	return &replica.AccountList{Accounts: list, Next: w.GetNext()}, errors.Join(err, text("name", w.GetNext()))
 }
@@ -129,8 +141,9 @@ func EncodeRooms(l *replica.RoomList) *RoomList {
 	}
 	w := &RoomList{More: l.More}
 	for _, r := range l.Rooms {
-		w.Rooms = append(w.Rooms, &RoomOverview{Id: uint64(r.ID), Name: r.Name, Owners: clone(r.Owners), Members: uint32(r.Members),
-			Private: r.Private, Archived: r.Archived, RetentionSec: r.RetentionSec, Importing: r.Importing})
+		w.Rooms = append(w.Rooms,
+			&RoomOverview{Id: uint64(r.ID), Name: r.Name, Owners: clone(r.Owners), Members: uint32(r.Members),
+				Private: r.Private, Archived: r.Archived, RetentionSec: r.RetentionSec, Importing: r.Importing})
 	}
 	return w
 }
@@ -138,9 +151,13 @@ func EncodeRooms(l *replica.RoomList) *RoomList {
 // DecodeRooms reads a page of all rooms.
 func DecodeRooms(w *RoomList) (*replica.RoomList, error) {
 	list, err := decodeEach("rooms", w.GetRooms(), func(r *RoomOverview) (chat.RoomOverview, error) {
-		owners, err := decodeEach("owners", r.GetOwners(), func(name string) (string, error) { return name, text("owner", name) })
-		return chat.RoomOverview{ID: chat.ConversationID(r.GetId()), Name: r.GetName(), Owners: owners, Members: limit(r.GetMembers()),
-			Private: r.GetPrivate(), Archived: r.GetArchived(), RetentionSec: r.GetRetentionSec(), Importing: r.GetImporting(),
+		owners, err := decodeEach("owners", r.GetOwners(), func(name string) (string, error) {
+			return name, text("owner", name)
+		})
+		return chat.RoomOverview{ID: chat.ConversationID(r.GetId()), Name: r.GetName(), Owners: owners,
+			Members: limit(r.GetMembers()),
+			Private: r.GetPrivate(), Archived: r.GetArchived(), RetentionSec: r.GetRetentionSec(),
+			Importing: r.GetImporting(),
 		}, errors.Join(err, text("room", r.GetName()))
 	})
 	return &replica.RoomList{Rooms: list, More: w.GetMore()}, err
@@ -162,7 +179,8 @@ func EncodeSettings(l *replica.SettingList) *SettingsReply {
 func DecodeSettings(w *SettingsReply) (*replica.SettingList, error) {
 	list, err := decodeEach("settings", w.GetSettings(), func(m *Setting) (chat.Setting, error) {
 		s := chat.Setting{Name: m.GetName(), Value: m.GetValue(), Allowed: m.GetAllowed(), Meaning: m.GetMeaning()}
-		return s, errors.Join(text("setting", s.Name), longText("value", s.Value), text("allowed values", s.Allowed), text("meaning", s.Meaning))
+		return s, errors.Join(text("setting", s.Name), longText("value", s.Value), text("allowed values", s.Allowed),
+			text("meaning", s.Meaning))
 	})
 	return &replica.SettingList{Settings: list}, err
 }

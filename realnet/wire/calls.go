@@ -64,7 +64,8 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(w *Call) (chat.Login, error) {
 			m := w.GetLogin()
-			return chat.Login{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel(), Takeover: m.GetTakeover()}, nil
+			return chat.Login{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel(),
+				Takeover: m.GetTakeover()}, nil
 		},
 		func(c chat.Login) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
 	),
@@ -154,15 +155,18 @@ var callRows = slices.Concat([]*callRow{
 	call(
 		func(c chat.Send) *Call_Send {
 			return &Call_Send{&Send{
-				To: c.To, ToUid: uint64(c.ToUID), Body: []byte(c.Body), ReplyTo: c.ReplyTo, Placement: Placement(c.Placement),
-				Files: numbers[uint64](c.Files.List()),
+				To: c.To, ToUid: uint64(c.ToUID), Body: []byte(c.Body), ReplyTo: c.ReplyTo,
+				Placement: Placement(c.Placement),
+				Files:     numbers[uint64](c.Files.List()),
 			}}
 		},
 		func(w *Call) (chat.Send, error) {
 			m := w.GetSend()
 			return chat.Send{
-				To: NormalRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()), ReplyTo: m.GetReplyTo(),
-				Placement: chat.Placement(enumByte(m.GetPlacement())), Files: chat.FileIDsOf(numbers[chat.FileID](m.GetFiles())...),
+				To: NormalRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()),
+				ReplyTo:   m.GetReplyTo(),
+				Placement: chat.Placement(enumByte(m.GetPlacement())),
+				Files:     chat.FileIDsOf(numbers[chat.FileID](m.GetFiles())...),
 			}, nil
 		},
 		func(c chat.Send) error {
@@ -213,15 +217,18 @@ var callRows = slices.Concat([]*callRow{
 	call(
 		func(q replica.History) *Call_History {
 			return &Call_History{&History{
-				With: q.With, MemberA: uint64(q.Members[0]), MemberB: uint64(q.Members[1]), Conversation: uint64(q.Conversation),
-				After: q.After, Before: q.Before, Latest: q.Latest, Limit: encodeLimit(q.Limit), Root: q.Root, WithoutReplies: q.WithoutReplies,
+				With: q.With, MemberA: uint64(q.Members[0]), MemberB: uint64(q.Members[1]),
+				Conversation: uint64(q.Conversation),
+				After:        q.After, Before: q.Before, Latest: q.Latest, Limit: encodeLimit(q.Limit), Root: q.Root,
+				WithoutReplies: q.WithoutReplies,
 			}}
 		},
 		func(w *Call) (replica.History, error) {
 			m := w.GetHistory()
 			return replica.History{
-				With: NormalRoomName(m.GetWith()), Members: members(m.GetMemberA(), m.GetMemberB()), Conversation: chat.ConversationID(m.GetConversation()),
-				After: m.GetAfter(), Before: m.GetBefore(), Latest: m.GetLatest(), Limit: limit(m.GetLimit()),
+				With: NormalRoomName(m.GetWith()), Members: members(m.GetMemberA(), m.GetMemberB()),
+				Conversation: chat.ConversationID(m.GetConversation()),
+				After:        m.GetAfter(), Before: m.GetBefore(), Latest: m.GetLatest(), Limit: limit(m.GetLimit()),
 				Root: m.GetRoot(), WithoutReplies: m.GetWithoutReplies(),
 			}, nil
 		},
@@ -230,7 +237,8 @@ var callRows = slices.Concat([]*callRow{
 	call(
 		func(q replica.Search) *Call_Search {
 			return &Call_Search{&Search{
-				Words: q.Words, In: q.In, Before: q.Before, Limit: encodeLimit(q.Limit), From: q.From, Since: q.Since, Until: q.Until,
+				Words: q.Words, In: q.In, Before: q.Before, Limit: encodeLimit(q.Limit), From: q.From,
+				Since: q.Since, Until: q.Until,
 				Forgiving: q.Forgiving, With: uint32(q.With), Without: uint32(q.Without),
 				NotFrom: q.NotFrom, NotIn: q.NotIn, Aliases: q.Aliases,
 			}}
@@ -271,13 +279,15 @@ var callRows = slices.Concat([]*callRow{
 	call(
 		func(c chat.ChangeRoom) *Call_ChangeRoom {
 			return &Call_ChangeRoom{&ChangeRoom{
-				Op: RoomOp(c.Op), Room: encodeWhere(c.Room), User: c.User, Topic: []byte(c.Topic), Private: c.Private, Owner: c.Owner,
+				Op: RoomOp(c.Op), Room: encodeWhere(c.Room), User: c.User, Topic: []byte(c.Topic),
+				Private: c.Private, Owner: c.Owner,
 			}}
 		},
 		func(w *Call) (chat.ChangeRoom, error) {
 			m := w.GetChangeRoom()
 			return chat.ChangeRoom{
-				Op: chat.RoomOp(enumByte(m.GetOp())), Room: decodeWhere(m.GetRoom()), User: m.GetUser(), Topic: string(m.GetTopic()),
+				Op: chat.RoomOp(enumByte(m.GetOp())), Room: decodeWhere(m.GetRoom()), User: m.GetUser(),
+				Topic:   string(m.GetTopic()),
 				Private: m.GetPrivate(), Owner: m.GetOwner(),
 			}, nil
 		},
@@ -285,17 +295,20 @@ var callRows = slices.Concat([]*callRow{
 			if !c.Op.Known() {
 				return unknown("change of a room: operation %d is not known", c.Op)
 			}
-			return errors.Join(text("room", c.Room.Name), text("user", c.User), atMost("bytes of the topic", len(c.Topic), MaxBody))
+			return errors.Join(text("room", c.Room.Name), text("user", c.User),
+				atMost("bytes of the topic", len(c.Topic), MaxBody))
 		},
 	),
 	call(
 		func(q replica.ListConversations) *Call_ListConversations {
-			return &Call_ListConversations{&ListConversations{Only: encodeWhere(q.Only), After: uint64(q.After), Limit: encodeLimit(q.Limit), Groups: q.Groups}}
+			return &Call_ListConversations{&ListConversations{Only: encodeWhere(q.Only), After: uint64(q.After),
+				Limit: encodeLimit(q.Limit), Groups: q.Groups}}
 		},
 		func(w *Call) (replica.ListConversations, error) {
 			m := w.GetListConversations()
 			return replica.ListConversations{
-				Only: decodeWhere(m.GetOnly()), After: chat.ConversationID(m.GetAfter()), Limit: limit(m.GetLimit()), Groups: m.GetGroups(),
+				Only: decodeWhere(m.GetOnly()), After: chat.ConversationID(m.GetAfter()), Limit: limit(m.GetLimit()),
+				Groups: m.GetGroups(),
 			}, nil
 		},
 		func(q replica.ListConversations) error { return text("conversation", q.Only.Name) },
@@ -346,7 +359,9 @@ var callRows = slices.Concat([]*callRow{
 	).since(chat.Teams),
 	call(
 		func(c chat.CreateInvite) *Call_CreateInvite {
-			return &Call_CreateInvite{&CreateInvite{Hash: clone(c.Hash[:]), Uses: c.Uses, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest}}
+			return &Call_CreateInvite{
+				&CreateInvite{Hash: clone(c.Hash[:]), Uses: c.Uses, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest},
+			}
 		},
 		func(w *Call) (chat.CreateInvite, error) {
 			m := w.GetCreateInvite()
@@ -425,7 +440,8 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
 	),
-}, conversationRows, choiceRows, fileRows, emojiRows, notifyRows, erasureRows, programRows, departureRows, signInRows, factorRows,
+}, conversationRows, choiceRows, fileRows, emojiRows, notifyRows, erasureRows, programRows, departureRows,
+	signInRows, factorRows,
 	scheduledRows, userGroupRows)
 
 // rowsByType finds a row by any of its types.
@@ -462,8 +478,8 @@ func decodeWhat(w *Call) (chat.Command, replica.Query, error) {
 	return nil, what.(replica.Query), err
 }
 
-// LevelOf is the feature level that a server must know to read a call. The servers of versions 0.1 and 0.2 end the stream at a
-// call that they cannot read, so a client compares this with ServerHello.Level first.
+// LevelOf is the feature level that a server must know to read a call. The servers of versions 0.1 and 0.2 end the
+// stream at a call that they cannot read, so a client compares this with ServerHello.Level first.
 func LevelOf(w *Call) uint8 {
 	cmd, q, _ := decodeWhat(w)
 	level := replica.LevelOf(cmd, q)

@@ -18,7 +18,8 @@ var conversationRows = []*callRow{
 		},
 		func(w *Call) (chat.React, error) {
 			m := w.GetReact()
-			return chat.React{In: decodeWhere(m.GetIn()), Seq: m.GetSeq(), Emoji: m.GetEmoji(), Remove: m.GetRemove()}, nil
+			return chat.React{In: decodeWhere(m.GetIn()), Seq: m.GetSeq(), Emoji: m.GetEmoji(), Remove: m.GetRemove()},
+				nil
 		},
 		func(c chat.React) error { return errors.Join(text("conversation", c.In.Name), text("emoji", c.Emoji)) },
 	),
@@ -48,17 +49,21 @@ var conversationRows = []*callRow{
 		},
 		func(w *Call) (chat.MarkThread, error) {
 			m := w.GetMarkThread()
-			return chat.MarkThread{In: decodeWhere(m.GetIn()), Root: m.GetRoot(), Seq: m.GetSeq(), Back: m.GetBack()}, nil
+			return chat.MarkThread{In: decodeWhere(m.GetIn()), Root: m.GetRoot(), Seq: m.GetSeq(),
+				Back: m.GetBack()}, nil
 		},
 		func(c chat.MarkThread) error { return text("conversation", c.In.Name) },
 	),
 	call(
 		func(c chat.SetProfile) *Call_SetProfile {
-			return &Call_SetProfile{&SetProfile{Parts: uint32(c.Parts), DisplayName: c.DisplayName, Title: c.Title, Status: c.Status}}
+			return &Call_SetProfile{
+				&SetProfile{Parts: uint32(c.Parts), DisplayName: c.DisplayName, Title: c.Title, Status: c.Status},
+			}
 		},
 		func(w *Call) (chat.SetProfile, error) {
 			m := w.GetSetProfile()
-			return chat.SetProfile{Parts: chat.ProfileParts(m.GetParts()), DisplayName: m.GetDisplayName(), Title: m.GetTitle(), Status: m.GetStatus()}, nil
+			return chat.SetProfile{Parts: chat.ProfileParts(m.GetParts()), DisplayName: m.GetDisplayName(),
+				Title: m.GetTitle(), Status: m.GetStatus()}, nil
 		},
 		func(c chat.SetProfile) error {
 			return errors.Join(text("display name", c.DisplayName), text("title", c.Title), text("status", c.Status))
@@ -66,11 +71,14 @@ var conversationRows = []*callRow{
 	),
 	call(
 		func(c chat.SetRoomOption) *Call_SetRoomOption {
-			return &Call_SetRoomOption{&SetRoomOption{Room: encodeWhere(c.Room), Option: RoomOption(c.Option), On: c.On}}
+			return &Call_SetRoomOption{
+				&SetRoomOption{Room: encodeWhere(c.Room), Option: RoomOption(c.Option), On: c.On},
+			}
 		},
 		func(w *Call) (chat.SetRoomOption, error) {
 			m := w.GetSetRoomOption()
-			return chat.SetRoomOption{Room: decodeWhere(m.GetRoom()), Option: chat.RoomOption(enumByte(m.GetOption())), On: m.GetOn()}, nil
+			return chat.SetRoomOption{Room: decodeWhere(m.GetRoom()), Option: chat.RoomOption(enumByte(m.GetOption())),
+				On: m.GetOn()}, nil
 		},
 		func(c chat.SetRoomOption) error { return text("room", c.Room.Name) },
 	),
@@ -80,7 +88,8 @@ var conversationRows = []*callRow{
 		},
 		func(w *Call) (chat.ConfigureRoom, error) {
 			m := w.GetConfigureRoom()
-			return chat.ConfigureRoom{Op: chat.ConfigureOp(enumByte(m.GetOp())), Room: decodeWhere(m.GetRoom()), Name: NormalRoomName(m.GetName())}, nil
+			return chat.ConfigureRoom{Op: chat.ConfigureOp(enumByte(m.GetOp())), Room: decodeWhere(m.GetRoom()),
+				Name: NormalRoomName(m.GetName())}, nil
 		},
 		func(c chat.ConfigureRoom) error {
 			if !c.Op.Known() {
@@ -91,12 +100,14 @@ var conversationRows = []*callRow{
 	),
 	call(
 		func(q replica.ListMessages) *Call_ListMessages {
-			return &Call_ListMessages{&ListMessages{Kind: ListKind(q.Kind), In: encodeWhere(q.In), Before: q.Before, Limit: encodeLimit(q.Limit)}}
+			return &Call_ListMessages{&ListMessages{Kind: ListKind(q.Kind), In: encodeWhere(q.In), Before: q.Before,
+				Limit: encodeLimit(q.Limit)}}
 		},
 		func(w *Call) (replica.ListMessages, error) {
 			m := w.GetListMessages()
 			return replica.ListMessages{
-				Kind: replica.ListKind(enumByte(m.GetKind())), In: decodeWhere(m.GetIn()), Before: m.GetBefore(), Limit: limit(m.GetLimit()),
+				Kind: replica.ListKind(enumByte(m.GetKind())), In: decodeWhere(m.GetIn()), Before: m.GetBefore(),
+				Limit: limit(m.GetLimit()),
 			}, nil
 		},
 		func(q replica.ListMessages) error {
@@ -138,11 +149,13 @@ func encodeActivity(a *chat.Activity) *Activity {
 		return nil
 	}
 	w := &Activity{
-		Changed: a.Changed, PinnedBy: a.PinnedBy, Replies: a.Replies, LastReply: a.LastReply, LastReplyDate: a.LastReplyDate,
-		Repliers: clone(a.Repliers), Following: a.Following, Read: a.Read, Unread: a.Unread,
+		Changed: a.Changed, PinnedBy: a.PinnedBy, Replies: a.Replies, LastReply: a.LastReply,
+		LastReplyDate: a.LastReplyDate,
+		Repliers:      clone(a.Repliers), Following: a.Following, Read: a.Read, Unread: a.Unread,
 	}
 	for _, r := range a.Reactions {
-		w.Reactions = append(w.Reactions, &Reaction{Emoji: r.Emoji, Count: uint32(r.Count), Names: clone(r.Names), Mine: r.Mine})
+		w.Reactions = append(w.Reactions,
+			&Reaction{Emoji: r.Emoji, Count: uint32(r.Count), Names: clone(r.Names), Mine: r.Mine})
 	}
 	return w
 }
@@ -152,12 +165,14 @@ func decodeActivity(w *Activity) (*chat.Activity, error) {
 		return nil, nil
 	}
 	reactions, err := decodeEach("reactions", w.Reactions, func(r *Reaction) (chat.Reaction, error) {
-		return chat.Reaction{Emoji: r.GetEmoji(), Count: limit(r.GetCount()), Names: clone(r.GetNames()), Mine: r.GetMine()},
+		return chat.Reaction{Emoji: r.GetEmoji(), Count: limit(r.GetCount()), Names: clone(r.GetNames()),
+				Mine: r.GetMine()},
 			errors.Join(text("emoji", r.GetEmoji()), texts("names of a reaction", r.GetNames()))
 	})
 	return &chat.Activity{
-		Changed: w.Changed, Reactions: reactions, PinnedBy: w.PinnedBy, Replies: w.Replies, LastReply: w.LastReply, LastReplyDate: w.LastReplyDate,
-		Repliers: clone(w.Repliers), Following: w.Following, Read: w.Read, Unread: w.Unread,
+		Changed: w.Changed, Reactions: reactions, PinnedBy: w.PinnedBy, Replies: w.Replies, LastReply: w.LastReply,
+		LastReplyDate: w.LastReplyDate,
+		Repliers:      clone(w.Repliers), Following: w.Following, Read: w.Read, Unread: w.Unread,
 	}, errors.Join(err, text("pinned by", w.PinnedBy), texts("repliers", w.Repliers))
 }
 
@@ -169,7 +184,8 @@ func encodePeople(p *replica.People) *People {
 	for _, one := range p.List {
 		w.List = append(w.List, &Person{
 			Uid: uint64(one.UID), Name: one.Name, DisplayName: one.DisplayName, Title: one.Title, Status: one.Status,
-			Online: one.Online, Admin: one.Admin, Guest: one.Guest, Photo: encodeFileKey(one.Photo), Bot: one.Bot, Suspended: one.Suspended, Unclaimed: one.Unclaimed,
+			Online: one.Online, Admin: one.Admin, Guest: one.Guest, Photo: encodeFileKey(one.Photo), Bot: one.Bot,
+			Suspended: one.Suspended, Unclaimed: one.Unclaimed,
 		})
 	}
 	return w
@@ -179,8 +195,10 @@ func decodePeople(w *People) (*replica.People, error) {
 	list, err := decodeEach("people", w.GetList(), func(p *Person) (chat.Person, error) {
 		photo, _ := chat.ParseFileKey(p.GetPhoto()) // or there is none
 		return chat.Person{
-			UID: chat.UID(p.GetUid()), Name: p.GetName(), DisplayName: p.GetDisplayName(), Title: p.GetTitle(), Status: p.GetStatus(),
-			Online: p.GetOnline(), Admin: p.GetAdmin(), Guest: p.GetGuest(), Photo: photo, Bot: p.GetBot(), Suspended: p.GetSuspended(), Unclaimed: p.GetUnclaimed(),
+			UID: chat.UID(p.GetUid()), Name: p.GetName(), DisplayName: p.GetDisplayName(), Title: p.GetTitle(),
+			Status: p.GetStatus(),
+			Online: p.GetOnline(), Admin: p.GetAdmin(), Guest: p.GetGuest(), Photo: photo, Bot: p.GetBot(),
+			Suspended: p.GetSuspended(), Unclaimed: p.GetUnclaimed(),
 		}, texts("profile", []string{p.GetName(), p.GetDisplayName(), p.GetTitle(), p.GetStatus()})
 	})
 	return &replica.People{List: list, More: w.GetMore()}, err
@@ -191,19 +209,22 @@ func encodeTypist(t *replica.Typist) *Typist {
 }
 
 func decodeTypist(w *Typist) (*replica.Typist, error) {
-	return &replica.Typist{Conversation: chat.ConversationID(w.GetConversation()), Root: w.GetRoot(), UID: chat.UID(w.GetUid()), Name: w.GetName()},
+	return &replica.Typist{Conversation: chat.ConversationID(w.GetConversation()), Root: w.GetRoot(),
+			UID: chat.UID(w.GetUid()), Name: w.GetName()},
 		text("who is typing", w.GetName())
 }
 
 // encodeLivePush encodes a push that is no event.
 func encodeLivePush(p *replica.Push) *Push {
-	w := &Push{Sub: p.Sub, Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index), NotifyChanged: p.NotifyChanged, Erased: p.Erased}
+	w := &Push{Sub: p.Sub, Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index), NotifyChanged: p.NotifyChanged,
+		Erased: p.Erased}
 	w.UserGroupsChanged = p.UserGroupsChanged
 	switch change := p.Activity; {
 	case p.Read != nil:
 		w.Read = encodeSummary(p.Read)
 	case change != nil:
-		w.Activity = &ActivityChange{Conversation: uint64(change.Conversation), Seq: change.Seq, Activity: encodeActivity(&change.Activity)}
+		w.Activity = &ActivityChange{Conversation: uint64(change.Conversation), Seq: change.Seq,
+			Activity: encodeActivity(&change.Activity)}
 	case p.Typist != nil:
 		w.Typist = encodeTypist(p.Typist)
 	}
@@ -211,7 +232,8 @@ func encodeLivePush(p *replica.Push) *Push {
 }
 
 func decodeLivePush(w *Push) (p replica.Push, err error) {
-	p = replica.Push{Sub: w.GetSub(), Pos: pos(w.GetEpoch(), w.GetIndex()), NotifyChanged: w.GetNotifyChanged(), Erased: w.GetErased()}
+	p = replica.Push{Sub: w.GetSub(), Pos: pos(w.GetEpoch(), w.GetIndex()), NotifyChanged: w.GetNotifyChanged(),
+		Erased: w.GetErased()}
 	p.UserGroupsChanged = w.GetUserGroupsChanged()
 	switch change := w.Activity; {
 	case w.Read != nil:
@@ -219,7 +241,8 @@ func decodeLivePush(w *Push) (p replica.Push, err error) {
 		*p.Read, err = decodeSummary(w.Read)
 	case change != nil:
 		a, bad := decodeActivity(cmp.Or(change.Activity, &Activity{}))
-		p.Activity = &replica.ActivityChange{Conversation: chat.ConversationID(change.Conversation), Seq: change.Seq, Activity: *a}
+		p.Activity = &replica.ActivityChange{Conversation: chat.ConversationID(change.Conversation),
+			Seq: change.Seq, Activity: *a}
 		err = bad
 	case w.Typist != nil:
 		p.Typist, err = decodeTypist(w.Typist)

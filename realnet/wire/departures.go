@@ -12,8 +12,9 @@ var departureRows = []*callRow{
 	call(
 		func(c chat.Offboard) *Call_Offboard {
 			return &Call_Offboard{&Offboard{
-				Name: c.Name, Uid: uint64(c.UID), To: c.To, EndHooks: c.EndHooks, KeepTokens: c.KeepTokens, ArchiveRooms: c.ArchiveRooms,
-				Refuse: c.Refuse,
+				Name: c.Name, Uid: uint64(c.UID), To: c.To, EndHooks: c.EndHooks, KeepTokens: c.KeepTokens,
+				ArchiveRooms: c.ArchiveRooms,
+				Refuse:       c.Refuse,
 			}}
 		},
 		func(w *Call) (chat.Offboard, error) {
@@ -52,7 +53,8 @@ func encodeBelongings(b *chat.Belongings) *Belongings {
 		return nil
 	}
 	return &Belongings{
-		Uid: uint64(b.UID), Name: b.Name, Admin: b.Admin, LastAdmin: b.LastAdmin, Suspended: b.Suspended, Deleted: b.Deleted,
+		Uid: uint64(b.UID), Name: b.Name, Admin: b.Admin, LastAdmin: b.LastAdmin, Suspended: b.Suspended,
+		Deleted: b.Deleted,
 		Rooms:   EncodeRooms(&replica.RoomList{Rooms: b.Rooms}).Rooms,
 		Hooks:   encodeHooks(&replica.HookList{Hooks: b.Hooks}).Hooks,
 		Invites: EncodeInvites(b.Invites).Open,
@@ -68,12 +70,15 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 	hooks, badHooks := decodeHooks(&HookList{Hooks: w.GetHooks()})
 	invites, badInvites := DecodeInvites(&InviteList{Open: w.GetInvites()})
 	devices, badDevices := decodeDevices(&DeviceList{Name: w.GetName(), Devices: w.GetDevices()})
-	badNames := errors.Join(texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()), texts("user groups", w.GetUserGroups()))
+	badNames := errors.Join(texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()),
+		texts("user groups", w.GetUserGroups()))
 	return &chat.Belongings{
-		UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(), Suspended: w.GetSuspended(), Deleted: w.GetDeleted(),
-		Rooms: rooms.Rooms, Hooks: hooks.Hooks, Invites: invites, Devices: devices.Devices,
-		Bots: clone(w.GetBots()), OtherBots: clone(w.GetOtherBots()), More: w.GetMore(),
-		ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
-		WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()), UserGroups: clone(w.GetUserGroups()),
-	}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()), texts("bots", w.GetOtherBots()))
+			UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(),
+			Suspended: w.GetSuspended(), Deleted: w.GetDeleted(),
+			Rooms: rooms.Rooms, Hooks: hooks.Hooks, Invites: invites, Devices: devices.Devices,
+			Bots: clone(w.GetBots()), OtherBots: clone(w.GetOtherBots()), More: w.GetMore(),
+			ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
+			WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()), UserGroups: clone(w.GetUserGroups()),
+		}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()),
+			texts("bots", w.GetOtherBots()))
 }

@@ -71,7 +71,8 @@ var erasureRows = []*callRow{
 		},
 		func(w *Call) (chat.SetRetention, error) {
 			m := w.GetSetRetention()
-			return chat.SetRetention{Cluster: m.GetCluster(), Room: chat.ConversationID(m.GetRoom()), Seconds: m.GetSeconds()}, nil
+			return chat.SetRetention{Cluster: m.GetCluster(), Room: chat.ConversationID(m.GetRoom()),
+				Seconds: m.GetSeconds()}, nil
 		},
 		noTexts[chat.SetRetention],
 	),
@@ -117,14 +118,16 @@ var erasureRows = []*callRow{
 
 // EncodePreviewErasure makes the question of a client or an operator ready to be sent.
 func EncodePreviewErasure(q replica.PreviewErasure) *PreviewErasure {
-	return &PreviewErasure{Kind: PreviewKind(q.Kind), Name: q.Name, Seconds: q.Seconds, Deleted: q.Deleted, DateMs: q.DateMs, Pins: q.Pins}
+	return &PreviewErasure{Kind: PreviewKind(q.Kind), Name: q.Name, Seconds: q.Seconds, Deleted: q.Deleted,
+		DateMs: q.DateMs, Pins: q.Pins}
 }
 
 // DecodePreviewErasure reads that question. Check judges it.
 func DecodePreviewErasure(w *PreviewErasure) replica.PreviewErasure {
 	return replica.PreviewErasure{
-		Kind: replica.PreviewKind(enumByte(w.GetKind())), Name: NormalRoomName(w.GetName()), Seconds: w.GetSeconds(), Deleted: w.GetDeleted(),
-		DateMs: w.GetDateMs(), Pins: w.GetPins(),
+		Kind: replica.PreviewKind(enumByte(w.GetKind())), Name: NormalRoomName(w.GetName()), Seconds: w.GetSeconds(),
+		Deleted: w.GetDeleted(),
+		DateMs:  w.GetDateMs(), Pins: w.GetPins(),
 	}
 }
 
@@ -132,20 +135,24 @@ func encodeErased(l *replica.ErasedList) *ErasedList {
 	if l == nil {
 		return nil
 	}
-	w := &ErasedList{Rooms: numbers[uint64](l.Rooms), Accounts: numbers[uint64](l.Accounts), RetentionSec: l.RetentionSec, UnsendAlways: l.UnsendAlways}
+	w := &ErasedList{Rooms: numbers[uint64](l.Rooms), Accounts: numbers[uint64](l.Accounts),
+		RetentionSec: l.RetentionSec, UnsendAlways: l.UnsendAlways}
 	for _, span := range l.Conversations {
-		w.Conversations = append(w.Conversations, &ErasedSpan{Conversation: uint64(span.Conversation), Through: span.Through})
+		w.Conversations = append(w.Conversations,
+			&ErasedSpan{Conversation: uint64(span.Conversation), Through: span.Through})
 	}
 	return w
 }
 
-// decodeErased takes more than MaxPage lines: the list has no pages, and a device that cannot read it would keep its copies.
+// decodeErased takes more than MaxPage lines: the list has no pages, and a device that cannot read it
+// would keep its copies.
 func decodeErased(w *ErasedList) *replica.ErasedList {
 	l := &replica.ErasedList{RetentionSec: w.GetRetentionSec(), UnsendAlways: w.GetUnsendAlways()}
 	l.Rooms = numbers[chat.ConversationID](w.GetRooms())
 	l.Accounts = numbers[chat.UID](w.GetAccounts())
 	for _, span := range w.GetConversations() {
-		l.Conversations = append(l.Conversations, chat.ErasedSpan{Conversation: chat.ConversationID(span.GetConversation()), Through: span.GetThrough()})
+		l.Conversations = append(l.Conversations,
+			chat.ErasedSpan{Conversation: chat.ConversationID(span.GetConversation()), Through: span.GetThrough()})
 	}
 	return l
 }
@@ -155,9 +162,11 @@ func encodePreview(p *chat.Preview) *ErasurePreview {
 		return nil
 	}
 	return &ErasurePreview{
-		Room: uint64(p.Room), Uid: uint64(p.UID), Name: p.Name, Deleted: p.Deleted, Messages: p.Messages, Conversations: p.Conversations,
-		Files: &FileCount{Files: p.Files.Files, Bytes: p.Files.Bytes}, Seconds: p.Seconds, ByDate: p.ByDate, Imported: p.Imported,
-		Pins: p.Pins,
+		Room: uint64(p.Room), Uid: uint64(p.UID), Name: p.Name, Deleted: p.Deleted, Messages: p.Messages,
+		Conversations: p.Conversations,
+		Files:         &FileCount{Files: p.Files.Files, Bytes: p.Files.Bytes}, Seconds: p.Seconds, ByDate: p.ByDate,
+		Imported: p.Imported,
+		Pins:     p.Pins,
 	}
 }
 
@@ -177,7 +186,8 @@ func encodeReports(l *replica.ReportList) *ReportList {
 	w := &ReportList{Next: l.Next, Open: uint32(l.Open)}
 	for i := range l.Reports {
 		r := &l.Reports[i]
-		w.Reports = append(w.Reports, &Report{Hit: encodeHit(&r.Hit), Id: r.ID, By: r.By, Date: r.Date, Reason: r.Reason})
+		w.Reports = append(w.Reports,
+			&Report{Hit: encodeHit(&r.Hit), Id: r.ID, By: r.By, Date: r.Date, Reason: r.Reason})
 	}
 	return w
 }

@@ -41,7 +41,8 @@ func encodeFactors(l *chat.FactorList) *FactorList {
 	}
 	w := &FactorList{Recovery: encodeLimit(l.Recovery)}
 	for _, f := range l.List {
-		w.List = append(w.List, &Factor{Id: f.ID, Passkey: f.Passkey, Name: f.Name, Host: f.Host, Credential: []byte(f.Credential), Added: f.Added, Used: f.Used})
+		w.List = append(w.List, &Factor{Id: f.ID, Passkey: f.Passkey, Name: f.Name, Host: f.Host,
+			Credential: []byte(f.Credential), Added: f.Added, Used: f.Used})
 	}
 	return w
 }
@@ -49,8 +50,9 @@ func encodeFactors(l *chat.FactorList) *FactorList {
 func decodeFactors(w *FactorList) (*chat.FactorList, error) {
 	list, err := decodeEach("factors", w.GetList(), func(f *Factor) (chat.Factor, error) {
 		return chat.Factor{
-			ID: f.GetId(), Passkey: f.GetPasskey(), Name: f.GetName(), Host: f.GetHost(), Credential: string(f.GetCredential()),
-			Added: f.GetAdded(), Used: f.GetUsed(),
+			ID: f.GetId(), Passkey: f.GetPasskey(), Name: f.GetName(), Host: f.GetHost(),
+			Credential: string(f.GetCredential()),
+			Added:      f.GetAdded(), Used: f.GetUsed(),
 		}, errors.Join(text("name", f.GetName()), text("host", f.GetHost()))
 	})
 	return &chat.FactorList{List: list, Recovery: limit(w.GetRecovery())}, err

@@ -49,8 +49,8 @@ func readPart(b []byte, m proto.Message) bool {
 	return true
 }
 
-// Part is a message of a file's stream on its way through RecvMsg, which anybody may have sent. Its memory is used again, so the
-// data of Frame lasts until the next RecvMsg.
+// Part is a message of a file's stream on its way through RecvMsg, which anybody may have sent. Its memory is used
+// again, so the data of Frame lasts until the next RecvMsg.
 type Part struct {
 	Frame proto.Message
 	Most  int // bytes that it may have

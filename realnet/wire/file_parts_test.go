@@ -10,7 +10,8 @@ import (
 // A part of a file reads as the generated code reads it, also into memory that held another one.
 func FuzzFileParts(f *testing.F) {
 	for _, m := range []proto.Message{
-		&FilePart{Data: []byte("one")}, &UploadPart{Data: make([]byte, 300)}, &UploadPart{Data: []byte("x"), Sum: []byte("y")},
+		&FilePart{Data: []byte("one")}, &UploadPart{Data: make([]byte, 300)},
+		&UploadPart{Data: []byte("x"), Sum: []byte("y")},
 		&UploadPart{Head: &UploadHead{Name: "a"}}, &DownloadPart{Data: []byte("three")}, &DownloadPart{},
 	} {
 		b, _ := Codec{}.Marshal(m)
@@ -18,7 +19,9 @@ func FuzzFileParts(f *testing.F) {
 		f.Add(b.Materialize()[:b.Len()/2])
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		for _, used := range []proto.Message{&FilePart{Data: []byte("old")}, &UploadPart{Sum: []byte("old")}, &DownloadPart{File: &File{}}} {
+		for _, used := range []proto.Message{
+			&FilePart{Data: []byte("old")}, &UploadPart{Sum: []byte("old")}, &DownloadPart{File: &File{}},
+		} {
 			want := used.ProtoReflect().New().Interface()
 			got := &Part{Frame: used, Most: len(b)}
 			wantErr := proto.Unmarshal(b, want)

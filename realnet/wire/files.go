@@ -47,7 +47,8 @@ func encodeFileKey(key chat.FileKey) string {
 
 // EncodeFile describes a file that is stored or lost.
 func EncodeFile(f *chat.File) *File {
-	return &File{Key: f.Key().String(), Size: f.Size, Name: f.Name, Type: f.Type, Width: f.Width, Height: f.Height, Lost: f.State == chat.FileLost}
+	return &File{Key: f.Key().String(), Size: f.Size, Name: f.Name, Type: f.Type, Width: f.Width, Height: f.Height,
+		Lost: f.State == chat.FileLost}
 }
 
 // DecodeFile reads the description of a file. Its name is as the server has sent it.
@@ -56,7 +57,8 @@ func DecodeFile(w *File) (chat.File, error) {
 	if !ok || w.GetSize() <= 0 {
 		return chat.File{}, fmt.Errorf("file %.100q of %d bytes: bad key or size", w.GetKey(), w.GetSize())
 	}
-	f := chat.File{ID: key.ID, Sum: key.Sum, Size: w.Size, Name: w.Name, Type: w.Type, Width: w.Width, Height: w.Height, State: chat.FileStored}
+	f := chat.File{ID: key.ID, Sum: key.Sum, Size: w.Size, Name: w.Name, Type: w.Type, Width: w.Width, Height: w.Height,
+		State: chat.FileStored}
 	if w.Lost {
 		f.State = chat.FileLost
 	}
@@ -81,7 +83,8 @@ func decodeAttachments(w []*File) (*chat.Attachments, error) {
 func encodeFileReport(r *replica.FileReport) *FileReport {
 	return &FileReport{
 		Boot: r.Boot, Seq: r.Seq, Applied: uint64(r.Applied), Through: uint64(r.Through),
-		Lacks: numbers[uint64](r.Lacks), Holds: numbers[uint64](r.Holds), Put: numbers[uint64](r.Put), Lacking: r.Lacking, Room: r.Room,
+		Lacks: numbers[uint64](r.Lacks), Holds: numbers[uint64](r.Holds), Put: numbers[uint64](r.Put),
+		Lacking: r.Lacking, Room: r.Room,
 		Short: r.Short,
 	}
 }
@@ -92,7 +95,8 @@ func decodeFileReport(w *FileReport) (*replica.FileReport, error) {
 	}
 	return &replica.FileReport{
 		Boot: w.GetBoot(), Seq: w.GetSeq(), Applied: raft.Index(w.GetApplied()), Through: chat.FileID(w.GetThrough()),
-		Lacks: numbers[chat.FileID](w.GetLacks()), Holds: numbers[chat.FileID](w.GetHolds()), Put: numbers[chat.FileID](w.GetPut()),
+		Lacks: numbers[chat.FileID](w.GetLacks()), Holds: numbers[chat.FileID](w.GetHolds()),
+		Put:     numbers[chat.FileID](w.GetPut()),
 		Lacking: w.GetLacking(), Room: w.GetRoom(), Short: w.GetShort(),
 	}, nil
 }
@@ -110,8 +114,9 @@ func decodeReservation(b []byte) (*chat.ReserveFile, error) {
 func EncodeFileStatus(s *replica.FileStatus) *FileStatus {
 	count := func(c chat.FileCount) *FileCount { return &FileCount{Files: c.Files, Bytes: c.Bytes} }
 	return &FileStatus{
-		All: count(s.All), Reserved: count(s.Reserved), Lost: count(s.Lost), GivenUp: count(s.GivenUp), InBucket: count(s.InBucket),
-		Scanned: s.Scanned, Held: count(s.Held), Lacking: count(s.Lacking), Damaged: s.Damaged, NoRoom: s.NoRoom,
+		All: count(s.All), Reserved: count(s.Reserved), Lost: count(s.Lost), GivenUp: count(s.GivenUp),
+		InBucket: count(s.InBucket),
+		Scanned:  s.Scanned, Held: count(s.Held), Lacking: count(s.Lacking), Damaged: s.Damaged, NoRoom: s.NoRoom,
 		LackingForMs: s.LackingFor.Milliseconds(),
 		Bucket:       s.Bucket.URL, Unconfirmed: s.Unconfirmed, BucketError: s.BucketError, ChangeWaits: s.ChangeWaits,
 	}
@@ -121,7 +126,8 @@ func EncodeFileStatus(s *replica.FileStatus) *FileStatus {
 func EncodeFileSurvey(s *replica.FileSurvey) *FileSurvey {
 	w := &FileSurvey{More: s.More}
 	for _, f := range s.List {
-		w.List = append(w.List, &SurveyedFile{File: EncodeFile(&f.File), Holders: numbers[uint64](f.Holders), Lackers: numbers[uint64](f.Lackers)})
+		w.List = append(w.List, &SurveyedFile{File: EncodeFile(&f.File), Holders: numbers[uint64](f.Holders),
+			Lackers: numbers[uint64](f.Lackers)})
 	}
 	return w
 }
@@ -134,7 +140,8 @@ func DecodeFileSurvey(w *FileSurvey) (*replica.FileSurvey, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.List = append(s.List, replica.SurveyedFile{File: file, Holders: numbers[raft.ID](f.GetHolders()), Lackers: numbers[raft.ID](f.GetLackers())})
+		s.List = append(s.List, replica.SurveyedFile{File: file, Holders: numbers[raft.ID](f.GetHolders()),
+			Lackers: numbers[raft.ID](f.GetLackers())})
 	}
 	return s, nil
 }

@@ -18,7 +18,8 @@ var notifyRows = []*callRow{
 		},
 		func(w *Call) (chat.SetNotify, error) {
 			m := w.GetSetNotify()
-			return chat.SetNotify{Parts: chat.NotifyParts(enumByte(m.GetParts())), Settings: decodeNotifySettings(m.GetSettings())}, nil
+			return chat.SetNotify{Parts: chat.NotifyParts(enumByte(m.GetParts())),
+				Settings: decodeNotifySettings(m.GetSettings())}, nil
 		},
 		func(c chat.SetNotify) error { return text("time zone", c.Settings.Zone) },
 	),
@@ -40,18 +41,21 @@ var notifyRows = []*callRow{
 	call(
 		func(c chat.Subscribe) *Call_Subscribe {
 			return &Call_Subscribe{&Subscribe{
-				Endpoint: c.Endpoint, PublicKey: []byte(c.PublicKey), Auth: []byte(c.Auth), ServerKey: c.ServerKey, Page: c.Page,
+				Endpoint: c.Endpoint, PublicKey: []byte(c.PublicKey), Auth: []byte(c.Auth),
+				ServerKey: c.ServerKey, Page: c.Page,
 			}}
 		},
 		func(w *Call) (chat.Subscribe, error) {
 			m := w.GetSubscribe()
 			return chat.Subscribe{
-				Endpoint: m.GetEndpoint(), PublicKey: string(m.GetPublicKey()), Auth: string(m.GetAuth()), ServerKey: m.GetServerKey(), Page: m.GetPage(),
+				Endpoint: m.GetEndpoint(), PublicKey: string(m.GetPublicKey()), Auth: string(m.GetAuth()),
+				ServerKey: m.GetServerKey(), Page: m.GetPage(),
 			}, nil
 		},
 		func(c chat.Subscribe) error {
 			return errors.Join(longText("endpoint", c.Endpoint), text("server key", c.ServerKey), text("page", c.Page),
-				atMost("bytes of the public key", len(c.PublicKey), MaxText), atMost("bytes of the auth secret", len(c.Auth), MaxText))
+				atMost("bytes of the public key", len(c.PublicKey), MaxText),
+				atMost("bytes of the auth secret", len(c.Auth), MaxText))
 		},
 	),
 	call(
@@ -81,7 +85,8 @@ func encodeNotifySettings(s chat.NotifySettings) *NotifySettings {
 func decodeNotifySettings(w *NotifySettings) chat.NotifySettings {
 	return chat.NotifySettings{
 		PausedUntil: w.GetPausedUntil(), QuietFrom: minutes(w.GetQuietFrom()), QuietTo: minutes(w.GetQuietTo()),
-		Zone: w.GetZone(), OffsetMin: minutes(w.GetOffsetMin()), HideText: w.GetHideText(), QuietDays: enumByte(w.GetQuietDays()),
+		Zone: w.GetZone(), OffsetMin: minutes(w.GetOffsetMin()), HideText: w.GetHideText(),
+		QuietDays: enumByte(w.GetQuietDays()),
 	}
 }
 
@@ -95,22 +100,27 @@ func encodeNotifyState(s *replica.NotifyState) *NotifyState {
 		return nil
 	}
 	w := &NotifyState{
-		Settings: encodeNotifySettings(s.Settings), ServerKey: s.ServerKey, Endpoint: s.Endpoint, Off: s.Off, Unconfirmed: s.Unconfirmed, DelayMs: s.DelayMs,
+		Settings: encodeNotifySettings(s.Settings), ServerKey: s.ServerKey, Endpoint: s.Endpoint, Off: s.Off,
+		Unconfirmed: s.Unconfirmed, DelayMs: s.DelayMs,
 	}
 	for _, l := range s.Levels {
-		w.Levels = append(w.Levels, &ConversationLevel{Conversation: uint64(l.Conversation), Level: NotifyLevel(l.Level)})
+		w.Levels = append(w.Levels,
+			&ConversationLevel{Conversation: uint64(l.Conversation), Level: NotifyLevel(l.Level)})
 	}
 	return w
 }
 
 func decodeNotifyState(w *NotifyState) (*replica.NotifyState, error) {
 	s := &replica.NotifyState{
-		Settings: decodeNotifySettings(w.Settings), ServerKey: w.ServerKey, Endpoint: w.Endpoint, Off: w.Off, Unconfirmed: w.Unconfirmed, DelayMs: w.DelayMs,
+		Settings: decodeNotifySettings(w.Settings), ServerKey: w.ServerKey, Endpoint: w.Endpoint, Off: w.Off,
+		Unconfirmed: w.Unconfirmed, DelayMs: w.DelayMs,
 	}
 	for _, l := range w.Levels { // no page: an account may have a level for each of its conversations
-		s.Levels = append(s.Levels, chat.ConversationLevel{Conversation: chat.ConversationID(l.GetConversation()), Level: chat.NotifyLevel(enumByte(l.GetLevel()))})
+		s.Levels = append(s.Levels, chat.ConversationLevel{Conversation: chat.ConversationID(l.GetConversation()),
+			Level: chat.NotifyLevel(enumByte(l.GetLevel()))})
 	}
-	return s, errors.Join(text("time zone", s.Settings.Zone), text("server key", s.ServerKey), longText("endpoint", s.Endpoint))
+	return s, errors.Join(text("time zone", s.Settings.Zone), text("server key", s.ServerKey),
+		longText("endpoint", s.Endpoint))
 }
 
 // EncodeWebPushStatus makes what a replica knows of Web Push ready to be sent.
@@ -118,7 +128,8 @@ func EncodeWebPushStatus(s *replica.WebPushStatus) *WebPushStatus {
 	w := &WebPushStatus{Off: s.Off, Unconfirmed: s.Unconfirmed, Waiting: int64(s.Waiting)}
 	for _, one := range s.Services {
 		w.Services = append(w.Services, &PushServiceStatus{
-			Name: one.Name, Subscriptions: int64(one.Subscriptions), Accepted: one.Accepted, Gone: one.Gone, Failed: one.Failed,
+			Name: one.Name, Subscriptions: int64(one.Subscriptions), Accepted: one.Accepted,
+			Gone: one.Gone, Failed: one.Failed,
 			FailingForMs: one.FailingFor.Milliseconds(), Failure: one.Failure,
 		})
 	}

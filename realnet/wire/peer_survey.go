@@ -41,5 +41,6 @@ func encodeHistoryCheck(c *replica.HistoryCheck) *HistoryCheck {
 }
 
 func decodeHistoryCheck(w *HistoryCheck) *replica.HistoryCheck {
-	return &replica.HistoryCheck{Entry: w.GetEntry(), Sum: w.GetSum(), Response: w.GetResponse(), Missing: w.GetMissing()}
+	return &replica.HistoryCheck{Entry: w.GetEntry(), Sum: w.GetSum(), Response: w.GetResponse(),
+		Missing: w.GetMissing()}
 }

@@ -79,7 +79,8 @@ var programRows = []*callRow{
 		},
 		func(w *Call) (chat.SetBotOption, error) {
 			c := w.GetSetBotOption()
-			return chat.SetBotOption{Name: c.GetName(), Option: chat.BotOption(min(c.GetOption(), 255)), Value: c.GetValue()}, nil
+			return chat.SetBotOption{Name: c.GetName(), Option: chat.BotOption(min(c.GetOption(), 255)),
+				Value: c.GetValue()}, nil
 		},
 		func(c chat.SetBotOption) error { return text("name", c.Name) },
 	),
@@ -105,7 +106,8 @@ func encodeGivenUp(g chat.GivenUp) *GivenUp {
 }
 
 func decodeGivenUp(w *GivenUp) (chat.GivenUp, error) {
-	g := chat.GivenUp{Count: w.GetCount(), Event: w.GetEvent(), Channel: w.GetChannel(), Seq: w.GetSeq(), Date: w.GetDate()}
+	g := chat.GivenUp{Count: w.GetCount(), Event: w.GetEvent(), Channel: w.GetChannel(),
+		Seq: w.GetSeq(), Date: w.GetDate()}
 	return g, errors.Join(longText("event", g.Event), longText("channel", g.Channel))
 }
 
@@ -116,7 +118,8 @@ func encodeHooks(l *replica.HookList) *HookList {
 	w := &HookList{}
 	for _, h := range l.Hooks {
 		w.Hooks = append(w.Hooks, &Hook{
-			Id: uint64(h.ID), Name: h.Name, Room: uint64(h.Room), RoomName: h.RoomName, Maker: h.Maker, Date: h.Date, LastDate: h.LastDate,
+			Id: uint64(h.ID), Name: h.Name, Room: uint64(h.Room), RoomName: h.RoomName, Maker: h.Maker, Date: h.Date,
+			LastDate:       h.LastDate,
 			MakerSuspended: h.MakerSuspended, RoomArchived: h.RoomArchived, LegacyMentions: h.LegacyMentions,
 		})
 	}
@@ -126,8 +129,10 @@ func encodeHooks(l *replica.HookList) *HookList {
 func decodeHooks(w *HookList) (*replica.HookList, error) {
 	list, err := decodeEach("webhooks", w.GetHooks(), func(m *Hook) (chat.Hook, error) {
 		h := chat.Hook{
-			ID: chat.UID(m.GetId()), Name: m.GetName(), Room: chat.ConversationID(m.GetRoom()), RoomName: m.GetRoomName(), Maker: m.GetMaker(),
-			Date: m.GetDate(), LastDate: m.GetLastDate(), MakerSuspended: m.GetMakerSuspended(), RoomArchived: m.GetRoomArchived(),
+			ID: chat.UID(m.GetId()), Name: m.GetName(), Room: chat.ConversationID(m.GetRoom()),
+			RoomName: m.GetRoomName(), Maker: m.GetMaker(),
+			Date: m.GetDate(), LastDate: m.GetLastDate(), MakerSuspended: m.GetMakerSuspended(),
+			RoomArchived:   m.GetRoomArchived(),
 			LegacyMentions: m.GetLegacyMentions(),
 		}
 		return h, texts("names of a webhook", []string{h.Name, h.RoomName, h.Maker})

@@ -10,8 +10,9 @@ import (
 	"parley/core/chat"
 )
 
-// NormalRoomName gives the name of a room the one form in which the chat compares it: composed (NFC), with its letters beyond ASCII in
-// lower case. The chat folds ASCII itself, and may not depend on Unicode's tables. Other names, and bad texts, stay as they are.
+// NormalRoomName gives the name of a room the one form in which the chat compares it: composed (NFC), with its letters
+// beyond ASCII in lower case. The chat folds ASCII itself, and may not depend on Unicode's tables. Other names, and bad
+// texts, stay as they are.
 func NormalRoomName(name string) string {
 	if !chat.IsRoom(name) || !strings.ContainsFunc(name, beyondASCII) || text("room", name) != nil {
 		return name

@@ -33,8 +33,10 @@ func TestNormalRoomNameIsIdempotent(t *testing.T) {
 			for _, after := range []string{"", "\u0323\u0301x"} {
 				typed := "#" + string(r) + after
 				normal := NormalRoomName(typed)
-				if again, decomposed := NormalRoomName(normal), NormalRoomName(norm.NFD.String(typed)); again != normal || decomposed != normal {
-					t.Errorf("%+q becomes %+q, and then %+q; decomposed it becomes %+q", typed, normal, again, decomposed)
+				if again, decomposed := NormalRoomName(normal),
+					NormalRoomName(norm.NFD.String(typed)); again != normal || decomposed != normal {
+					t.Errorf("%+q becomes %+q, and then %+q; decomposed it becomes %+q",
+						typed, normal, again, decomposed)
 				}
 			}
 		}
@@ -45,7 +47,8 @@ func TestNormalRoomNameIsIdempotent(t *testing.T) {
 func TestCallsNameRoomsInNormalForm(t *testing.T) {
 	named := func(name string) []any {
 		in := chat.Where{Name: name}
-		list := []any{chat.Send{To: name, Body: "#Ä"}, chat.ConfigureRoom{Op: chat.RenameRoom, Name: name}, replica.History{With: name}, replica.Search{In: name}}
+		list := []any{chat.Send{To: name, Body: "#Ä"}, chat.ConfigureRoom{Op: chat.RenameRoom, Name: name},
+			replica.History{With: name}, replica.Search{In: name}}
 		var zeros []any
 		for _, cmd := range chat.Commands() {
 			zeros = append(zeros, cmd)

@@ -22,11 +22,13 @@ func decodeWhere(w *Where) chat.Where {
 
 func encodeSummary(s *chat.Summary) *Summary {
 	return &Summary{
-		Id: uint64(s.ID), Name: s.Name, Partner: uint64(s.Partner), First: s.First, Last: s.Last, LastIndex: s.LastIndex,
-		Member: s.Member, Owner: s.Owner, Read: s.Read, Unread: s.Unread, Mentions: s.Mentions,
+		Id: uint64(s.ID), Name: s.Name, Partner: uint64(s.Partner), First: s.First, Last: s.Last,
+		LastIndex: s.LastIndex,
+		Member:    s.Member, Owner: s.Owner, Read: s.Read, Unread: s.Unread, Mentions: s.Mentions,
 		OwnersOnly: s.OwnersOnly, AutoJoin: s.AutoJoin, RepliesOnly: s.RepliesOnly, Added: s.Added,
 		Topic: s.Topic, Members: uint32(s.Members), Guests: uint32(s.Guests), Private: s.Private, Archived: s.Archived,
-		UnreadReplies: s.UnreadReplies, Group: s.Group, SharedHistory: s.SharedHistory, Erased: s.Erased, RetentionSec: s.RetentionSec,
+		UnreadReplies: s.UnreadReplies, Group: s.Group, SharedHistory: s.SharedHistory, Erased: s.Erased,
+		RetentionSec: s.RetentionSec,
 	}
 }
 
@@ -36,7 +38,8 @@ func decodeSummary(w *Summary) (chat.Summary, error) {
 		First: w.GetFirst(), Last: w.GetLast(), LastIndex: w.GetLastIndex(),
 		Member: w.GetMember(), Owner: w.GetOwner(), Read: w.GetRead(), Unread: w.GetUnread(), Mentions: w.GetMentions(),
 		OwnersOnly: w.GetOwnersOnly(), AutoJoin: w.GetAutoJoin(), RepliesOnly: w.GetRepliesOnly(), Added: w.GetAdded(),
-		Topic: w.GetTopic(), Members: limit(w.GetMembers()), Guests: limit(w.GetGuests()), Private: w.GetPrivate(), Archived: w.GetArchived(),
+		Topic: w.GetTopic(), Members: limit(w.GetMembers()), Guests: limit(w.GetGuests()), Private: w.GetPrivate(),
+		Archived:      w.GetArchived(),
 		UnreadReplies: w.GetUnreadReplies(), Group: w.GetGroup(), SharedHistory: w.GetSharedHistory(),
 		Erased: w.GetErased(), RetentionSec: w.GetRetentionSec(),
 	}, errors.Join(text("conversation", w.GetName()), text("topic", w.GetTopic()))
@@ -48,7 +51,8 @@ func encodeListing(l *replica.Listing) *Listing {
 		w.Conversations = append(w.Conversations, encodeSummary(&l.Conversations[i]))
 	}
 	for _, m := range l.Members {
-		w.Members = append(w.Members, &RoomMember{Uid: uint64(m.UID), Name: m.Name, Owner: m.Owner, Suspended: m.Suspended, Guest: m.Guest, OwnGuest: m.OwnGuest})
+		w.Members = append(w.Members, &RoomMember{Uid: uint64(m.UID), Name: m.Name, Owner: m.Owner,
+			Suspended: m.Suspended, Guest: m.Guest, OwnGuest: m.OwnGuest})
 	}
 	return w
 }
@@ -72,8 +76,9 @@ func decodeListing(w *Listing) (*replica.Listing, error) {
 		if err := text("member name", m.GetName()); err != nil {
 			return nil, err
 		}
-		l.Members = append(l.Members, chat.RoomMember{UID: chat.UID(m.GetUid()), Name: m.GetName(), Owner: m.GetOwner(), Suspended: m.GetSuspended(),
-			Guest: m.GetGuest(), OwnGuest: m.GetOwnGuest()})
+		l.Members = append(l.Members, chat.RoomMember{UID: chat.UID(m.GetUid()), Name: m.GetName(), Owner: m.GetOwner(),
+			Suspended: m.GetSuspended(),
+			Guest:     m.GetGuest(), OwnGuest: m.GetOwnGuest()})
 	}
 	return l, nil
 }

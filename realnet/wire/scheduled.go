@@ -8,14 +8,16 @@ import (
 	"parley/core/replica"
 )
 
-// scheduledRows is the part of callRows for scheduled messages, reminders and the ends of statuses. Apply refuses a kind, a
-// placement or an operation that it does not know.
+// scheduledRows is the part of callRows for scheduled messages, reminders and the ends of statuses. Apply refuses a
+// kind, a placement or an operation that it does not know.
 var scheduledRows = []*callRow{
 	call(
 		func(c chat.Schedule) *Call_Schedule {
 			return &Call_Schedule{&Schedule{
-				Kind: ScheduledKind(c.Kind), Due: c.Due, Repeat: encodeRepeat(c.Repeat), To: c.To, ToUid: uint64(c.ToUID),
-				Body: []byte(c.Body), ReplyTo: c.ReplyTo, Placement: Placement(c.Placement), Files: numbers[uint64](c.Files.List()),
+				Kind: ScheduledKind(c.Kind), Due: c.Due, Repeat: encodeRepeat(c.Repeat), To: c.To,
+				ToUid: uint64(c.ToUID),
+				Body:  []byte(c.Body), ReplyTo: c.ReplyTo, Placement: Placement(c.Placement),
+				Files: numbers[uint64](c.Files.List()),
 				About: encodeAbout(c.About), AboutSeq: c.AboutSeq,
 			}}
 		},
@@ -23,13 +25,16 @@ var scheduledRows = []*callRow{
 			m := w.GetSchedule()
 			return chat.Schedule{
 				Kind: chat.ScheduledKind(enumByte(m.GetKind())), Due: m.GetDue(), Repeat: decodeRepeat(m.GetRepeat()),
-				To: NormalRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()), ReplyTo: m.GetReplyTo(),
-				Placement: chat.Placement(enumByte(m.GetPlacement())), Files: chat.FileIDsOf(numbers[chat.FileID](m.GetFiles())...),
-				About: decodeWhere(m.GetAbout()), AboutSeq: m.GetAboutSeq(),
+				To: NormalRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()),
+				ReplyTo:   m.GetReplyTo(),
+				Placement: chat.Placement(enumByte(m.GetPlacement())),
+				Files:     chat.FileIDsOf(numbers[chat.FileID](m.GetFiles())...),
+				About:     decodeWhere(m.GetAbout()), AboutSeq: m.GetAboutSeq(),
 			}, nil
 		},
 		func(c chat.Schedule) error {
-			return errors.Join(checkScheduled(c.Body, c.Files, c.Repeat), text("recipient", c.To), text("conversation", c.About.Name))
+			return errors.Join(checkScheduled(c.Body, c.Files, c.Repeat), text("recipient", c.To),
+				text("conversation", c.About.Name))
 		},
 	),
 	call(
@@ -42,8 +47,10 @@ var scheduledRows = []*callRow{
 		func(w *Call) (chat.ChangeScheduled, error) {
 			m := w.GetChangeScheduled()
 			return chat.ChangeScheduled{
-				ID: chat.ScheduledID(m.GetId()), Parts: chat.ScheduledParts(enumByte(m.GetParts())), Body: string(m.GetBody()),
-				Files: chat.FileIDsOf(numbers[chat.FileID](m.GetFiles())...), Due: m.GetDue(), Repeat: decodeRepeat(m.GetRepeat()),
+				ID: chat.ScheduledID(m.GetId()), Parts: chat.ScheduledParts(enumByte(m.GetParts())),
+				Body:  string(m.GetBody()),
+				Files: chat.FileIDsOf(numbers[chat.FileID](m.GetFiles())...), Due: m.GetDue(),
+				Repeat: decodeRepeat(m.GetRepeat()),
 			}, nil
 		},
 		func(c chat.ChangeScheduled) error { return checkScheduled(c.Body, c.Files, c.Repeat) },
@@ -54,7 +61,8 @@ var scheduledRows = []*callRow{
 		},
 		func(w *Call) (chat.ManageScheduled, error) {
 			m := w.GetManageScheduled()
-			return chat.ManageScheduled{ID: chat.ScheduledID(m.GetId()), Op: chat.ScheduledOp(enumByte(m.GetOp())), Due: m.GetDue()}, nil
+			return chat.ManageScheduled{ID: chat.ScheduledID(m.GetId()), Op: chat.ScheduledOp(enumByte(m.GetOp())),
+				Due: m.GetDue()}, nil
 		},
 		noTexts[chat.ManageScheduled],
 	),
@@ -105,7 +113,8 @@ func encodeRepeat(r chat.Repeat) *Repeat {
 func decodeRepeat(w *Repeat) chat.Repeat {
 	number := func(n uint32) int { return int(min(n, math.MaxInt32)) }
 	return chat.Repeat{
-		Zone: w.GetZone(), Minute: number(w.GetMinute()), Days: chat.Weekdays(enumByte(w.GetDays())), MonthDay: number(w.GetMonthDay()),
+		Zone: w.GetZone(), Minute: number(w.GetMinute()), Days: chat.Weekdays(enumByte(w.GetDays())),
+		MonthDay: number(w.GetMonthDay()),
 	}
 }
 
@@ -117,10 +126,12 @@ func encodeScheduledList(l *replica.ScheduledList) *ScheduledList {
 	for i := range l.List {
 		s := &l.List[i]
 		w.List = append(w.List, &Scheduled{
-			Id: uint64(s.ID), Kind: ScheduledKind(s.Kind), State: ScheduledState(s.State), Due: s.Due, Repeat: encodeRepeat(s.Repeat),
+			Id: uint64(s.ID), Kind: ScheduledKind(s.Kind), State: ScheduledState(s.State), Due: s.Due,
+			Repeat:  encodeRepeat(s.Repeat),
 			Created: s.Created, To: s.To, ToUid: uint64(s.ToUID), Body: []byte(s.Body), ReplyTo: s.ReplyTo,
-			Placement: Placement(s.Placement), Files: encodeAttachments(s.Files), About: encodeAbout(s.About), AboutSeq: s.AboutSeq,
-			Cause: string(s.Cause), Label: s.Label, LastDue: s.LastDue, SentIn: uint64(s.SentIn), SentSeq: s.SentSeq,
+			Placement: Placement(s.Placement), Files: encodeAttachments(s.Files), About: encodeAbout(s.About),
+			AboutSeq: s.AboutSeq,
+			Cause:    string(s.Cause), Label: s.Label, LastDue: s.LastDue, SentIn: uint64(s.SentIn), SentSeq: s.SentSeq,
 		})
 	}
 	return w
@@ -136,9 +147,12 @@ func decodeScheduled(w *Scheduled) (chat.Scheduled, error) {
 	s := chat.Scheduled{
 		ID: chat.ScheduledID(w.GetId()), Kind: chat.ScheduledKind(enumByte(w.GetKind())),
 		State: chat.ScheduledState(enumByte(w.GetState())),
-		Due:   w.GetDue(), Repeat: decodeRepeat(w.GetRepeat()), Created: w.GetCreated(), To: w.GetTo(), ToUID: chat.UID(w.GetToUid()),
-		Body: string(w.GetBody()), ReplyTo: w.GetReplyTo(), Placement: chat.Placement(enumByte(w.GetPlacement())), Files: files,
-		About: decodeWhere(w.GetAbout()), AboutSeq: w.GetAboutSeq(), Cause: chat.Code(w.GetCause()), Label: w.GetLabel(),
+		Due:   w.GetDue(), Repeat: decodeRepeat(w.GetRepeat()), Created: w.GetCreated(), To: w.GetTo(),
+		ToUID: chat.UID(w.GetToUid()),
+		Body:  string(w.GetBody()), ReplyTo: w.GetReplyTo(),
+		Placement: chat.Placement(enumByte(w.GetPlacement())), Files: files,
+		About: decodeWhere(w.GetAbout()), AboutSeq: w.GetAboutSeq(), Cause: chat.Code(w.GetCause()),
+		Label:   w.GetLabel(),
 		LastDue: w.GetLastDue(), SentIn: chat.ConversationID(w.GetSentIn()), SentSeq: w.GetSentSeq(),
 	}
 	badTexts := texts("names", []string{s.To, s.About.Name, s.Label})

@@ -52,5 +52,6 @@ func encodeHit(h *replica.Hit) *Hit {
 
 func decodeHit(w *Hit) (replica.Hit, error) {
 	m, err := decodeMessage(w.GetMessage())
-	return replica.Hit{Message: m, In: w.GetIn(), Author: w.GetAuthor()}, errors.Join(err, text("conversation", w.GetIn()), text("author", w.GetAuthor()))
+	return replica.Hit{Message: m, In: w.GetIn(), Author: w.GetAuthor()},
+		errors.Join(err, text("conversation", w.GetIn()), text("author", w.GetAuthor()))
 }

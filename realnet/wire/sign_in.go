@@ -17,7 +17,8 @@ var signInRows = []*callRow{
 		},
 		func(w *Call) (chat.SignIn, error) {
 			m := w.GetSignIn()
-			return chat.SignIn{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel(), Takeover: m.GetTakeover()}, nil
+			return chat.SignIn{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel(),
+				Takeover: m.GetTakeover()}, nil
 		},
 		func(c chat.SignIn) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
 	),
@@ -41,7 +42,8 @@ var signInRows = []*callRow{
 			return &Call_ApproveDevice{&ApproveDevice{Code: c.Code.String()}}
 		},
 		func(w *Call) (chat.ApproveDevice, error) {
-			code, _ := chat.ParseApproval(w.GetApproveDevice().GetCode()) // a person has typed it, so the chat refuses it
+			// a person has typed it, so the chat refuses it
+			code, _ := chat.ParseApproval(w.GetApproveDevice().GetCode())
 			return chat.ApproveDevice{Code: code}, nil
 		},
 		noTexts[chat.ApproveDevice],

@@ -7,8 +7,9 @@ import (
 	"parley/core/replica"
 )
 
-// Everybody who reaches a server learns where the servers are, who leads, how far the log is, and whether something is wrong.
-// All else is a detail, and needs a proof that the caller can read a server's directory: see docs/reference/security.md.
+// Everybody who reaches a server learns where the servers are, who leads, how far the log is, and whether something is
+// wrong. All else is a detail, and needs a proof that the caller can read a server's directory: see
+// docs/reference/security.md.
 
 // Hidden stands for a version that is not told. Released programs leave an empty one out of their JSON.
 const Hidden = "hidden"

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Untrusted is a frame on its way through RecvMsg that anybody may have sent. Its parts are counted before they are decoded:
-// two bytes on the wire can become hundreds in memory.
+// Untrusted is a frame on its way through RecvMsg that anybody may have sent. Its parts are counted before they are
+// decoded: two bytes on the wire can become hundreds in memory.
 type Untrusted struct {
 	Frame proto.Message
 	Most  int // bytes that it may have

@@ -23,14 +23,16 @@ var userGroupRows = []*callRow{
 			m := w.GetChangeUserGroup()
 			return chat.ChangeUserGroup{
 				Op: chat.UserGroupOp(enumByte(m.GetOp())), Name: m.GetName(), ID: chat.UserGroupID(m.GetId()),
-				NewName: m.GetNewName(), Description: m.GetDescription(), People: m.GetPeople(), MembersManage: m.GetMembersManage(),
+				NewName: m.GetNewName(), Description: m.GetDescription(), People: m.GetPeople(),
+				MembersManage: m.GetMembersManage(),
 			}, nil
 		},
 		func(c chat.ChangeUserGroup) error {
 			if !c.Op.Known() {
 				return unknown("change of a user group: operation %d is not known", c.Op)
 			}
-			return errors.Join(text("name", c.Name), text("new name", c.NewName), longText("description", c.Description),
+			return errors.Join(text("name", c.Name), text("new name", c.NewName),
+				longText("description", c.Description),
 				textUpTo("people", c.People, maxPeople))
 		},
 	),
@@ -39,7 +41,8 @@ var userGroupRows = []*callRow{
 			return &Call_ListUserGroups{&ListUserGroups{After: q.After, Only: q.Only}}
 		},
 		func(w *Call) (replica.ListUserGroups, error) {
-			return replica.ListUserGroups{After: w.GetListUserGroups().GetAfter(), Only: w.GetListUserGroups().GetOnly()}, nil
+			return replica.ListUserGroups{After: w.GetListUserGroups().GetAfter(),
+				Only: w.GetListUserGroups().GetOnly()}, nil
 		},
 		func(q replica.ListUserGroups) error { return errors.Join(text("after", q.After), text("name", q.Only)) },
 	),
@@ -54,7 +57,8 @@ func encodeUserGroups(l *replica.UserGroupList) *UserGroupList {
 		w.List = append(w.List, &UserGroup{
 			Id: uint64(g.ID), Name: g.Name, Description: g.Description,
 			Members: encodeUserGroupMembers(g.Members), Managers: encodeUserGroupMembers(g.Managers),
-			MembersManage: g.MembersManage, MayChange: g.MayChange, Changed: g.Changed, Created: g.Created, Updated: g.Updated,
+			MembersManage: g.MembersManage, MayChange: g.MayChange, Changed: g.Changed, Created: g.Created,
+			Updated: g.Updated,
 		})
 	}
 	return w
@@ -76,12 +80,14 @@ func decodeUserGroup(w *UserGroup) (chat.UserGroup, error) {
 	members, badMembers := decodeEach("members", w.GetMembers(), decodeUserGroupMember)
 	managers, badManagers := decodeEach("managers", w.GetManagers(), decodeUserGroupMember)
 	return chat.UserGroup{
-		ID: chat.UserGroupID(w.GetId()), Name: w.GetName(), Description: w.GetDescription(), Members: members, Managers: managers,
+		ID: chat.UserGroupID(w.GetId()), Name: w.GetName(), Description: w.GetDescription(),
+		Members: members, Managers: managers,
 		MembersManage: w.GetMembersManage(), MayChange: w.GetMayChange(),
 		Changed: w.GetChanged(), Created: w.GetCreated(), Updated: w.GetUpdated(),
 	}, errors.Join(badMembers, badManagers, text("name", w.GetName()), text("description", w.GetDescription()))
 }
 
 func decodeUserGroupMember(w *UserGroupMember) (chat.UserGroupMember, error) {
-	return chat.UserGroupMember{UID: chat.UID(w.GetUid()), Name: w.GetName(), Suspended: w.GetSuspended()}, text("name", w.GetName())
+	return chat.UserGroupMember{UID: chat.UID(w.GetUid()), Name: w.GetName(), Suspended: w.GetSuspended()},
+		text("name", w.GetName())
 }

@@ -52,7 +52,8 @@ func (k *look) intersect() {
 		for side := ofA; side != 0; side = (side - 1) & ofA {
 			_, one := side.short(a.members)
 			if _, other := (ofB &^ side).short(b.members); one == 0 && other == 0 {
-				k.broke("configuration", "%v, of %v, and %v, of %v, could both decide", a.status.ID, a.members, b.status.ID, b.members)
+				k.broke("configuration", "%v, of %v, and %v, of %v, could both decide",
+					a.status.ID, a.members, b.status.ID, b.members)
 			}
 		}
 	}

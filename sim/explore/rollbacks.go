@@ -8,14 +8,17 @@ import (
 	"parley/sim/internal/rollbacks"
 )
 
-// RunRollbacks explores one client whose cluster is rolled back or restored, and reports the result of each scope. name is that
-// of a scope, "quick" or "all". states is as Scope.States. A result's Scope has only a name, and Replay does not take its path.
+// RunRollbacks explores one client whose cluster is rolled back or restored, and reports the result of each scope. name
+// is that of a scope, "quick" or "all". states is as Scope.States. A result's Scope has only a name, and Replay does
+// not take its path.
 func RunRollbacks(name string, states int, report func(Result)) error {
 	scopes, err := rollbackScopes(name)
 	for _, s := range scopes {
 		found := rollbacks.Run(s, cmp.Or(states, defaultStates))
-		r := Result{Scope: Scope{Name: s.Name}, Exhausted: found.Exhausted, Failure: (*Failure)(found.Failure), States: found.States,
-			Transitions: found.Transitions, Depth: found.Depth, Widest: found.Widest, Nodes: found.Servers, Messages: found.Requests, Steps: found.ServerSteps}
+		r := Result{Scope: Scope{Name: s.Name}, Exhausted: found.Exhausted, Failure: (*Failure)(found.Failure),
+			States:      found.States,
+			Transitions: found.Transitions, Depth: found.Depth, Widest: found.Widest, Nodes: found.Servers,
+			Messages: found.Requests, Steps: found.ServerSteps}
 		if !r.Exhausted && r.Failure == nil {
 			r.Stopped = "at the bound on states"
 		}

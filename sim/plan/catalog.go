@@ -34,7 +34,8 @@ type FaultSpec struct {
 	Few      bool                             // a plan has two at most
 }
 
-// Mixer changes a generated plan so that it exercises a feature. Its random values depend on the seed and its Name alone.
+// Mixer changes a generated plan so that it exercises a feature. Its random values depend on the seed and
+// its Name alone.
 type Mixer struct {
 	Name string
 	Mix  func(*Plan, *Roll)
@@ -43,7 +44,8 @@ type Mixer struct {
 // registered is the catalog of Plan.Check and Plan.Without, which have no parameter for one.
 var registered Catalog
 
-// Register sets the catalog that Plan.Check and Plan.Without go by. Importing package sim does that, before any world runs.
+// Register sets the catalog that Plan.Check and Plan.Without go by. Importing package sim does that,
+// before any world runs.
 func Register(c Catalog) {
 	registered = c //arch:allow global: set once, while packages are initialized
 }

@@ -46,7 +46,8 @@ func (at Point) Deaths(p Plan, down Span) []Plan {
 func (at Point) death(p Plan, down Span, r Remains, on ...Target) Plan {
 	p.Faults = slices.Clone(p.Faults)
 	for i, who := range on {
-		p.Faults = append(p.Faults, Fault{ID: 1<<40 + uint64(i), At: at.At, For: down, Kind: Die, On: who, Arg: uint64(r)})
+		p.Faults = append(p.Faults,
+			Fault{ID: 1<<40 + uint64(i), At: at.At, For: down, Kind: Die, On: who, Arg: uint64(r)})
 	}
 	return p
 }
@@ -64,5 +65,6 @@ const (
 )
 
 func (r Remains) String() string {
-	return [RemainsKinds]string{"nothing of the save", "all of the save", "half of the save", "the save, not synced"}[r%RemainsKinds]
+	return [RemainsKinds]string{"nothing of the save", "all of the save", "half of the save",
+		"the save, not synced"}[r%RemainsKinds]
 }

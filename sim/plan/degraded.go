@@ -6,15 +6,18 @@ import (
 	"time"
 )
 
-// Degraded describes lasting conditions that affect all servers at the end of a run. The cluster must keep a stable leader and
-// commit while they last. The scenario needs at least three undamaged voters.
+// Degraded describes lasting conditions that affect all servers at the end of a run. The cluster must keep a stable
+// leader and commit while they last. The scenario needs at least three undamaged voters.
 type Degraded struct {
-	Syncs     []Span `json:"syncs,omitempty"`      // the fsync latency of n1, n2 and so on; the list repeats for further servers
+	// the fsync latency of n1, n2 and so on; the list repeats for further servers
+	Syncs     []Span `json:"syncs,omitempty"`
 	RoundTrip Span   `json:"round_trip,omitempty"` // between any two servers
-	Rate      int    `json:"rate,omitempty"`       // bytes per second on each link, behind an unbounded queue; 0: unlimited
-	LossPpm   uint32 `json:"loss_ppm,omitempty"`   // a lost packet holds up its stream until it is retransmitted
+	// bytes per second on each link, behind an unbounded queue; 0: unlimited
+	Rate    int    `json:"rate,omitempty"`
+	LossPpm uint32 `json:"loss_ppm,omitempty"` // a lost packet holds up its stream until it is retransmitted
 
-	FromStart bool     `json:"from_start,omitempty"` // the servers start under these conditions; otherwise they begin suddenly
+	// the servers start under these conditions; otherwise they begin suddenly
+	FromStart bool     `json:"from_start,omitempty"`
 	Incident  Incident `json:"incident,omitempty"`
 	Recovery  bool     `json:"recovery,omitempty"` // failover must be fast again a minute after the conditions end
 }
@@ -45,7 +48,8 @@ const (
 	highestLossPpm   = 100_000
 )
 
-// drawDegraded gives one plan in five a combination of conditions. A quarter of the values lie at the edge of the envelope.
+// drawDegraded gives one plan in five a combination of conditions. A quarter of the values lie at the
+// edge of the envelope.
 func drawDegraded(r *Roll) *Degraded {
 	if r.UpTo(5) != 0 {
 		return nil

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Dice gives the random values of a seed. Each depends only on the seed, its purpose, the actor and a counter. So taking one fault
-// out of a plan leaves every other draw as it was, and changes only what the fault caused.
+// Dice gives the random values of a seed. Each depends only on the seed, its purpose, the actor and a counter. So
+// taking one fault out of a plan leaves every other draw as it was, and changes only what the fault caused.
 type Dice uint64
 
 // Purpose keeps draws for different purposes apart.

@@ -11,7 +11,8 @@ const (
 	PowerCut    FaultKind = "power-cut"    // all replicas at once
 	Pause       FaultKind = "pause"        // a replica does nothing, then everything
 	PauseLeader FaultKind = "pause-leader" // the leader, long enough for a successor; its links stay
-	Suspend     FaultKind = "suspend"      // the leader's whole machine stops, clock and all, and comes back before its links do
+	// the leader's whole machine stops, clock and all, and comes back before its links do
+	Suspend     FaultKind = "suspend"
 	Resign      FaultKind = "resign"       // a replica is stopped gracefully and started again
 	ClientCrash FaultKind = "client-crash" // a client dies and comes back with its outbox
 )
@@ -22,7 +23,8 @@ const (
 	PauseWhen   FaultKind = "pause-when"   // … does nothing for a while from then on
 	IsolateWhen FaultKind = "isolate-when" // … is cut off from its peers
 	CrashMidway FaultKind = "crash-midway" // a replica dies having done only part of what a step asked for
-	Orphan      FaultKind = "orphan"       // while a replica installs a snapshot its disk stands still, and the leader dies
+	// while a replica installs a snapshot its disk stands still, and the leader dies
+	Orphan FaultKind = "orphan"
 )
 
 // The fault model of clocks. Every life of a node has a monotonic clock that starts anywhere and runs
@@ -30,7 +32,8 @@ const (
 // its lives: it jumps, back too, and stands still. Its reading goes into entries as a date for people;
 // nothing may depend on it, which TestWallClocksDecideNothing holds.
 const (
-	ClockJump   FaultKind = "clock-jump"   // a replica's wall clock is set, by ten milliseconds to an hour; every other time back again
+	// a replica's wall clock is set, by ten milliseconds to an hour; every other time back again
+	ClockJump   FaultKind = "clock-jump"
 	ClockFreeze FaultKind = "clock-freeze" // a replica's wall clock stands still
 	ClockDrift  FaultKind = "clock-drift"  // a replica's monotonic clock runs up to 5 % wrong, whatever the knob says
 )
@@ -65,8 +68,10 @@ const (
 // Faults that look at what a packet says. Elections are short and few, so accidents that hit any packet
 // alike rarely hit them; and what was said in one matters most in the next.
 const (
-	LateVotes FaultKind = "late-votes" // the leader dies, and votes take up to three election timeouts, each its own time
-	Echo      FaultKind = "echo"       // the leader leaves, and what is said about votes is said again: in a later election, or when all has healed
+	// the leader dies, and votes take up to three election timeouts, each its own time
+	LateVotes FaultKind = "late-votes"
+	// the leader leaves, and what is said about votes is said again: in a later election, or when all has healed
+	Echo FaultKind = "echo"
 )
 
 // What happens to disks. The first ones are over after a while; damage stays.
@@ -89,16 +94,20 @@ const (
 	Clone      FaultKind = "clone"       // a directory is a copy of another server's
 )
 
-// Damage at the moments at which it matters. Damage at a random time is nearly always found by the scrubber, while nothing else
-// goes on.
+// Damage at the moments at which it matters. Damage at a random time is nearly always found by the scrubber, while
+// nothing else goes on.
 const (
-	RotRead    FaultKind = "rot-read"    // an old message, or the row that leads to it, is lost or changed, and somebody reads it at once
-	RotExport  FaultKind = "rot-export"  // a row is lost while a snapshot is written, and that is found before the snapshot is done
+	// an old message, or the row that leads to it, is lost or changed, and somebody reads it at once
+	RotRead FaultKind = "rot-read"
+	// a row is lost while a snapshot is written, and that is found before the snapshot is done
+	RotExport  FaultKind = "rot-export"
 	RotInstall FaultKind = "rot-install" // the same while one is installed; then the receiver restarts
-	RotStage   FaultKind = "rot-stage"   // what has arrived of a snapshot changes on the disk; then the receiver restarts
+	// what has arrived of a snapshot changes on the disk; then the receiver restarts
+	RotStage FaultKind = "rot-stage"
 
-	// RotLog crashes a server, and damages an entry that it has not applied. The bits of Arg add to that: 1, it is cut off a moment
-	// before, so that a leader has entries that come to nothing; 2, a row is lost as well; 4, so is any other entry.
+	// RotLog crashes a server, and damages an entry that it has not applied. The bits of Arg add to that: 1, it is cut
+	// off a moment before, so that a leader has entries that come to nothing; 2, a row is lost as well; 4, so is any
+	// other entry.
 	RotLog FaultKind = "rot-log"
 
 	ReadCondemned FaultKind = "read-condemned" // a replica is asked to read just when it has gone into quarantine
@@ -107,34 +116,37 @@ const (
 // ClientCrashWhen has a client die between two steps of its outbox or its feed.
 const ClientCrashWhen FaultKind = "client-crash-when"
 
-// StallUnderLoad has the disk of a leader hang, while commands keep coming as long as it leads. People would pause, and wait
-// for their answers.
+// StallUnderLoad has the disk of a leader hang, while commands keep coming as long as it leads. People would pause, and
+// wait for their answers.
 //
-// The checker "hung-disk": a leader whose disk hangs stays no longer than timing.HungDiskLimit, though its followers could carry it.
+// The checker "hung-disk": a leader whose disk hangs stays no longer than timing.HungDiskLimit, though its followers
+// could carry it.
 const StallUnderLoad FaultKind = "stall-under-load"
 
-// Depose has a leader hear no peer any more, just when it has proposed a command. Its callers stay. Among other faults it
-// rarely lives until it learns what became of their commands, so a world that had this fault repeats it at its end.
+// Depose has a leader hear no peer any more, just when it has proposed a command. Its callers stay. Among other faults
+// it rarely lives until it learns what became of their commands, so a world that had this fault repeats it at its end.
 const Depose FaultKind = "depose"
 
 // DaysPass has Arg hours pass at once on the monotonic clock of the leader, from which cluster time comes.
 //
-// While clients wait for answers, less than a week passes in all: beyond that nothing is promised to them. But a world that had
-// this fault grows old at its end, by some months, so that tombstones expire and idle devices are closed.
+// While clients wait for answers, less than a week passes in all: beyond that nothing is promised to them. But a world
+// that had this fault grows old at its end, by some months, so that tombstones expire and idle devices are closed.
 const DaysPass FaultKind = "days-pass"
 
-// BackupRestore has a replica give a backup. At the end of the world all disks are lost, and a new cluster begins with the
-// last backup, in the next epoch. The clients come back with what they have: most have seen more than it holds.
+// BackupRestore has a replica give a backup. At the end of the world all disks are lost, and a new cluster begins with
+// the last backup, in the next epoch. The clients come back with what they have: most have seen more than it holds.
 //
-// The checker "restore": the new cluster holds just what the log had come to at the backup, and tells whoever shows a position
-// of the old one. From there on it is held to all that any cluster is.
+// The checker "restore": the new cluster holds just what the log had come to at the backup, and tells whoever shows a
+// position of the old one. From there on it is held to all that any cluster is.
 const BackupRestore FaultKind = "backup-restore"
 
-// ClusterRollback has all disks copied at the end of the world, as a snapshot of virtual machines does. The clients go on for a
-// while. Then all servers are put back to their copies, and the clients come back with what they have seen, some of them late.
+// ClusterRollback has all disks copied at the end of the world, as a snapshot of virtual machines does. The clients go
+// on for a while. Then all servers are put back to their copies, and the clients come back with what they have seen,
+// some of them late.
 //
-// The checker "restore" knows which devices have seen a lost entry. Such a device is served nothing until it was told, and its feed
-// never goes on behind a lost event: it would skip the new events that have those numbers. No other device is told.
+// The checker "restore" knows which devices have seen a lost entry. Such a device is served nothing until it was told,
+// and its feed never goes on behind a lost event: it would skip the new events that have those numbers. No other device
+// is told.
 //
 // With Arg 1, the disks are copied under load, so their logs can differ and end with uncommitted entries.
 const ClusterRollback FaultKind = "cluster-rollback"

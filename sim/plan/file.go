@@ -10,10 +10,11 @@ import (
 	"parley/internal/textfile"
 )
 
-// Read reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is plain:
-// three replicas, two clients, a quiet network, eight seconds.
+// Read reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is
+// plain: three replicas, two clients, a quiet network, eight seconds.
 func (c Catalog) Read(r io.Reader) (Plan, error) {
-	p := Plan{Format: planFormat, Profile: Lite, Voters: 3, Clients: 2, Chaos: Span(sizes(Lite).chaos), Knobs: PlainKnobs(), Network: PlainNetwork()}
+	p := Plan{Format: planFormat, Profile: Lite, Voters: 3, Clients: 2, Chaos: Span(sizes(Lite).chaos),
+		Knobs: PlainKnobs(), Network: PlainNetwork()}
 	data, err := io.ReadAll(r)
 	if err == nil {
 		err = decodeOne(textfile.Decode(data), &p)

@@ -22,7 +22,8 @@ func decodeOne(text string, p *Plan) error {
 	case err == nil && rest == "":
 		return nil
 	case err == nil:
-		return errorAt(text, len(text)-len(rest), syntaxCause("", rest, errors.New("there is more in the file than one")))
+		return errorAt(text, len(text)-len(rest),
+			syntaxCause("", rest, errors.New("there is more in the file than one")))
 	case err == io.EOF:
 		return fmt.Errorf("the file is empty: %w", err)
 	case err == io.ErrUnexpectedEOF:

@@ -23,7 +23,8 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 	} {
 		for _, end := range []string{"\n", "\r\n", "\r"} {
 			saved := "\ufeff" + strings.ReplaceAll(text, "\n", end)
-			if _, err := (Catalog{}).Read(strings.NewReader(saved)); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := (Catalog{}).Read(strings.NewReader(saved)); err == nil ||
+				!strings.Contains(err.Error(), want) {
 				t.Errorf("%q: %v, want %q", saved, err, want)
 			}
 		}

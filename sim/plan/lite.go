@@ -6,11 +6,13 @@ import (
 	"time"
 )
 
-// People are to chat while the faults strike, also in a lite world, which is short. With half of all kinds of faults its cluster would
-// hardly ever have a leader, and each feature replaces some of its messages with other operations. So faults share a budget of time, and
-// scripts get messages that no feature replaces. Neither depends on the size of the catalog.
+// People are to chat while the faults strike, also in a lite world, which is short. With half of all kinds of faults
+// its cluster would hardly ever have a leader, and each feature replaces some of its messages with other operations. So
+// faults share a budget of time, and scripts get messages that no feature replaces. Neither depends on the size of the
+// catalog.
 
-// addMessages puts a message behind every second operation of the first half of each script. It takes half of that operation's rest.
+// addMessages puts a message behind every second operation of the first half of each script. It takes half of that
+// operation's rest.
 func addMessages(p *Plan) {
 	const firstID = 1 << 24
 	length := make([]int, p.Clients)
@@ -42,8 +44,8 @@ func faultBudget(p *Plan) Span {
 	return p.Chaos
 }
 
-// keepWithinBudget takes the kinds of faults in an order that the seed draws, and keeps the faults that fit. It keeps all that a
-// feature has added, that change members, or that a plan has only once: those are what a world is about.
+// keepWithinBudget takes the kinds of faults in an order that the seed draws, and keeps the faults that fit. It keeps
+// all that a feature has added, that change members, or that a plan has only once: those are what a world is about.
 func (c Catalog) keepWithinBudget(p *Plan, drawn []Fault) {
 	isOptional := func(f Fault) bool {
 		spec := c.Faults[slices.IndexFunc(c.Faults, func(s FaultSpec) bool { return s.Kind == f.Kind })]

@@ -52,7 +52,8 @@ func (p *Plan) checkLoad() error {
 		case !slices.Contains(kinds, f.Kind):
 			return fmt.Errorf("fault %d is %q, want one of %v", f.ID, f.Kind, kinds)
 		case kind != 'n' && f.On != TheLeader && f.On != TheNext:
-			return fmt.Errorf("fault %d strikes %q, want %q, %q or a server such as \"n1\"", f.ID, f.On, TheLeader, TheNext)
+			return fmt.Errorf("fault %d strikes %q, want %q, %q or a server such as \"n1\"",
+				f.ID, f.On, TheLeader, TheNext)
 		case f.When != "" || f.At < Span(LoadBegins):
 			return fmt.Errorf("fault %d needs a time from %v on, when the pages are online", f.ID, LoadBegins)
 		}

@@ -2,20 +2,23 @@ package plan
 
 import "slices"
 
-// What operators do to the members. A plan lists it among its faults, so it is aimed, triggered and shrunk as they are. Operators
-// do not wait for each other. Each repeats its command on any server until it is in force or rejected, also after all has healed.
+// What operators do to the members. A plan lists it among its faults, so it is aimed, triggered and shrunk as they are.
+// Operators do not wait for each other. Each repeats its command on any server until it is in force or rejected, also
+// after all has healed.
 const (
-	AddServer     FaultKind = "add-server"     // one token, with which two spares join; with an odd Arg, one
-	ReplaceServer FaultKind = "replace-server" // a spare joins instead of a server, which runs on (Arg 0), is dead (1) or wiped (2)
-	RemoveServer  FaultKind = "remove-server"  // the next member goes too (Arg 1), or a minority is cut off (2) or out of space (3)
-	MoveServer    FaultKind = "move-server"    // a server and the next Arg servers restart at other addresses
-	LeadServer    FaultKind = "lead"           // a server is to lead; the operator gives up when the time is over
+	AddServer FaultKind = "add-server" // one token, with which two spares join; with an odd Arg, one
+	// a spare joins instead of a server, which runs on (Arg 0), is dead (1) or wiped (2)
+	ReplaceServer FaultKind = "replace-server"
+	// the next member goes too (Arg 1), or a minority is cut off (2) or out of space (3)
+	RemoveServer FaultKind = "remove-server"
+	MoveServer   FaultKind = "move-server" // a server and the next Arg servers restart at other addresses
+	LeadServer   FaultKind = "lead"        // a server is to lead; the operator gives up when the time is over
 
 	CrashInChange   FaultKind = "crash-in-change"   // a leader dies between two steps of a change
 	IsolateInChange FaultKind = "isolate-in-change" // … or is cut off from its peers
 
-	// SplitInChange leaves it with as many servers as are just no quorum, and they are asked to read. They are first of all those who
-	// leave, or with Arg 1 those who come.
+	// SplitInChange leaves it with as many servers as are just no quorum, and they are asked to read. They are first of
+	// all those who leave, or with Arg 1 those who come.
 	SplitInChange FaultKind = "split-in-change"
 
 	// TimedChanges has a world end with three changes without faults, whose elections and pauses are counted.
@@ -24,30 +27,33 @@ const (
 
 // Joins that go wrong, and other mistakes of operators.
 const (
-	// LateJoin uses a token in the millisecond in which it expires, or with Arg 1 some seconds after it was made. From Arg 2 on it is
-	// used at once, by a clock that is within a millisecond of its end.
+	// LateJoin uses a token in the millisecond in which it expires, or with Arg 1 some seconds after it was made. From
+	// Arg 2 on it is used at once, by a clock that is within a millisecond of its end.
 	LateJoin FaultKind = "late-join"
 
-	WrongChange  FaultKind = "wrong-change"  // Arg chooses the mistake: see operators_joins.go in package world
-	OlderJoin    FaultKind = "older-join"    // a newcomer knows 1 + Arg%3 feature levels less; from Arg 3 on, the level rises as it asks
+	WrongChange FaultKind = "wrong-change" // Arg chooses the mistake: see operators_joins.go in package world
+	// a newcomer knows 1 + Arg%3 feature levels less; from Arg 3 on, the level rises as it asks
+	OlderJoin    FaultKind = "older-join"
 	LostNewcomer FaultKind = "lost-newcomer" // a newcomer is cut off at once, and replaced
 )
 
 // Versions, beside those of Plan.Older.
 const (
-	// Downgrade puts the version before on a server, whatever level is in force. It may refuse its data, or stop at an entry because
-	// the others raised the level before they heard of it. Then it is upgraded again.
+	// Downgrade puts the version before on a server, whatever level is in force. It may refuse its data, or stop at an
+	// entry because the others raised the level before they heard of it. Then it is upgraded again.
 	Downgrade FaultKind = "downgrade"
 
-	// FoundedWithRooms says that a cluster of mixed versions was founded with that level, which comes by itself once all know it.
+	// FoundedWithRooms says that a cluster of mixed versions was founded with that level, which comes by
+	// itself once all know it.
 	FoundedWithRooms FaultKind = "founded-with-rooms"
 
-	// OldRelease says that an earlier release has founded the cluster, and that all servers run it. Arg is its feature level.
-	// Without an Upgrade, the servers get the new version when all heals, and only a crowd in the epilogue raises the level.
-	// Plan.Older takes precedence over it.
+	// OldRelease says that an earlier release has founded the cluster, and that all servers run it. Arg is its feature
+	// level. Without an Upgrade, the servers get the new version when all heals, and only a crowd in the epilogue
+	// raises the level. Plan.Older takes precedence over it.
 	OldRelease FaultKind = "old-release"
 
-	// Upgrade restarts the servers with the new version, one after the other, and asks for the newest level. Each is down for For.
+	// Upgrade restarts the servers with the new version, one after the other, and asks for the newest level. Each is
+	// down for For.
 	Upgrade FaultKind = "upgrade"
 )
 

@@ -1,12 +1,14 @@
 package plan
 
-// Move is one thing that a crowd does at the end of a world. A crowd works in turns, and draws its moves while the world runs, so a
-// generated plan lists none. Shrinking writes down those of a run, and then removes some.
+// Move is one thing that a crowd does at the end of a world. A crowd works in turns, and draws its moves while the
+// world runs, so a generated plan lists none. Shrinking writes down those of a run, and then removes some.
 type Move struct {
-	Turn  string `json:"turn"`
-	Do    string `json:"do"`            // "turn" for the turn as a whole; else a command, a query, or the like of "restart"
-	Nth   int    `json:"nth,omitempty"` // how many of this kind came before it in its turn
-	Drawn uint64 `json:"drawn"`         // random values that the crowd had used. It goes on from there, whatever was removed
+	Turn string `json:"turn"`
+	// "turn" for the turn as a whole; else a command, a query, or the like of "restart"
+	Do  string `json:"do"`
+	Nth int    `json:"nth,omitempty"` // how many of this kind came before it in its turn
+	// random values that the crowd had used. It goes on from there, whatever was removed
+	Drawn uint64 `json:"drawn"`
 	Arg   int    `json:"arg,omitempty"` // a choice that would otherwise depend on earlier turns
 }
 

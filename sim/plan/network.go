@@ -7,14 +7,15 @@ import (
 
 // Network is how links behave between faults.
 type Network struct {
-	DelayMin Span   `json:"delay_min"`
-	DelayMax Span   `json:"delay_max"`
-	Shape    Shape  `json:"shape,omitempty"`    // of the delays
-	SlowPpm  uint32 `json:"slow_ppm,omitempty"` // so many packets take up to a hundred times as long, which reorders them
-	LossPpm  uint32 `json:"loss_ppm,omitempty"`
-	DupPpm   uint32 `json:"dup_ppm,omitempty"`
-	LatePpm  uint32 `json:"late_ppm,omitempty"` // so many leave a copy that arrives later …
-	LateMax  Span   `json:"late_max,omitempty"` // … by up to so much; nothing: five seconds
+	DelayMin Span  `json:"delay_min"`
+	DelayMax Span  `json:"delay_max"`
+	Shape    Shape `json:"shape,omitempty"` // of the delays
+	// so many packets take up to a hundred times as long, which reorders them
+	SlowPpm uint32 `json:"slow_ppm,omitempty"`
+	LossPpm uint32 `json:"loss_ppm,omitempty"`
+	DupPpm  uint32 `json:"dup_ppm,omitempty"`
+	LatePpm uint32 `json:"late_ppm,omitempty"` // so many leave a copy that arrives later …
+	LateMax Span   `json:"late_max,omitempty"` // … by up to so much; nothing: five seconds
 
 	Rate    int  `json:"rate,omitempty"`     // bytes a second through a link; 0: any number
 	Queue   int  `json:"queue,omitempty"`    // bytes that may wait for it
@@ -106,7 +107,8 @@ func drawNetwork(r *Roll) Network {
 	}
 	n.Streams = r.Ppm(300_000)
 	if r.Ppm(300_000) {
-		n.Clients = &Delays{Min: Span(r.Between(0, time.Millisecond)), Max: Span(r.Between(time.Millisecond, 80*time.Millisecond)),
+		n.Clients = &Delays{Min: Span(r.Between(0, time.Millisecond)),
+			Max:   Span(r.Between(time.Millisecond, 80*time.Millisecond)),
 			Shape: shapes()[r.UpTo(4)]}
 	}
 	return n

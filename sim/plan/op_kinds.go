@@ -28,8 +28,8 @@ const (
 	DoMistype   OpKind = "mistype"    // log in, change the password or delete the account with a wrong password
 )
 
-// What people do in the worlds that have rooms. Mostly they know which rooms they are in and what they have said: they take it
-// from the ledger. Now and then they try what they may not do.
+// What people do in the worlds that have rooms. Mostly they know which rooms they are in and what they have said: they
+// take it from the ledger. Now and then they try what they may not do.
 const (
 	DoRoomSend OpKind = "room-send" // some messages, with mentions and replies
 	DoRoom     OpKind = "room"      // create, join, leave, invite, remove, give a role, set a topic or archive
@@ -38,14 +38,17 @@ const (
 	DoMarkRead OpKind = "mark-read" // or unread
 )
 
-// DoLimit is to make a room and invite somebody, to clean up after somebody, or to leave many rooms. An operator may set a limit meanwhile.
+// DoLimit is to make a room and invite somebody, to clean up after somebody, or to leave many rooms. An operator may
+// set a limit meanwhile.
 const DoLimit OpKind = "limit"
 
-// What people do in the worlds that have administration. Registration begins open, so that the other workloads need no invites.
+// What people do in the worlds that have administration. Registration begins open, so that the other
+// workloads need no invites.
 const (
-	DoOperate    OpKind = "operate"    // as an operator, on any server: give a role, or make or revoke an invite
-	DoAdminister OpKind = "administer" // invite, revoke, give a role, suspend, resume or reset a password; members mostly ask for the role
-	DoJoin       OpKind = "join"       // sign up as a guest with a recent invite, for a while
+	DoOperate OpKind = "operate" // as an operator, on any server: give a role, or make or revoke an invite
+	// invite, revoke, give a role, suspend, resume or reset a password; members mostly ask for the role
+	DoAdminister OpKind = "administer"
+	DoJoin       OpKind = "join" // sign up as a guest with a recent invite, for a while
 )
 
 // What administrators and operators do in the worlds that change settings.
@@ -65,7 +68,9 @@ const (
 
 // HasNotifications says that servers get a key for Web Push, and that there are push services.
 func (p *Plan) HasNotifications() bool {
-	return p.AllRules || slices.ContainsFunc(p.Ops, func(o Op) bool { return o.Kind == DoSubscribe || o.Kind == DoAlert })
+	return p.AllRules || slices.ContainsFunc(p.Ops, func(o Op) bool {
+		return o.Kind == DoSubscribe || o.Kind == DoAlert
+	})
 }
 
 // HasRooms says that some operation is about rooms.

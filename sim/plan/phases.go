@@ -9,8 +9,9 @@ import (
 // Liveness is the second phase of a run: what the chaos did heals, but for a few replicas, the exiles, with
 // whom something is wrong for good. The others, the core, are a majority, and owe all that is promised.
 type Liveness struct {
-	For    Span    `json:"for"`            // how long the core is held to it; 0: there is no such phase
-	Even   bool    `json:"even,omitempty"` // clocks run alike, and every packet takes the same time: nothing but the replicas' own draws tells them apart
+	For Span `json:"for"` // how long the core is held to it; 0: there is no such phase
+	// clocks run alike, and every packet takes the same time: nothing but the replicas' own draws tells them apart
+	Even   bool    `json:"even,omitempty"`
 	Exiles []Exile `json:"exiles,omitempty"`
 }
 

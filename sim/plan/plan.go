@@ -58,8 +58,8 @@ type Plan struct {
 
 	Load *Load `json:"load,omitempty"` // nil: work takes no time
 
-	// Unstruck are the kinds of faults that a run had planned, and of which none struck. Its pinned plan names them, because some
-	// kinds change a world by being planned: they bring spare machines, operators or a drill.
+	// Unstruck are the kinds of faults that a run had planned, and of which none struck. Its pinned plan names them,
+	// because some kinds change a world by being planned: they bring spare machines, operators or a drill.
 	Unstruck []FaultKind `json:"unstruck,omitempty"`
 }
 
@@ -102,9 +102,11 @@ type Knobs struct {
 
 	CutWithRows bool `json:"cut_with_rows,omitempty"` // as in production; without, the log is cut at more moments
 	KeepAway    Span `json:"keep_away,omitempty"`     // how long the log is kept for a silent peer
-	StaleFor    Span `json:"stale_for,omitempty"`     // stale reads end so long after the last contact with a majority; 0: never
+	// stale reads end so long after the last contact with a majority; 0: never
+	StaleFor Span `json:"stale_for,omitempty"`
 
-	PurgeAfter Span `json:"purge_after,omitempty"` // how long the log keeps an erased text; 0: as in production, and nobody waits for that
+	// how long the log keeps an erased text; 0: as in production, and nobody waits for that
+	PurgeAfter Span `json:"purge_after,omitempty"`
 
 	BusyDelay Span `json:"busy_delay,omitempty"` // row changes wait so much longer after a batch with many hot rows
 	SlowSave  Span `json:"slow_save,omitempty"`  // a leader hands over for its disk after so long at the earliest
@@ -113,9 +115,11 @@ type Knobs struct {
 
 	Adaptive bool `json:"adaptive,omitempty"` // as in raft.Config, except on servers of an older release
 
-	SurveyWait Span `json:"survey_wait,omitempty"` // as in replica.Config; plans with an old-image fault use production's
+	// as in replica.Config; plans with an old-image fault use production's
+	SurveyWait Span `json:"survey_wait,omitempty"`
 
-	BroadcastBytes int `json:"broadcast_bytes,omitempty"` // as in replica.Config. It is so low that a room of three counts as large
+	// as in replica.Config. It is so low that a room of three counts as large
+	BroadcastBytes int `json:"broadcast_bytes,omitempty"`
 
 	TakeBursts bool `json:"take_bursts,omitempty"` // as in replica.Config
 
@@ -126,7 +130,8 @@ type Knobs struct {
 	ShortDelay  Span `json:"short_delay,omitempty"`
 	CountQueued bool `json:"count_queued,omitempty"`
 	DrainEvery  Span `json:"drain_every,omitempty"` // 0: a planned stop resigns at once
-	StallAfter  Span `json:"stall_after,omitempty"` // a server whose save takes so long stops serving; 0: it ends, and starts again
+	// a server whose save takes so long stops serving; 0: it ends, and starts again
+	StallAfter Span `json:"stall_after,omitempty"`
 }
 
 // Op is one thing that a client does when it has done the one before.
@@ -137,9 +142,9 @@ type Op struct {
 	To     int    `json:"to,omitempty"`   // of an account
 	Rest   Span   `json:"rest,omitempty"` // before it
 
-	// A send with a Text is timed: the client gives that one message at At, whatever its script is doing. It is left out if
-	// the client is not signed in then, or if the chaos is over. A history with an At is timed too: the client reads its
-	// conversation with To.
+	// A send with a Text is timed: the client gives that one message at At, whatever its script is doing. It is left
+	// out if the client is not signed in then, or if the chaos is over. A history with an At is timed too: the client
+	// reads its conversation with To.
 	At   Span   `json:"at,omitempty"`
 	Text string `json:"text,omitempty"`
 }

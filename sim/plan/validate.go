@@ -63,7 +63,10 @@ func (c Catalog) Check(p *Plan) error {
 	texts := map[string]bool{}
 	for _, o := range p.Ops {
 		if o.Text != "" && texts[o.Text] {
-			return fmt.Errorf("op %d: another send has the text %q, and the checkers tell messages apart by their texts", o.ID, o.Text)
+			return fmt.Errorf(
+				"op %d: another send has the text %q, and the checkers tell messages apart by their texts",
+				o.ID, o.Text,
+			)
 		}
 		texts[o.Text] = true
 		if err := c.checkOp(p, o); err != nil {
@@ -94,7 +97,8 @@ func (c Catalog) checkFault(p *Plan, f Fault) error {
 		return fmt.Errorf("%s needs a machine that may join: give the plan \"spares\"", f.Kind)
 	}
 	if f.Kind == OldRelease && (f.Arg < uint64(chat.Rooms) || f.Arg > uint64(chat.NewestLevel)) {
-		return fmt.Errorf("%s has the feature level %d as its \"arg\", want %d to %d", f.Kind, f.Arg, chat.Rooms, chat.NewestLevel)
+		return fmt.Errorf("%s has the feature level %d as its \"arg\", want %d to %d",
+			f.Kind, f.Arg, chat.Rooms, chat.NewestLevel)
 	}
 	for _, spec := range c.Faults {
 		if spec.Kind == f.Kind {

@@ -253,7 +253,8 @@ func (w *twins) deliverFrame(s *twinSocket) {
 	if w.oneIn(2) {
 		b := pagerules.Beat{Current: !w.oneIn(4), Return: time.Duration(w.random.IntN(4)) * time.Second}
 		b.Lost = w.random.IntN(5) / 3
-		fields = fmt.Sprintf("beat: {current: %t, lost: Array(%d), returnMs: %d}, ", b.Current, b.Lost, b.Return.Milliseconds())
+		fields = fmt.Sprintf("beat: {current: %t, lost: Array(%d), returnMs: %d}, ",
+			b.Current, b.Lost, b.Return.Milliseconds())
 		w.step(b)
 	}
 	switch {
@@ -303,7 +304,8 @@ func firstDrift(source string, worlds uint64) error {
 		w.run("modules.connect()")
 		w.step(pagerules.Connect{})
 		for range 200 {
-			longest := []time.Duration{50, 50, 50, 300, 300, 300, 1000, 1000, 3000, 3000, 9000, 40000}[w.random.IntN(12)]
+			longest := []time.Duration{50, 50, 50, 300, 300, 300, 1000, 1000, 3000, 3000, 9000,
+				40000}[w.random.IntN(12)]
 			pause := time.Millisecond + time.Duration(w.random.Int64N(int64(longest*time.Millisecond)))
 			if err := w.advance(w.now + pause); err != nil {
 				return fmt.Errorf("seed %d: %w", seed, err)

@@ -79,9 +79,12 @@ var ownNames = []string{"https://n1.chat", "https://n2.chat", "https://n3.chat"}
 
 // newPage has every combination of outage, line and use in each 60 seeds. Every other 60 have beats.
 func newPage(script *goja.Program, seed uint64) *page {
-	p := &page{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), current: sharedName, busySince: never, workedAt: never,
-		outage: outage(seed % uint64(outages)), tripMs: []int{20, 700}[seed/5%2], writes: seed/10%3 == 0, visible: seed/10%3 != 2,
-		proxy: seed/30%2 == 1, cookies: map[string]string{sharedName: "ada", ownNames[0]: "ada", ownNames[1]: "ada", ownNames[2]: "ada"}}
+	p := &page{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), current: sharedName,
+		busySince: never, workedAt: never,
+		outage: outage(seed % uint64(outages)), tripMs: []int{20, 700}[seed/5%2], writes: seed/10%3 == 0,
+		visible: seed/10%3 != 2,
+		proxy:   seed/30%2 == 1,
+		cookies: map[string]string{sharedName: "ada", ownNames[0]: "ada", ownNames[1]: "ada", ownNames[2]: "ada"}}
 	p.beats = seed/60%2 == 1
 	must(p.vm.RunProgram(script))
 	p.watch = goja.Null()
@@ -132,7 +135,8 @@ func (p *page) runUntil(end int) {
 			consider(e.at, func() { p.events = slices.Delete(p.events, i, i+1); e.do() })
 		}
 		if p.socket != 0 {
-			consider(p.due("watchDue", p.watch, map[string]any{"busySince": p.busySince, "visible": p.visible}), p.checkSocket)
+			consider(p.due("watchDue", p.watch, map[string]any{"busySince": p.busySince, "visible": p.visible}),
+				p.checkSocket)
 		} else if p.search == nil && p.standby {
 			consider(p.retryAt, p.takeStandby)
 		} else if p.search == nil {
@@ -169,7 +173,8 @@ func (p *page) stepSearch() {
 		address := a.(string)
 		var answer any
 		ms := p.trips(1 + p.random.IntN(3)) // the connection may be a new one
-		said := map[string]any{"code": "", "ready": true, "device": p.cookies[address], "servers": p.vm.NewArray(ownNames[0], ownNames[1], ownNames[2])}
+		said := map[string]any{"code": "", "ready": true, "device": p.cookies[address],
+			"servers": p.vm.NewArray(ownNames[0], ownNames[1], ownNames[2])}
 		if p.proxy {
 			said["servers"] = p.vm.NewArray()
 		}
@@ -381,7 +386,8 @@ func (p *page) judge(tookMs int) error {
 	return p.judgeBeats(tookMs)
 }
 
-// A page leaves a server that fails, in time. It stays with one that works, also on a slow line, and never takes an outdated cookie.
+// A page leaves a server that fails, in time. It stays with one that works, also on a slow line, and never takes an
+// outdated cookie.
 func TestPageFollowsTheCluster(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
@@ -409,7 +415,9 @@ func (p *page) signInElsewhere() error {
 
 func TestOutdatedCookieAtTheSharedName(t *testing.T) {
 	right := failoverSource()
-	for text, fails := range map[string]bool{right: false, strings.Replace(right, " && !memory.outdated.includes(hostOf(home))", "", 1): true} {
+	for text, fails := range map[string]bool{
+		right: false, strings.Replace(right, " && !memory.outdated.includes(hostOf(home))", "", 1): true,
+	} {
 		if err := newPage(compile(text), 0).signInElsewhere(); (err != nil) != fails {
 			t.Errorf("with the bug %t: %v", fails, err)
 		}
@@ -447,7 +455,8 @@ func TestFailoverPlantedBugs(t *testing.T) {
 		script := compile(strings.Replace(failoverSource(), bug.right, bug.wrong, 1))
 		found := false
 		for n := uint64(0); n < 50 && !found; n++ {
-			if err := newPage(script, 60*n+bug.seed).survive(); err != nil && strings.Contains(err.Error(), bug.noticed) {
+			if err := newPage(script, 60*n+bug.seed).survive(); err != nil &&
+				strings.Contains(err.Error(), bug.noticed) {
 				t.Logf("%s: world %d: %v", bug.name, n+1, err)
 				found = true
 			}

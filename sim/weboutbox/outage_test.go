@@ -8,7 +8,8 @@ import (
 	"github.com/dop251/goja"
 )
 
-// A question waits during a failover. It blames too few servers only when a search has shown that for longer than an election takes.
+// A question waits during a failover. It blames too few servers only when a search has shown that for longer than an
+// election takes.
 func TestQuestionWaitsOnlyDuringAFailover(t *testing.T) {
 	script := compile(connectionSource())
 	const prelude = `const { failoverBegins, searchEnded, newPatience, outage, state } = modules;
@@ -24,8 +25,11 @@ func TestQuestionWaitsOnlyDuringAFailover(t *testing.T) {
 		{"there is no majority", `after(5000); searchEnded({ ready: false }); fate('E_OFFLINE')`, "E_UNAVAILABLE"},
 		{"no server answers", `after(5000); searchEnded(null); fate('E_OFFLINE')`, "E_OFFLINE"},
 		{"the phone has no network", `navigator.onLine = false; searchEnded(null); fate('E_OFFLINE')`, "E_OFFLINE"},
-		{"the majority is back", `after(5000); searchEnded({ ready: false }); searchEnded({ ready: true }); fate('E_OFFLINE')`, "asks again"},
-		{"the next loss begins anew", `after(5000); searchEnded(null); failoverBegins(); fate('E_OFFLINE')`, "asks again"},
+		{"the majority is back",
+			`after(5000); searchEnded({ ready: false }); searchEnded({ ready: true }); fate('E_OFFLINE')`,
+			"asks again"},
+		{"the next loss begins anew",
+			`after(5000); searchEnded(null); failoverBegins(); fate('E_OFFLINE')`, "asks again"},
 		{"no socket ever opens", `after(30000); searchEnded({ ready: true }); fate('E_OFFLINE')`, "E_OFFLINE"},
 		{"every connection breaks", `after(30000); failoverBegins(); fate('E_OFFLINE')`, "E_OFFLINE"},
 		{"the next server is busy", `after(9000); state.online = true; fate('E_BUSY')`, "asks again"},

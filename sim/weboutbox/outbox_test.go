@@ -15,7 +15,8 @@ import (
 	"parley/internal/tier"
 )
 
-var seeds = flag.Uint64("seeds", tier.Size[uint64](128, 1000), "how many worlds to run; 64 in a row cover all combinations of faults")
+var seeds = flag.Uint64("seeds", tier.Size[uint64](128, 1000),
+	"how many worlds to run; 64 in a row cover all combinations of faults")
 
 func source() string { return string(must(os.ReadFile("../../realnet/web/page/net/outbox.js"))) }
 
@@ -105,7 +106,8 @@ func (w *world) checkTold(l *line, done bool) error {
 	return nil
 }
 
-// Each command takes effect at most once, in order and as it was last corrected. It gets an answer, and that answer is true.
+// Each command takes effect at most once, in order and as it was last corrected. It gets an answer, and
+// that answer is true.
 func TestPageExactlyOnce(t *testing.T) {
 	tier.Again(t, "sweeps")
 	script := compile(source())
@@ -129,7 +131,9 @@ func TestPageExactlyOnce(t *testing.T) {
 	if corrections[true] == 0 || corrections[false] == 0 {
 		t.Errorf("%d corrections were taken and %d refused, want some of both", corrections[true], corrections[false])
 	}
-	for _, code := range []string{"", "E_FENCED", "E_NO_SESSION", "E_UNKNOWN", "E_RESTORED", "E_WENT_BACK", "E_CANCELLED", "E_OLDER_SERVER"} {
+	for _, code := range []string{
+		"", "E_FENCED", "E_NO_SESSION", "E_UNKNOWN", "E_RESTORED", "E_WENT_BACK", "E_CANCELLED", "E_OLDER_SERVER",
+	} {
 		if met[code] == 0 {
 			t.Errorf("no line has ended with %q", code)
 		}
@@ -194,15 +198,16 @@ func TestRollbackScripts(t *testing.T) {
 			w.calm()
 			w.rollBack(50)
 		}},
-		{"a tab that marks a message as read before the probe notices", "if (!unchecked(box, session)) anchorAt", "if (true) anchorAt", func(w *world) {
-			w.write(w.tabs[0], "lost", false)
-			w.calm()
-			w.rollBack(50)
-			seen := w.tabs[0].session
-			seen.Index = 50
-			seen.Check = w.checkAt(50)
-			w.call("rely", w.boxes[w.tabs[0].box], seen)
-		}},
+		{"a tab that marks a message as read before the probe notices", "if (!unchecked(box, session)) anchorAt",
+			"if (true) anchorAt", func(w *world) {
+				w.write(w.tabs[0], "lost", false)
+				w.calm()
+				w.rollBack(50)
+				seen := w.tabs[0].session
+				seen.Index = 50
+				seen.Check = w.checkAt(50)
+				w.call("rely", w.boxes[w.tabs[0].box], seen)
+			}},
 		{"a restore does not hide an earlier rollback", "newest ? anchorIn(box.epoch, newest) : null", "null", func(w *world) {
 			w.write(w.tabs[0], "kept", false)
 			w.calm()
@@ -229,7 +234,9 @@ func TestRollbackScripts(t *testing.T) {
 			w.network = nil // the answer is lost
 		}},
 	} {
-		for text, fails := range map[string]bool{source(): false, strings.Replace(source(), c.right, c.wrong, 1): true} {
+		for text, fails := range map[string]bool{
+			source(): false, strings.Replace(source(), c.right, c.wrong, 1): true,
+		} {
 			w := newWorld(compile(text), 32)
 			w.calm()
 			c.script(w)
@@ -247,16 +254,20 @@ func TestPagePlantedBugs(t *testing.T) {
 		name, right, wrong, noticed string
 		faults                      uint64
 	}{
-		{"a repeat takes a new number", "if (line.dseq === 0) line.dseq = box.next;", "line.dseq = box.next++;", "twice", 0},
+		{"a repeat takes a new number", "if (line.dseq === 0) line.dseq = box.next;",
+			"line.dseq = box.next++;", "twice", 0},
 		{"the newest line goes first", "box.lines).push(", "box.lines).splice(1, 0, ", "out of order", 0},
 		{"not applied is final", "      return later(box, reply, now);\n    }", "}", "shown as failed", 0},
-		{"a late answer counts for the next line", " || line.id !== sent.id || line.dseq !== sent.call.dseq", "", "", 0},
+		{"a late answer counts for the next line",
+			" || line.id !== sent.id || line.dseq !== sent.call.dseq", "", "", 0},
 		{"every replay is another's", " && reply.index <= line.after", "", "twice", 0},
 		{"a first attempt is never replayed", "reply.index <= line.after", "line.tries === 1", "twice", 0},
 		{"lost storage begins at 1000", "box.next = reply.expected;", "box.next = 1000;", "never got an answer", 1},
 		{"a reused number is final", "if (reused || ", "if (", "not final", 2},
-		{"a forgotten answer is a success", "if (forgotten) return [settle(box, 'E_UNKNOWN')]", "if (forgotten) return [settle(box, '', reply)]", "lost", 2},
-		{"a new device sends what is left", "if (box.device !== session.device) {", "box.device = session.device; if (false) {", "another device", 4},
+		{"a forgotten answer is a success", "if (forgotten) return [settle(box, 'E_UNKNOWN')]",
+			"if (forgotten) return [settle(box, '', reply)]", "lost", 2},
+		{"a new device sends what is left", "if (box.device !== session.device) {",
+			"box.device = session.device; if (false) {", "another device", 4},
 		{"a closed device has sent nothing", "line.tries > 0 ? 'E_UNKNOWN' : code", "code", "was applied", 4},
 		{"a restore renumbers all", "line && line.dseq > box.next", "line", "twice", 8},
 		{"a restore keeps positions", "line.after = 0;", ";", "twice", 8},
@@ -266,8 +277,10 @@ func TestPagePlantedBugs(t *testing.T) {
 			"box.anchor = last ? anchorIn(box.epoch, last) : null;", "box.anchor = null;", "lost", 32},
 		{"a text that has left is corrected", "line.tries === 0 && !line.givenUp", "!line.givenUp", "last saw", 0},
 		{"a correction changes only what is shown", "if (part) part.body = reworded(part.body);", ";", "last saw", 0},
-		{"cancelling needs no Void", "if (line.tries > 0) return giveUp(box, line, 'E_CANCELLED');", "", "was applied", 16},
-		{"a reload forgets a withdrawal", "let settled = [];", "let settled = []; for (const l of box.lines) l.givenUp = '';", "withdrawn", 16},
+		{"cancelling needs no Void", "if (line.tries > 0) return giveUp(box, line, 'E_CANCELLED');",
+			"", "was applied", 16},
+		{"a reload forgets a withdrawal", "let settled = [];",
+			"let settled = []; for (const l of box.lines) l.givenUp = '';", "withdrawn", 16},
 	} {
 		if strings.Count(source(), bug.right) != 1 {
 			t.Fatalf("%s: outbox.js does not have %q once", bug.name, bug.right)
@@ -304,7 +317,8 @@ func TestRenameSparesCommandsInFlight(t *testing.T) {
 	}
 }
 
-// A correction changes the words wherever a line has them, and nothing else. It is refused where a server may have the old ones.
+// A correction changes the words wherever a line has them, and nothing else. It is refused where a server
+// may have the old ones.
 func TestCorrectionKeepsFilesAndPlace(t *testing.T) {
 	const prelude = `const box = Outbox.empty(), send = (body) => ({ send: { body } }), file = [{ id: '7' }];
 		const add = (list, line) => box[list].push({ id: 'a', tries: 0, givenUp: '', ...line });`
@@ -312,15 +326,21 @@ func TestCorrectionKeepsFilesAndPlace(t *testing.T) {
 		[isDone, l.text, l.words, (l.command.send ?? l.command.edit).body, l.about?.instead.send.body].join('|')`
 	for _, c := range []struct{ name, script, want string }{
 		{"a text", `add('lines', { text: 'old', command: send('old') })`, "true|new||new|"},
-		{"a reply", `add('lines', { text: 'old', command: send('old'), about: { instead: send('old') } })`, "true|new||new|new"},
-		{"files that are on their way", `add('held', { text: 'old\n[a]', words: 'old', files: file, command: send('old') })`,
+		{"a reply", `add('lines', { text: 'old', command: send('old'), about: { instead: send('old') } })`,
+			"true|new||new|new"},
+		{"files that are on their way",
+			`add('held', { text: 'old\n[a]', words: 'old', files: file, command: send('old') })`,
 			"true|new\n[a]|new|new|"},
-		{"files that a server has renamed", `add('lines', { text: '[a]', words: '', files: file, command: send('[b]') })`,
+		{"files that a server has renamed",
+			`add('lines', { text: '[a]', words: '', files: file, command: send('[b]') })`,
 			"true|new\n[a]|new|new\n[b]|"},
-		{"an edit of a message with files", `add('lines', { text: 'old\n[a]', words: 'old', command: { edit: { body: 'old\n[a]' } } })`,
+		{"an edit of a message with files",
+			`add('lines', { text: 'old\n[a]', words: 'old', command: { edit: { body: 'old\n[a]' } } })`,
 			"true|new\n[a]|new|new\n[a]|"},
-		{"a refused text", `add('failed', { text: 'old', tries: 1, code: 'E_BAD_TEXT', command: send('old') })`, "true|new||new|"},
-		{"a text in doubt", `add('failed', { text: 'old', tries: 1, code: 'E_UNKNOWN', command: send('old') })`, "false|old||old|"},
+		{"a refused text", `add('failed', { text: 'old', tries: 1, code: 'E_BAD_TEXT', command: send('old') })`,
+			"true|new||new|"},
+		{"a text in doubt", `add('failed', { text: 'old', tries: 1, code: 'E_UNKNOWN', command: send('old') })`,
+			"false|old||old|"},
 		{"a text that has left", `add('lines', { text: 'old', tries: 1, command: send('old') })`, "false|old||old|"},
 	} {
 		vm := goja.New()
@@ -331,7 +351,8 @@ func TestCorrectionKeepsFilesAndPlace(t *testing.T) {
 	}
 }
 
-// A text that its writer has deleted is not offered again, however it ends. One that is sent again keeps its former ids.
+// A text that its writer has deleted is not offered again, however it ends. One that is sent again keeps
+// its former ids.
 func TestDeletedTextStaysDeleted(t *testing.T) {
 	const prelude = `const box = Outbox.empty(), session = { device: 'd', epoch: 1, index: 1, connection: 'c', ancestors: [] };
 		const attempt = () => Outbox.attempt(Object.assign(box, { checked: ['c'], due: 0 }), session, 0, []);
@@ -342,9 +363,12 @@ func TestDeletedTextStaysDeleted(t *testing.T) {
 		const first = attempt();`
 	const describe = `;[...settled.map((s) => s.code), ...box.failed.map((l) => [l.id, ...l.formerIDs ?? []].join(' '))].join(', ')`
 	for _, c := range []struct{ name, script, want string }{
-		{"a server has applied it", `Outbox.cancel(box, 'a'); const settled = reject(attempt(), 'E_SEQ_REUSED')`, "E_UNKNOWN"},
-		{"its refusal comes late", `Outbox.cancel(box, 'a'); const settled = reject(first, 'E_NOT_MEMBER')`, "E_NOT_MEMBER"},
-		{"its device has ended", `Outbox.cancel(box, 'a'); const settled = reject(attempt(), 'E_NO_SESSION')`, "E_UNKNOWN"},
+		{"a server has applied it", `Outbox.cancel(box, 'a'); const settled = reject(attempt(), 'E_SEQ_REUSED')`,
+			"E_UNKNOWN"},
+		{"its refusal comes late", `Outbox.cancel(box, 'a'); const settled = reject(first, 'E_NOT_MEMBER')`,
+			"E_NOT_MEMBER"},
+		{"its device has ended", `Outbox.cancel(box, 'a'); const settled = reject(attempt(), 'E_NO_SESSION')`,
+			"E_UNKNOWN"},
 		{"it is sent again twice", `reject(first, 'E_NOT_MEMBER'); Outbox.resend(box, 'a', 'b', 0); reject(attempt(), 'E_NOT_MEMBER');
 			Outbox.resend(box, 'b', 'c', 0); const settled = reject(attempt(), 'E_NOT_MEMBER')`, "E_NOT_MEMBER, c a b"},
 	} {
@@ -371,14 +395,19 @@ func TestMessageWithFilesIsHeld(t *testing.T) {
 	const describe = `;['held', 'lines', 'failed', 'receipts'].flatMap((list) => box[list].map((l) =>
 		[list, l.id, l.to, l.code, l.round].filter(Boolean).join(' '))).join(', ')`
 	for _, c := range []struct{ name, script, want string }{
-		{"a later text passes it", `Outbox.add(box, line('text'), 0); answer('')`, "held photo #old, receipts text #old"},
+		{"a later text passes it", `Outbox.add(box, line('text'), 0); answer('')`,
+			"held photo #old, receipts text #old"},
 		{"it can be cancelled", `Outbox.cancel(box, 'photo')`, ""},
 		{"it follows its room", `Outbox.rename(box, 'photo', '#new')`, "held photo #new"},
-		{"a new device does not send it unasked", `Outbox.connected(box, { ...session, device: 'e' }, 0)`, "failed photo #old E_NO_SESSION"},
+		{"a new device does not send it unasked", `Outbox.connected(box, { ...session, device: 'e' }, 0)`,
+			"failed photo #old E_NO_SESSION"},
 		{"an expired file needs another round", `release(); answer('E_NO_SUCH_FILE')`, "held photo #old 1"},
-		{"the next round has a new number", `release(); answer('E_NO_SUCH_FILE'); release(); answer(''); if (box.next !== 3) throw box.next`, "receipts photo #old 1"},
+		{"the next round has a new number",
+			`release(); answer('E_NO_SUCH_FILE'); release(); answer(''); if (box.next !== 3) throw box.next`,
+			"receipts photo #old 1"},
 		{"other refusals are shown", `release(); answer('E_NOT_MEMBER')`, "failed photo #old E_NOT_MEMBER"},
-		{"it is held when it is sent again", `release(); answer('E_NOT_MEMBER'); Outbox.resend(box, 'photo', 'again', 0)`, "held again #old"},
+		{"it is held when it is sent again",
+			`release(); answer('E_NOT_MEMBER'); Outbox.resend(box, 'photo', 'again', 0)`, "held again #old"},
 	} {
 		vm := goja.New()
 		must(vm.RunProgram(compile(source())))

@@ -87,7 +87,8 @@ func (c *cluster) apply(a attempt) reply {
 		v.Pos = uint64(len(c.log))
 		c.table.Record(r, v.Result, v.Pos)
 	}
-	answer := reply{Class: applied, Code: cmp.Or(string(v.Code), string(v.Result)), Index: v.Pos, Replayed: v.Decision == session.Replay}
+	answer := reply{Class: applied, Code: cmp.Or(string(v.Code), string(v.Result)), Index: v.Pos,
+		Replayed: v.Decision == session.Replay}
 	if answer.Code != "" {
 		answer.Class = rejected
 	}
@@ -183,7 +184,8 @@ func must[T any](v T, err error) T {
 }
 
 func newWorld(script *goja.Program, seed uint64) *world {
-	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), vm: goja.New(), cluster: cluster{table: session.NewTable()}, present: binding{Epoch: 1}}
+	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), vm: goja.New(), cluster: cluster{table: session.NewTable()},
+		present: binding{Epoch: 1}}
 	w.faults = faults{seed&1 != 0, seed&2 != 0, seed&4 != 0, seed&8 != 0, seed&16 != 0, seed&32 != 0}
 	w.corrections = map[bool]int{}
 	w.vm.SetFieldNameMapper(goja.UncapFieldNameMapper())
@@ -226,7 +228,8 @@ func (w *world) tell(settled goja.Value) {
 
 func (w *world) signIn() {
 	w.present.Device = fmt.Sprint("d", w.rand.Uint32())
-	w.cluster.table.Open(session.Request{Device: deviceID(w.present.Device), DSeq: 1, Fingerprint: 1}, session.Token{}, nil, 1)
+	w.cluster.table.Open(session.Request{Device: deviceID(w.present.Device), DSeq: 1, Fingerprint: 1},
+		session.Token{}, nil, 1)
 	w.makeBackup()
 }
 
@@ -257,7 +260,8 @@ func (w *world) write(t *tab, text string, secret bool) {
 	w.tell(w.call("add", box, object{"id": l.id, "command": command, "text": text, "secret": secret}, w.now))
 }
 
-// correct tries to change one of the first lines of a box, or the last one that was written. The tab may have shown Edit long ago.
+// correct tries to change one of the first lines of a box, or the last one that was written. The tab may have shown
+// Edit long ago.
 func (w *world) correct(t *tab) {
 	id := fmt.Sprint("line ", len(w.lines)-1)
 	if open := w.list(w.boxes[t.box], "lines"); len(open) > 0 {
@@ -281,7 +285,8 @@ func (w *world) send(t *tab) {
 		t.session.Check = w.checkAt(len(w.cluster.log))
 	}
 	if sent := w.call("attempt", w.boxes[t.box], t.session, w.now, t.passwords); !goja.IsNull(sent) {
-		if id := sent.ToObject(w.vm).Get("id").String(); slices.Contains(w.withdrawn, id) && export[attempt](w, sent).Call.Send.Body != "" {
+		if id := sent.ToObject(w.vm).Get("id").String(); slices.Contains(w.withdrawn, id) &&
+			export[attempt](w, sent).Call.Send.Body != "" {
 			w.sentWithdrawn = id
 		}
 		w.network = append(w.network, packet{from: t, sent: sent})
@@ -345,7 +350,8 @@ func (w *world) movePacket() {
 		w.deliver(i, "E_OLDER_SERVER")
 	case dice == 6 && w.network[i].reply != nil: // the gateway has lost the leader
 		*w.network[i].reply = reply{Class: "CLASS_UNKNOWN", Code: "E_UNAVAILABLE"}
-	case dice == 7 && w.network[i].reply != nil && w.network[i].reply.Class == applied: // a former leader answers from a snapshot
+	case dice == 7 && w.network[i].reply != nil && w.network[i].reply.Class == applied:
+		// a former leader answers from a snapshot
 		w.network[i].reply.Replayed = true
 	default:
 		w.deliver(i, "")
@@ -385,7 +391,8 @@ func (w *world) restoreBackup() {
 	w.present.Epoch++
 }
 
-// rollBack puts the servers back to a copy. Their connections end, and the tabs load anew. Other people add so many entries at once.
+// rollBack puts the servers back to a copy. Their connections end, and the tabs load anew. Other people add so many
+// entries at once.
 func (w *world) rollBack(entries int) {
 	w.cluster = w.backup.clone()
 	w.cluster.log = append(w.cluster.log, make([]attempt, entries)...)

@@ -54,9 +54,11 @@ func incompatible(oldDir, newDir string) ([]string, error) {
 	return slices.Compact(changes), nil
 }
 
-// load returns the packages of a module that others can import. They are loaded together, so each type is one object in all of them.
+// load returns the packages of a module that others can import. They are loaded together, so each type is
+// one object in all of them.
 func load(dir string) (*apidiff.Module, error) {
-	list, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}, "./...")
+	list, err := packages.Load(&packages.Config{Dir: dir,
+		Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}, "./...")
 	if err != nil {
 		return nil, err
 	}
@@ -76,8 +78,9 @@ func load(dir string) (*apidiff.Module, error) {
 	return module, nil
 }
 
-// undoMoves gives each type that has moved behind an alias its old package and name again. apidiff compares the members of a type
-// only within one package, and elsewhere goes by package and name. After this it sees the module as if nothing had moved.
+// undoMoves gives each type that has moved behind an alias its old package and name again. apidiff compares the members
+// of a type only within one package, and elsewhere goes by package and name. After this it sees the module as if
+// nothing had moved.
 //
 // It returns a message for each type that has become the same as another: a type switch with both would not compile.
 func undoMoves(before, after *apidiff.Module) (merged []string) {
@@ -110,8 +113,8 @@ func undoMoves(before, after *apidiff.Module) (merged []string) {
 	return merged
 }
 
-// move changes a type's name in place, so that all that mentions the type follows. Its methods go with it: the unexported ones
-// of a sealed interface match only within one package.
+// move changes a type's name in place, so that all that mentions the type follows. Its methods go with it: the
+// unexported ones of a sealed interface match only within one package.
 func move(t *types.TypeName, to *types.Package, name string) {
 	methods := slices.Collect(t.Type().(*types.Named).Methods())
 	if i, ok := t.Type().Underlying().(*types.Interface); ok {
@@ -123,13 +126,15 @@ func move(t *types.TypeName, to *types.Package, name string) {
 	*t = *types.NewTypeName(t.Pos(), to, name, t.Type())
 }
 
-// definition follows aliases to a type that the module defines. It returns nil for anything else, such as an instance of a generic type.
+// definition follows aliases to a type that the module defines. It returns nil for anything else, such as an instance
+// of a generic type.
 func definition(object types.Object, module string) *types.TypeName {
 	if _, ok := object.(*types.TypeName); !ok {
 		return nil
 	}
 	named, ok := types.Unalias(object.Type()).(*types.Named)
-	if !ok || named.Origin() != named || named.Obj().Pkg() == nil || !strings.HasPrefix(named.Obj().Pkg().Path()+"/", module+"/") {
+	if !ok || named.Origin() != named || named.Obj().Pkg() == nil ||
+		!strings.HasPrefix(named.Obj().Pkg().Path()+"/", module+"/") {
 		return nil
 	}
 	return named.Obj()

@@ -30,8 +30,9 @@ var released = map[string]string{
 	"cmd/thecommand": `package main; func Run() {}; func main() {}`,
 }
 
-// moved is a later version that breaks nothing. Types have moved to a public and to an internal package, and one has a new name.
-// A struct has a new field, a sealed interface has other unexported methods, and what nobody can import is gone.
+// moved is a later version that breaks nothing. Types have moved to a public and to an internal package, and one has a
+// new name. A struct has a new field, a sealed interface has other unexported methods, and what nobody can import is
+// gone.
 var moved = map[string]string{
 	"net": `package net; import ("m/client"; "m/internal/trust")
 		type (Key = trust.Fingerprint; Config = client.Config; Client = client.Client; Store = client.Store)
@@ -78,11 +79,15 @@ func TestPlantedBreaks(t *testing.T) {
 		{"changed field type", "client", "Window int", "Window uint", "./net.Config.Window: changed from int to uint"},
 		{"changed signature of a method", "client", "Do(Command, Config)", "Do(Command, *Config)",
 			"./net.(*Client).Do: changed from func(Command, Config) error to func(Command, *Config) error"},
-		{"changed underlying type", "internal/trust", "[18]byte", "[32]byte", "./net.Key: changed from [18]byte to [32]byte"},
+		{"changed underlying type", "internal/trust", "[18]byte", "[32]byte",
+			"./net.Key: changed from [18]byte to [32]byte"},
 		{"method added to an open interface", "client", "Load()", "Save(); Load()", "./net.Store.Save: added"},
-		{"type left behind by a sealed interface", "client", "func (Send) apply() {}", "", "./net.Send: no longer implements ./net.Command"},
-		{"two types made one", "net", "Lost = client.Lost", "Lost = client.Late", "./net.Lost: now the same type as ./net.Late"},
-		{"copy instead of alias", "net", "Client = client.Client", "Client client.Client", "./net.(*Client).Do: removed"},
+		{"type left behind by a sealed interface", "client", "func (Send) apply() {}", "",
+			"./net.Send: no longer implements ./net.Command"},
+		{"two types made one", "net", "Lost = client.Lost", "Lost = client.Late",
+			"./net.Lost: now the same type as ./net.Late"},
+		{"copy instead of alias", "net", "Client = client.Client", "Client client.Client",
+			"./net.(*Client).Do: removed"},
 		{"removed alias", "net", "; Store = client.Store", "", "./net.Store: removed"},
 		{"removed function", "net", "func New", "func Open", "./net.New: removed"},
 		{"changed signature in another package", "record", "*client.Client", "*client.Config",

@@ -10,7 +10,8 @@ import (
 var pairs = [][2]string{{"from", "to"}, {"lo", "hi"}, {"i", "j"}, {"x", "y"}, {"width", "height"}, {"got", "want"}}
 
 // joinedAssignments returns the statements and declarations that give several values at once.
-// Two values may share a line if they are swapped, if they are one of the pairs, or if a head has room for only one statement.
+// Two values may share a line if they are swapped, if they are one of the pairs, or if a head has room
+// for only one statement.
 func joinedAssignments(root ast.Node) (found []ast.Node) {
 	ast.PreorderStack(root, nil, func(n ast.Node, parents []ast.Node) bool {
 		if isJoined(n, parents) {

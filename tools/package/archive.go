@@ -13,7 +13,8 @@ import (
 	"github.com/goreleaser/nfpm/v2/files"
 )
 
-// writeTar writes no entries for directories: unpacked into /usr/local, they would change the modes of those that exist.
+// writeTar writes no entries for directories: unpacked into /usr/local, they would change the modes of
+// those that exist.
 func (r *release) writeTar(w io.Writer, top string, list []file) error {
 	zipped := gzip.NewWriter(w)
 	archive := tar.NewWriter(zipped)
@@ -22,7 +23,9 @@ func (r *release) writeTar(w io.Writer, top string, list []file) error {
 		if err != nil {
 			return err
 		}
-		if err := archive.WriteHeader(&tar.Header{Name: top + "/" + f.path, Mode: int64(f.mode), Size: int64(len(content)), ModTime: r.date}); err != nil {
+		if err := archive.WriteHeader(
+			&tar.Header{Name: top + "/" + f.path, Mode: int64(f.mode), Size: int64(len(content)), ModTime: r.date},
+		); err != nil {
 			return err
 		}
 		if _, err := archive.Write(content); err != nil {
@@ -45,9 +48,11 @@ func (r *release) writeDeb(w io.Writer, arch string, list []file) error {
 	info.Depends = []string{"systemd | systemd-sysusers", "systemd | systemd-tmpfiles"}
 	info.Recommends = []string{"ca-certificates"} // for push services, buckets and the CA of a domain
 	info.Conflicts = []string{"parley"}           // it has a /usr/bin/parley, too
-	info.Scripts = nfpm.Scripts{PostInstall: filesDir + "postinst", PreRemove: filesDir + "prerm", PostRemove: filesDir + "postrm"}
+	info.Scripts = nfpm.Scripts{PostInstall: filesDir + "postinst", PreRemove: filesDir + "prerm",
+		PostRemove: filesDir + "postrm"}
 	add := func(source, path, kind string, mode os.FileMode) {
-		info.Contents = append(info.Contents, &files.Content{Source: source, Destination: path, Type: kind, FileInfo: &files.ContentFileInfo{Mode: mode, MTime: r.date}})
+		info.Contents = append(info.Contents, &files.Content{Source: source, Destination: path, Type: kind,
+			FileInfo: &files.ContentFileInfo{Mode: mode, MTime: r.date}})
 	}
 	add(filesDir+"parleyd.default", "/etc/default/parleyd", files.TypeConfig, 0o644)
 	add(filesDir+"needrestart.conf", "/etc/needrestart/conf.d/parley.conf", files.TypeConfig, 0o644)

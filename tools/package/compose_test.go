@@ -18,13 +18,14 @@ import (
 
 var (
 	imageFile    = flag.String("image", "", "run the image in this `FILE`; needs bwrap, and .ci/isolate")
-	composedFile = flag.String("composed", "", "as this `FILE` says, which docker compose config --format json has written")
+	composedFile = flag.String("composed", "",
+		"as this `FILE` says, which docker compose config --format json has written")
 )
 
 var services = []string{"first", "second", "third"}
 
-// compose.yaml makes one cluster of three, although containers are killed again and again while they make their servers. The operator
-// gets an invite and the status. A stop of all and a lost volume make nothing twice.
+// compose.yaml makes one cluster of three, although containers are killed again and again while they make their
+// servers. The operator gets an invite and the status. A stop of all and a lost volume make nothing twice.
 func TestCompose(t *testing.T) {
 	if *imageFile == "" || *composedFile == "" {
 		t.Fatal("this test needs -image and -composed: run .ci/nightly packages")
@@ -72,7 +73,9 @@ func TestCompose(t *testing.T) {
 	}
 
 	e.stop("first", syscall.SIGKILL)
-	e.until("two servers to be healthy without the third", 100*time.Millisecond, func() bool { return e.healthy("second") && e.healthy("third") })
+	e.until("two servers to be healthy without the third", 100*time.Millisecond, func() bool {
+		return e.healthy("second") && e.healthy("third")
+	})
 	signIn(t, 3058, `{"login": {"name": "ada"}, "password": "long enough"}`, `"device"`)
 	must(t, os.RemoveAll(e.volume("first")))
 	e.start("first")
@@ -82,7 +85,8 @@ func TestCompose(t *testing.T) {
 	_, err = e.exec("second", "parleyd", "invite", "server", "--instead-of", "n1", "--token-file", "/run/parley/token")
 	must(t, err)
 	first := e.services["first"]
-	first.Command = append([]string{"join"}, first.Command[3:]...) // in the place of init --team --serve, as the manual says
+	// in the place of init --team --serve, as the manual says
+	first.Command = append([]string{"join"}, first.Command[3:]...)
 	e.services["first"] = first
 	e.start("first")
 	if replaced := e.whole("second"); replaced != strings.Replace(cluster, " n1", "", 1)+" n4" {
@@ -90,7 +94,8 @@ func TestCompose(t *testing.T) {
 	}
 }
 
-// killWhileMaking starts a service once for each file, and kills it as soon as that file is in its volume, or the server runs.
+// killWhileMaking starts a service once for each file, and kills it as soon as that file is in its
+// volume, or the server runs.
 func (e *engine) killWhileMaking(name string, files ...string) {
 	for _, file := range files {
 		e.start(name)
@@ -103,8 +108,8 @@ func (e *engine) killWhileMaking(name string, files ...string) {
 	}
 }
 
-// whole waits until all are healthy, and the status in one container finds three voters and no problem. It gives the cluster's id
-// and members.
+// whole waits until all are healthy, and the status in one container finds three voters and no problem. It gives the
+// cluster's id and members.
 func (e *engine) whole(name string) (cluster string) {
 	e.t.Helper()
 	for _, name := range services {

@@ -15,7 +15,8 @@ import (
 	"strings"
 )
 
-// copyrightPath is the one file with all licence texts. Minimal Debian and Ubuntu systems drop the other files of share/doc.
+// copyrightPath is the one file with all licence texts. Minimal Debian and Ubuntu systems drop the other
+// files of share/doc.
 const copyrightPath = "share/doc/" + name + "/copyright"
 
 // dataCredits covers data that Go and the modules contain without its licence.
@@ -27,11 +28,14 @@ var (
 	// licenceName matches a module's own licence, and no other party's, such as LICENSE-3RD-PARTY.md.
 	licenceName = regexp.MustCompile(`(?i)^((un)?licen[cs]e|copying)(-mit|-apache)?(\.md|\.txt|\.rst)?$`)
 	// noticeName matches all texts to pass on. Some licences name their holders only by pointing to AUTHORS.
-	noticeName = regexp.MustCompile(`(?i)(^|[-_.])((un)?licen[cs]es?|copying|copyright|notices?|patents|authors)($|[-_.])`)
-	codeName   = regexp.MustCompile(`\.(go|sh|py|ya?ml)$`)
+	noticeName = regexp.MustCompile(
+		`(?i)(^|[-_.])((un)?licen[cs]es?|copying|copyright|notices?|patents|authors)($|[-_.])`,
+	)
+	codeName = regexp.MustCompile(`\.(go|sh|py|ya?ml)$`)
 )
 
-// collectLicences returns the copyright file for these binaries: the texts of Parley, Go, each linked module, and embedded data.
+// collectLicences returns the copyright file for these binaries: the texts of Parley, Go, each linked module, and
+// embedded data.
 func collectLicences(binaries ...string) ([]byte, error) {
 	var linked []string
 	for _, binary := range binaries {
@@ -56,7 +60,9 @@ func licencesOf(linked []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := bytes.NewBufferString("This file has Parley's licence, and then those of the software and data that Parley includes.\n")
+	out := bytes.NewBufferString(
+		"This file has Parley's licence, and then those of the software and data that Parley includes.\n",
+	)
 	addText(out, "Parley: LICENSE", own)
 	// Some distributions move LICENSE and PATENTS out of GOROOT. This directory has copies of both.
 	if err := addTexts(out, "Go", os.DirFS(filepath.Join(goroot, "src/vendor/golang.org/x/crypto"))); err != nil {
@@ -91,7 +97,8 @@ func moduleDir(module string) (string, error) {
 	return dir, nil
 }
 
-// addTexts adds the licences and notices in all directories of a module, because build info does not say which packages are linked.
+// addTexts adds the licences and notices in all directories of a module, because build info does not say
+// which packages are linked.
 func addTexts(out *bytes.Buffer, module string, source fs.FS) error {
 	licensed := false
 	err := fs.WalkDir(source, ".", func(file string, entry fs.DirEntry, err error) error {
@@ -112,7 +119,9 @@ func addTexts(out *bytes.Buffer, module string, source fs.FS) error {
 		return nil
 	})
 	if err == nil && !licensed {
-		return errors.New("its top directory has no licence text: use a release that has one, or add the file's name to licenceName in tools/package")
+		return errors.New(
+			"its top directory has no licence text: use a release that has one, or add the file's name to licenceName in tools/package",
+		)
 	}
 	return err
 }

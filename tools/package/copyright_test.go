@@ -30,8 +30,8 @@ func wantTitles(t *testing.T, copyright []byte, want ...string) {
 	}
 }
 
-// The copyright file has exactly the modules that the binaries link, once and in order. A module without a licence is an error,
-// and so is one whose source has another version.
+// The copyright file has exactly the modules that the binaries link, once and in order. A module without a licence is
+// an error, and so is one whose source has another version.
 func TestLicencesOfLinkedModules(t *testing.T) {
 	t.Chdir(t.TempDir())
 	files := map[string]string{
@@ -73,11 +73,16 @@ func TestLicencesOfLinkedModules(t *testing.T) {
 	}
 }
 
-// Notices and other parties' licences are collected, and code and test data are not. None of them stands in for the module's own licence.
+// Notices and other parties' licences are collected, and code and test data are not. None of them stands in for the
+// module's own licence.
 func TestLicenceFileNames(t *testing.T) {
-	wanted := strings.Fields("AUTHORS LICENSE-3RD-PARTY.md LICENSE.libyaml LICENSE.md NOTICE.txt PATENTS gen/UNICODE-LICENSE.txt s2/LICENSE")
+	wanted := strings.Fields(
+		"AUTHORS LICENSE-3RD-PARTY.md LICENSE.libyaml LICENSE.md NOTICE.txt PATENTS gen/UNICODE-LICENSE.txt s2/LICENSE",
+	)
 	files := map[string]string{}
-	for _, path := range append(strings.Fields("README.md copyright/copyright.go scripts/check_license.sh testdata/math/COPYING"), wanted...) {
+	for _, path := range append(
+		strings.Fields("README.md copyright/copyright.go scripts/check_license.sh testdata/math/COPYING"), wanted...,
+	) {
 		files[path] = "text"
 	}
 	var out bytes.Buffer

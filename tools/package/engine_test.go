@@ -20,8 +20,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// engine does what a container engine would, with bubblewrap. A container is the unpacked image in namespaces of its own: as
-// process 1, as the image's user, without capabilities, and with the environment of the image only.
+// engine does what a container engine would, with bubblewrap. A container is the unpacked image in namespaces of its
+// own: as process 1, as the image's user, without capabilities, and with the environment of the image only.
 type engine struct {
 	t        *testing.T
 	dir      string
@@ -30,7 +30,8 @@ type engine struct {
 	running  map[string]*container
 }
 
-// service is what docker compose config says of one. A key that is not here fails the test, because the engine would ignore it.
+// service is what docker compose config says of one. A key that is not here fails the test, because the
+// engine would ignore it.
 type service struct {
 	Image, Restart      string
 	Entrypoint, Command []string
@@ -97,8 +98,10 @@ func (e *engine) volume(name string) string { return filepath.Join(e.dir, "volum
 // command runs args among the files of a service.
 func (e *engine) command(name string, args []string, options ...string) *exec.Cmd {
 	user, group, _ := strings.Cut(e.image.User, ":")
-	options = append(options, "--unshare-user", "--uid", user, "--gid", group, "--cap-drop", "ALL", "--unshare-pid", "--as-pid-1", "--unshare-ipc",
-		"--die-with-parent", "--ro-bind", filepath.Join(e.dir, "root"), "/", "--proc", "/proc", "--dev", "/dev", "--chdir", e.image.WorkingDir, "--clearenv")
+	options = append(options, "--unshare-user", "--uid", user, "--gid", group, "--cap-drop", "ALL", "--unshare-pid",
+		"--as-pid-1", "--unshare-ipc",
+		"--die-with-parent", "--ro-bind", filepath.Join(e.dir, "root"), "/", "--proc", "/proc", "--dev", "/dev",
+		"--chdir", e.image.WorkingDir, "--clearenv")
 	for _, variable := range e.image.Env {
 		key, value, _ := strings.Cut(variable, "=")
 		options = append(options, "--setenv", key, value)
@@ -141,7 +144,8 @@ func (e *engine) start(name string) {
 	if args == nil {
 		args = e.image.Cmd
 	}
-	c := &container{cmd: e.command(name, slices.Concat(e.image.Entrypoint, args), "--info-fd", "3"), ended: make(chan struct{})}
+	c := &container{cmd: e.command(name, slices.Concat(e.image.Entrypoint, args), "--info-fd", "3"),
+		ended: make(chan struct{})}
 	c.cmd.Stdout = log
 	c.cmd.Stderr = log
 	c.cmd.ExtraFiles = []*os.File{tell}

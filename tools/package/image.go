@@ -21,7 +21,8 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// The container image holds parleyd and the few files that it needs. No daemon builds it, and nothing in it comes from this machine.
+// The container image holds parleyd and the few files that it needs. No daemon builds it, and nothing in it comes from
+// this machine.
 
 const (
 	imageTag  = "localhost/" + name + ":latest" // with that host, no engine looks for it at a public registry
@@ -39,7 +40,8 @@ func (r *release) imageConfig() v1.Config {
 		Volumes:      map[string]struct{}{imageData: {}},
 		ExposedPorts: map[string]struct{}{"2056/tcp": {}, "443/tcp": {}, "80/tcp": {}},
 		Healthcheck: &v1.HealthConfig{
-			Test: []string{"CMD", "/usr/bin/parleyd", "health"}, Interval: 15 * time.Second, Timeout: 15 * time.Second, Retries: 3,
+			Test: []string{"CMD", "/usr/bin/parleyd", "health"}, Interval: 15 * time.Second,
+			Timeout: 15 * time.Second, Retries: 3,
 			StartPeriod: 30 * time.Minute, // the server reads its whole store first; the first success ends this time
 		},
 		Labels: map[string]string{
@@ -56,7 +58,9 @@ func (r *release) writeImage(w io.Writer, arch, program string, copyright []byte
 	if err != nil {
 		return err
 	}
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files)), nil }, tarball.WithCompressedCaching)
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(files)), nil
+	}, tarball.WithCompressedCaching)
 	if err != nil {
 		return err
 	}
@@ -65,7 +69,8 @@ func (r *release) writeImage(w io.Writer, arch, program string, copyright []byte
 		OS: "linux", Architecture: arch, Created: created, Config: r.imageConfig(), RootFS: v1.RootFS{Type: "layers"},
 	})
 	if err == nil {
-		image, err = mutate.Append(image, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "tools/package"}})
+		image, err = mutate.Append(image,
+			mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "tools/package"}})
 	}
 	if err != nil {
 		return err
@@ -82,7 +87,8 @@ func (r *release) imageFiles(program string, copyright []byte) ([]byte, error) {
 	var layer bytes.Buffer
 	archive := tar.NewWriter(&layer)
 	add := func(path string, mode int64, owner int, content []byte) {
-		header := &tar.Header{Name: path, Mode: mode, Uid: owner, Gid: owner, Size: int64(len(content)), ModTime: r.date}
+		header := &tar.Header{Name: path, Mode: mode, Uid: owner, Gid: owner,
+			Size: int64(len(content)), ModTime: r.date}
 		if err == nil {
 			err = archive.WriteHeader(header) // a name that ends with a slash makes a directory
 		}
@@ -90,14 +96,18 @@ func (r *release) imageFiles(program string, copyright []byte) ([]byte, error) {
 			_, err = archive.Write(content)
 		}
 	}
-	for dir := range strings.FieldsSeq("etc etc/ssl etc/ssl/certs run usr usr/bin usr/share usr/share/doc usr/share/doc/" + name + " var var/backups var/lib") {
+	for dir := range strings.FieldsSeq(
+		"etc etc/ssl etc/ssl/certs run usr usr/bin usr/share usr/share/doc usr/share/doc/" + name +
+			" var var/backups var/lib",
+	) {
 		add(dir+"/", 0o755, 0, nil)
 	}
 	add("tmp/", 0o1777, 0, nil)
 	add(imageData[1:]+"/", 0o700, imageUser, nil)
 	add("var/backups/parley/", 0o700, imageUser, nil) // for --backups
 	add("run/parley/", 0o700, imageUser, nil)         // for --token-file
-	add("etc/passwd", 0o644, 0, fmt.Appendf(nil, "root:x:0:0::/:/sbin/nologin\nparley:x:%d:%[1]d::%s:/sbin/nologin\n", imageUser, imageData))
+	add("etc/passwd", 0o644, 0, fmt.Appendf(nil, "root:x:0:0::/:/sbin/nologin\nparley:x:%d:%[1]d::%s:/sbin/nologin\n",
+		imageUser, imageData))
 	add("etc/group", 0o644, 0, fmt.Appendf(nil, "root:x:0:\nparley:x:%d:\n", imageUser))
 	add("etc/ssl/certs/ca-certificates.crt", 0o644, 0, rootCertificates())
 	add("usr/"+copyrightPath, 0o644, 0, copyright)

@@ -42,8 +42,8 @@ func eachFile(t *testing.T, image v1.Image, each func(h *tar.Header, content []b
 	}
 }
 
-// The same program gives the same bytes. The image is well formed, has no other program, and knows Let's Encrypt. Its user is not
-// root, and owns only the places for volumes. It carries the licences.
+// The same program gives the same bytes. The image is well formed, has no other program, and knows Let's Encrypt. Its
+// user is not root, and owns only the places for volumes. It carries the licences.
 func TestImage(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must(t, os.WriteFile("parleyd", []byte("a program"), 0o600))
@@ -54,7 +54,9 @@ func TestImage(t *testing.T) {
 	if !bytes.Equal(first.Bytes(), second.Bytes()) {
 		t.Error("two runs give different bytes")
 	}
-	image, err := tarball.Image(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(first.Bytes())), nil }, nil)
+	image, err := tarball.Image(func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(first.Bytes())), nil
+	}, nil)
 	must(t, err)
 	must(t, validate.Image(image))
 	config, err := image.ConfigFile()
@@ -79,7 +81,8 @@ func TestImage(t *testing.T) {
 			roots = append(roots, root.Subject.CommonName)
 		}
 	})
-	if !slices.Equal(programs, []string{"usr/bin/parleyd"}) || !slices.Equal(owned, []string{"var/lib/parley", "var/backups/parley", "run/parley"}) {
+	if !slices.Equal(programs, []string{"usr/bin/parleyd"}) ||
+		!slices.Equal(owned, []string{"var/lib/parley", "var/backups/parley", "run/parley"}) {
 		t.Errorf("programs are %q, and the user owns %q", programs, owned)
 	}
 	if !slices.Equal(licences, []string{"usr/share/doc/parley-chat/copyright"}) {

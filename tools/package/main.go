@@ -127,7 +127,8 @@ func (r *release) prepare() error {
 	}
 	r.version = strings.TrimPrefix(strings.TrimPrefix(version, "parleyd "), "v")
 	docs := "share/doc/" + name + "/"
-	pages, err := output("git", "ls-files", "docs", "*.md") // the manual, and the pages beside the code that it links to
+	// the manual, and the pages beside the code that it links to
+	pages, err := output("git", "ls-files", "docs", "*.md")
 	if err != nil {
 		return err
 	}
@@ -135,7 +136,9 @@ func (r *release) prepare() error {
 		r.shared = append(r.shared, file{page, docs + page, 0o644})
 	}
 	for _, program := range programs {
-		if err := errors.Join(r.addCompletion(program), r.addManual([]string{program}, summaries[program])); err != nil {
+		if err := errors.Join(
+			r.addCompletion(program), r.addManual([]string{program}, summaries[program]),
+		); err != nil {
 			return err
 		}
 	}
@@ -151,7 +154,8 @@ func (r *release) build(platform string) (string, error) {
 	goos, goarch, _ := strings.Cut(platform, "/")
 	dir := filepath.Join(r.scratch, platform)
 	_, err := output("env", "CGO_ENABLED=0", "GOOS="+goos, "GOARCH="+goarch,
-		"go", "build", "-buildvcs=true", "-trimpath", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", dir+"/", "./cmd/parley", "./cmd/parleyd")
+		"go", "build", "-buildvcs=true", "-trimpath", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", dir+"/",
+		"./cmd/parley", "./cmd/parleyd")
 	return dir, err
 }
 

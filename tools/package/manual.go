@@ -92,5 +92,6 @@ func verbatim(text string) string { return ".nf\n" + escape(text) + "\n.fi\n" }
 
 // escape keeps roff from reading text as requests, and from changing what people may paste into a shell.
 func escape(text string) string {
-	return strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "~", `\(ti`, "…", "...", "\n.", "\n\\&.").Replace("\n" + text)[1:]
+	return strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "~", `\(ti`, "…", "...", "\n.",
+		"\n\\&.").Replace("\n" + text)[1:]
 }

@@ -30,12 +30,14 @@ type direction struct {
 
 var directions = []direction{
 	{
-		namespace: "Sent", frame: "ClientFrame", comment: "Sent is what the page gives to send in page/net/connection.js, which writes protobuf's JSON form.",
-		texts: map[protoreflect.Name]bool{"body": true, "topic": true},
-		int64: "number | `${bigint}`", bytes: "Base64",
+		namespace: "Sent", frame: "ClientFrame",
+		comment: "Sent is what the page gives to send in page/net/connection.js, which writes protobuf's JSON form.",
+		texts:   map[protoreflect.Name]bool{"body": true, "topic": true},
+		int64:   "number | `${bigint}`", bytes: "Base64",
 	},
 	{
-		namespace: "Received", frame: "ServerFrame", comment: "Received is what frames_json.go writes. An enum value that has no name there is a number.",
+		namespace: "Received", frame: "ServerFrame",
+		comment:  "Received is what frames_json.go writes. An enum value that has no name there is a number.",
 		complete: true, texts: map[protoreflect.Name]bool{"body": true},
 		int64: "number", bytes: "Base64 | null", unknownEnum: " | number",
 	},
@@ -60,13 +62,16 @@ func writeTypes(path string, file protoreflect.FileDescriptor) error {
 }
 
 // declare writes a message, and then those of its fields' types that are not declared yet.
-func (d direction) declare(b *strings.Builder, m protoreflect.MessageDescriptor, declared map[protoreflect.FullName]bool) error {
+func (d direction) declare(
+	b *strings.Builder, m protoreflect.MessageDescriptor, declared map[protoreflect.FullName]bool,
+) error {
 	declared[m.FullName()] = true
 	d.writeMessage(b, m)
 	for i := range m.Fields().Len() {
 		switch f := m.Fields().Get(i); {
 		case f.IsMap():
-			return fmt.Errorf("%s is a map, which realnet/web cannot write as JSON: use a repeated message", f.FullName())
+			return fmt.Errorf("%s is a map, which realnet/web cannot write as JSON: use a repeated message",
+				f.FullName())
 		case f.Enum() != nil && !declared[f.Enum().FullName()]:
 			declared[f.Enum().FullName()] = true
 			d.writeEnum(b, f.Enum())
@@ -142,7 +147,8 @@ func (d direction) typeOf(f protoreflect.FieldDescriptor) string {
 			return "string"
 		}
 		return d.bytes
-	case protoreflect.Int64Kind, protoreflect.Uint64Kind, protoreflect.Sint64Kind, protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind:
+	case protoreflect.Int64Kind, protoreflect.Uint64Kind, protoreflect.Sint64Kind, protoreflect.Fixed64Kind,
+		protoreflect.Sfixed64Kind:
 		return d.int64
 	}
 	return "number"

@@ -31,7 +31,8 @@ func main() {
 		want(e.Type != socketmode.EventTypeErrorBadMessage, e.Data)
 		outer, ok := e.Data.(slackevents.EventsAPIEvent)
 		if m, mention := outer.InnerEvent.Data.(*slackevents.AppMentionEvent); mention {
-			_, _, err := api.PostMessage(m.Channel, slack.MsgOptionText("pong "+m.Text, false), slack.MsgOptionTS(m.TimeStamp))
+			_, _, err := api.PostMessage(m.Channel, slack.MsgOptionText("pong "+m.Text, false),
+				slack.MsgOptionTS(m.TimeStamp))
 			ok = err == nil // otherwise the event comes again
 		}
 		if ok {
@@ -74,11 +75,13 @@ func tryMessages(api *slack.Client, ops string) {
 	want(err == nil && text == "second\nfirst", text, err) // the attachment stays
 	err = api.AddReaction("tada", slack.NewRefToMessage(ops, ts))
 	want(err == nil, err)
-	_, err = api.UploadFile(slack.UploadFileParameters{Channel: ops, ThreadTimestamp: ts, Filename: "a.txt", FileSize: 5, Reader: strings.NewReader("bytes")})
+	_, err = api.UploadFile(slack.UploadFileParameters{Channel: ops, ThreadTimestamp: ts, Filename: "a.txt",
+		FileSize: 5, Reader: strings.NewReader("bytes")})
 	want(err == nil, err)
 	history, err := api.GetConversationHistory(&slack.GetConversationHistoryParameters{ChannelID: ops})
 	want(err == nil && history.Messages[0].Reactions[0].Name == "tada", history, err)
-	thread, _, _, err := api.GetConversationReplies(&slack.GetConversationRepliesParameters{ChannelID: ops, Timestamp: ts})
+	thread, _, _, err := api.GetConversationReplies(&slack.GetConversationRepliesParameters{ChannelID: ops,
+		Timestamp: ts})
 	want(err == nil && len(thread) == 2, thread, err)
 	var file strings.Builder
 	err = api.GetFile(thread[1].Files[0].URLPrivate, &file)

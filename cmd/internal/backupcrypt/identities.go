@@ -38,7 +38,8 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 		return nil, err
 	}
 	if IsEncrypted(data) || bytes.Contains(data, []byte("BEGIN AGE ENCRYPTED FILE")) {
-		return nil, errors.New("it is encrypted itself. If it is a key with a passphrase, pipe age -d FILE into --identity -")
+		return nil,
+			errors.New("it is encrypted itself. If it is a key with a passphrase, pipe age -d FILE into --identity -")
 	}
 	text := textfile.ASCII(data)
 	for i, line := range strings.Split(text, "\n") {
@@ -55,7 +56,8 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 		keys = append(keys, key...)
 	}
 	if len(keys) == 0 && IsSecret(text) {
-		return nil, errors.New("its key is inside a comment, as when lines were joined. Begin a new line before the key")
+		return nil,
+			errors.New("its key is inside a comment, as when lines were joined. Begin a new line before the key")
 	}
 	if len(keys) == 0 {
 		return nil, errors.New("it has no key")

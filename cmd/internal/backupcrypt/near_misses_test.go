@@ -16,7 +16,8 @@ func TestNearMissesOfKeys(t *testing.T) {
 	fill := strings.NewReplacer("PUB", key.Recipient().String(), "SEC", key.String()).Replace
 	check := func(text, want string, err error) {
 		t.Helper()
-		if (err == nil) != (want == "") || (err != nil && (!strings.Contains(err.Error(), want) || IsSecret(err.Error()))) {
+		if (err == nil) != (want == "") ||
+			(err != nil && (!strings.Contains(err.Error(), want) || IsSecret(err.Error()))) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}

@@ -34,12 +34,16 @@ type Recipients struct {
 // It takes only X25519 keys, which every version of age knows.
 func ParseRecipients(text string) (*Recipients, error) {
 	if IsSecret(text) {
-		return nil, errors.New("that is the secret key, which no server may hold. Give the public key: age-keygen -y FILE prints it")
+		return nil, errors.New(
+			"that is the secret key, which no server may hold. Give the public key: age-keygen -y FILE prints it",
+		)
 	}
 	text = strings.ReplaceAll(text, "\ufeff", "")
 	words := strings.Fields(separators.Replace(comment.ReplaceAllString(text, " ")))
 	if (len(words) == 0 && strings.Contains(text, "age1")) || joinedLines.MatchString(text) {
-		return nil, errors.New("a key is inside a comment, which lasts from # to the end of the line. Give only the keys, age1…")
+		return nil, errors.New(
+			"a key is inside a comment, which lasts from # to the end of the line. Give only the keys, age1…",
+		)
 	}
 	if len(words) == 0 {
 		return nil, errors.New("it is empty. Give a public key: age-keygen -y FILE prints it")
@@ -65,7 +69,8 @@ var (
 	comment    = regexp.MustCompile(`(^|[\s,])#[^\r\n]*`)
 	separators = strings.NewReplacer(",", " ", ";", " ", `"`, " ", "'", " ")
 
-	// A key in the comment behind another key may be meant too. Its owner would learn only at a restore that it was skipped.
+	// A key in the comment behind another key may be meant too. Its owner would learn only at a restore
+	// that it was skipped.
 	joinedLines = regexp.MustCompile(`(^|[\r\n])[^#\r\n]*age1[^#\r\n]*#[^\r\n]*age1\w{58}`)
 )
 
@@ -76,7 +81,8 @@ func explainRecipient(text, word string) error {
 	switch {
 	case strings.Contains(text, "ssh-ed25519 ") || strings.Contains(text, "ssh-rsa "):
 		return errors.New("that is an SSH key, and only keys of age work. " + form)
-	case statErr == nil || (strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1")) || strings.Contains(word, "/"):
+	case statErr == nil || (strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1")) ||
+		strings.Contains(word, "/"):
 		return errors.New(`that is the path of a file, not a key. ` +
 			`Give its text, "$(cat FILE)", or for a secret key's file "$(age-keygen -y FILE)"`)
 	case strings.Contains(text, "age1") && strings.ContainsAny(text, ":=") && !strings.HasPrefix(word, "age1"):

@@ -31,11 +31,12 @@ func Discard(_ context.Context, _ chat.File, r io.Reader) error {
 	return err
 }
 
-// atOnce files are copied at a time, because most of the time of a small one is spent waiting for a sync or a round trip.
+// atOnce files are copied at a time, because most of the time of a small one is spent waiting for a sync
+// or a round trip.
 const atOnce = 4
 
-// Copy gives to each file from the first source that has a good copy, and returns those that none has, by id. An error of to ends it.
-// what names the work on a progress line.
+// Copy gives to each file from the first source that has a good copy, and returns those that none has, by id. An error
+// of to ends it. what names the work on a progress line.
 func Copy(ctx context.Context, what string, files []chat.File, from Sources, to Target) ([]Missing, error) {
 	m, end := startMeter(ctx, what, files)
 	defer end()
@@ -48,7 +49,9 @@ func Copy(ctx context.Context, what string, files []chat.File, from Sources, to 
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(files)) && ctx.Err() == nil; i = next.Add(1) - 1 {
 				f := files[i]
-				why, err := from.try(ctx, f, func(_ io.ReadCloser, r io.Reader) error { return to(ctx, f, m.reader(r)) })
+				why, err := from.try(ctx, f, func(_ io.ReadCloser, r io.Reader) error {
+					return to(ctx, f, m.reader(r))
+				})
 				if err != nil {
 					stop(err)
 				} else if why != "" {
@@ -66,9 +69,13 @@ func sorted(list []Missing) []Missing {
 	return list
 }
 
-// Stream lets write open files one after another, and returns those that could not be had. A stream cannot take bytes back, so open
-// checks each file before it gives it, and gives nil for one that is missing. A file from another machine waits in scratch.
-func Stream(ctx context.Context, files []chat.File, from Sources, scratch string, write func(open func(chat.File) (io.ReadCloser, error)) error) (missing []Missing, err error) {
+// Stream lets write open files one after another, and returns those that could not be had. A stream cannot take bytes
+// back, so open checks each file before it gives it, and gives nil for one that is missing. A file from another machine
+// waits in scratch.
+func Stream(
+	ctx context.Context, files []chat.File, from Sources, scratch string,
+	write func(open func(chat.File) (io.ReadCloser, error)) error,
+) (missing []Missing, err error) {
 	m, end := startMeter(ctx, "writing the files", files)
 	defer end()
 	err = write(func(f chat.File) (io.ReadCloser, error) {
@@ -88,7 +95,8 @@ func Stream(ctx context.Context, files []chat.File, from Sources, scratch string
 	return missing, err
 }
 
-// hold reads r to its end, and gives a file with the same bytes: the one that raw has open, or else a temporary one without a name.
+// hold reads r to its end, and gives a file with the same bytes: the one that raw has open, or else a temporary one
+// without a name.
 func hold(raw io.ReadCloser, r io.Reader, scratch string) (*os.File, error) {
 	if local, is := raw.(*os.File); is {
 		if _, err := io.Copy(io.Discard, r); err != nil {

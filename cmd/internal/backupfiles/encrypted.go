@@ -17,8 +17,9 @@ import (
 	"parley/core/chat"
 )
 
-// Encrypted backups share encrypted copies of their files. Such a copy is named by the file's id and a hash that depends on the
-// recipients. So new recipients get new copies, and whoever keeps the folder cannot recognize a file by its SHA-256.
+// Encrypted backups share encrypted copies of their files. Such a copy is named by the file's id and a hash that
+// depends on the recipients. So new recipients get new copies, and whoever keeps the folder cannot recognize a file by
+// its SHA-256.
 
 const encryptedSuffix = ".age"
 
@@ -42,13 +43,16 @@ func (d Folder) put(ctx context.Context, f chat.File, r io.Reader, known *crcTab
 	}
 	c := d.copyOf(f)
 	sum := new(Checksum)
-	if err = d.Place.Put(ctx, nameOf(FolderName, c.Key())+encryptedSuffix, c.Size, io.TeeReader(fullReader{r}, sum)); err == nil {
+	if err = d.Place.Put(
+		ctx, nameOf(FolderName, c.Key())+encryptedSuffix, c.Size, io.TeeReader(fullReader{r}, sum),
+	); err == nil {
 		known.add(c.Key(), sum.CRC)
 	}
 	return err
 }
 
-// fullReader fills each buffer. The chunks of age are 16 bytes too long for whole pages, and writing parts of pages is slow.
+// fullReader fills each buffer. The chunks of age are 16 bytes too long for whole pages, and writing
+// parts of pages is slow.
 type fullReader struct{ io.Reader }
 
 func (r fullReader) Read(p []byte) (n int, err error) {
@@ -58,7 +62,8 @@ func (r fullReader) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// crcTable has the checksums that encrypted copies may have. A copy has none if its server crashed before it wrote the manifest.
+// crcTable has the checksums that encrypted copies may have. A copy has none if its server crashed before
+// it wrote the manifest.
 type crcTable struct {
 	adding sync.Mutex
 	of     map[chat.FileKey][]uint32
@@ -142,9 +147,11 @@ func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err
 	return err
 }
 
-// EncryptedInFolder is InFolder for encrypted copies. It finds them by their ids, because it does not know all recipients.
+// EncryptedInFolder is InFolder for encrypted copies. It finds them by their ids, because it does not
+// know all recipients.
 func EncryptedInFolder(name string, p place.Place, folder string, keys backupcrypt.Identities) Source {
-	s := &encryptedSource{place: p, folder: folder, keys: keys, listed: map[string]bool{}, names: map[chat.FileID][]string{}}
+	s := &encryptedSource{place: p, folder: folder, keys: keys, listed: map[string]bool{},
+		names: map[chat.FileID][]string{}}
 	return Source{name, s.get}
 }
 

@@ -25,7 +25,8 @@ func encrypting(t testing.TB, m memory) (Folder, backupcrypt.Identities) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Folder{Place: m, Owner: "a-", Recipients: to, Recheck: slices.Clone[[]chat.File]}, backupcrypt.Identities{key}
+	return Folder{Place: m, Owner: "a-", Recipients: to, Recheck: slices.Clone[[]chat.File]},
+		backupcrypt.Identities{key}
 }
 
 func (d Folder) encryptedName(id chat.FileID) string {
@@ -37,7 +38,9 @@ func (d Folder) encryptedName(id chat.FileID) string {
 func (m memory) decryptable(keys backupcrypt.Identities) string {
 	var ids []chat.FileID
 	for _, f := range filesOf(1, 2, 3, 4, 5) {
-		if missing, _ := Copy(context.Background(), "", []chat.File{f}, Sources{EncryptedInFolder("", m, FolderName, keys)}, Discard); missing == nil {
+		if missing, _ := Copy(
+			context.Background(), "", []chat.File{f}, Sources{EncryptedInFolder("", m, FolderName, keys)}, Discard,
+		); missing == nil {
 			ids = append(ids, f.ID)
 		}
 	}
@@ -130,7 +133,9 @@ func TestChangeOfRecipientsKeepsTheLastCopy(t *testing.T) {
 	if m.files[nameOf(FolderName, filesOf(1)[0].Key())] != nil {
 		t.Error("an unencrypted copy stays")
 	}
-	if missing, err := backUp(b, "3", Sources{giving("n1", func(string) string { return contentOf(1) })}, 1, 2); len(missing) != 1 || err != nil {
+	if missing, err := backUp(
+		b, "3", Sources{giving("n1", func(string) string { return contentOf(1) })}, 1, 2,
+	); len(missing) != 1 || err != nil {
 		t.Fatal(missing, err)
 	}
 	m.mustDecrypt(t, first, "[1 2]")
@@ -179,8 +184,10 @@ func TestIdentityFiles(t *testing.T) {
 	plain := "# created: today\r\n" + key.String() + " \r\n"
 	wide := strings.Join(strings.Split(plain, ""), "\x00")
 	for text, want := range map[string]string{
-		plain: "<nil>", "\ufeff" + plain: "<nil>", "\xff\xfe" + wide + "\x00": "<nil>", "\xfe\xff\x00" + wide: "<nil>", wide: "<nil>", "# caf\xe9\n" + plain: "<nil>",
-		"": "no key", key.Recipient().String(): "public key", key.String()[1:]: "mistyped", backupcrypt.Magic: "passphrase",
+		plain: "<nil>", "\ufeff" + plain: "<nil>", "\xff\xfe" + wide + "\x00": "<nil>", "\xfe\xff\x00" + wide: "<nil>",
+		wide: "<nil>", "# caf\xe9\n" + plain: "<nil>",
+		"": "no key", key.Recipient().String(): "public key", key.String()[1:]: "mistyped",
+		backupcrypt.Magic: "passphrase",
 	} {
 		_, err := backupcrypt.ReadIdentities(strings.NewReader(text))
 		if said := fmt.Sprint(err); !strings.Contains(said, want) || strings.Contains(said, key.String()[20:]) {

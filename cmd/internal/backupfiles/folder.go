@@ -18,8 +18,9 @@ import (
 	"parley/core/chat"
 )
 
-// Scheduled backups have their files in one folder beside them. A file stays as long as any NAME.backup there lists it, whichever
-// server made that. Servers that share the place have no locks, so each first says what it will do, and then looks what the others said:
+// Scheduled backups have their files in one folder beside them. A file stays as long as any NAME.backup there lists it,
+// whichever server made that. Servers that share the place have no locks, so each first says what it will do, and then
+// looks what the others said:
 //
 //	Add                                    Sweep
 //	1. write a claim with all its files    1. find the files that no claim or backup names
@@ -28,8 +29,9 @@ import (
 //	4. publish the backup                  4. remove the files that are still not named
 //	5. remove the claim                    5. remove the notice
 //
-// If the claim was written first, Sweep finds it or the backup. Otherwise Add finds the notice, or sees that the file is gone.
-// A crash leaves a claim, a notice or unnamed files, but never a backup without its files. The same server's next run clears them.
+// If the claim was written first, Sweep finds it or the backup. Otherwise Add finds the notice, or sees that the file
+// is gone. A crash leaves a claim, a notice or unnamed files, but never a backup without its files. The same server's
+// next run clears them.
 const (
 	FolderName   = "parley-files"
 	notesFolder  = FolderName + "/in-progress"
@@ -42,9 +44,11 @@ type Folder struct {
 	Place place.Place
 	Owner string // begins the names of this server's backups
 
-	Fits    func(size int64) bool         // reports whether there is room for so many more bytes now; nil: there always is
+	// reports whether there is room for so many more bytes now; nil: there always is
+	Fits    func(size int64) bool
 	Recheck func([]chat.File) []chat.File // chooses the copies that Add and Lacking read; nil: none
-	Removed func(note string) bool        // reports whether the server that wrote a claim or a notice has left for good; may be nil
+	// reports whether the server that wrote a claim or a notice has left for good; may be nil
+	Removed func(note string) bool
 
 	Recipients *backupcrypt.Recipients // for whom Add encrypts; nil: it does not
 	Manifest   Manifest                // of the encrypted backup that Add publishes, without recipients and files
@@ -62,9 +66,11 @@ func InFolder(name string, p place.Place, folder string) Source {
 	}}
 }
 
-// Add copies the files that the folder lacks, and has publish make the backup with that name, which must list them. It returns the
-// files that it could not copy.
-func (d Folder) Add(ctx context.Context, name string, files []chat.File, from Sources, publish func() error) ([]Missing, error) {
+// Add copies the files that the folder lacks, and has publish make the backup with that name, which must list them. It
+// returns the files that it could not copy.
+func (d Folder) Add(
+	ctx context.Context, name string, files []chat.File, from Sources, publish func() error,
+) ([]Missing, error) {
 	keys := keySet{}
 	for _, f := range files {
 		c := d.copyOf(f)
@@ -79,7 +85,10 @@ func (d Folder) Add(ctx context.Context, name string, files []chat.File, from So
 	}
 	err := d.readNotes(ctx, noticeSuffix, func(note string, key chat.FileKey) error {
 		if keys[key] {
-			return fmt.Errorf("another server is deleting file %d, which this backup needs. If that server is gone for good, delete %s in the folder of backups", key.ID, note)
+			return fmt.Errorf(
+				"another server is deleting file %d, which this backup needs. If that server is gone for good, delete %s in the folder of backups",
+				key.ID, note,
+			)
 		}
 		return nil
 	})
@@ -131,7 +140,9 @@ func (d Folder) fill(ctx context.Context, name string, files []chat.File, from S
 	return missing, err
 }
 
-func (d Folder) copyWhatFits(ctx context.Context, wanted []chat.File, from Sources, known *crcTable) ([]Missing, error) {
+func (d Folder) copyWhatFits(
+	ctx context.Context, wanted []chat.File, from Sources, known *crcTable,
+) ([]Missing, error) {
 	var mu sync.Mutex
 	var large []Missing
 	fits := func(f chat.File, before int64) bool {
@@ -151,7 +162,9 @@ func (d Folder) copyWhatFits(ctx context.Context, wanted []chat.File, from Sourc
 			total += f.Size
 		}
 	}
-	missing, err := Copy(ctx, "copying the files", fitting, from, func(ctx context.Context, f chat.File, r io.Reader) error {
+	missing, err := Copy(ctx, "copying the files", fitting, from, func(
+		ctx context.Context, f chat.File, r io.Reader,
+	) error {
 		if !fits(f, 0) { // others have written to the disk meanwhile
 			return nil
 		}
@@ -238,9 +251,11 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	return nil
 }
 
-// spareListed takes the files that a backup lists out of doomed. It leaves out the backups in read, and adds those that it reads.
-// unread names an encrypted backup whose list is not known, if there is one.
-func (d Folder) spareListed(ctx context.Context, doomed keySet, have listing, read map[place.Entry]bool) (unread string, err error) {
+// spareListed takes the files that a backup lists out of doomed. It leaves out the backups in read, and adds those that
+// it reads. unread names an encrypted backup whose list is not known, if there is one.
+func (d Folder) spareListed(
+	ctx context.Context, doomed keySet, have listing, read map[place.Entry]bool,
+) (unread string, err error) {
 	lacking := map[chat.FileID]bool{}
 	for again := true; again; {
 		entries, err := d.Place.List(ctx, "")
@@ -281,7 +296,8 @@ type Shortfall struct {
 	Example      string // what is wrong with one of them
 }
 
-// Lacking returns the shortfall of each backup that has one. It compares all sizes, and reads the copies that Recheck chooses.
+// Lacking returns the shortfall of each backup that has one. It compares all sizes, and reads the copies
+// that Recheck chooses.
 func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortfall, error) {
 	have, err := d.list(ctx)
 	if err != nil {

@@ -29,7 +29,8 @@ func contentOf(id chat.FileID) string { return fmt.Sprint("the bytes of file ", 
 func filesOf(ids ...chat.FileID) (files []chat.File) {
 	for _, id := range ids {
 		text := contentOf(id)
-		files = append(files, chat.File{ID: id, Sum: sha256.Sum256([]byte(text)), Size: int64(len(text)), State: chat.FileStored})
+		files = append(files,
+			chat.File{ID: id, Sum: sha256.Sum256([]byte(text)), Size: int64(len(text)), State: chat.FileStored})
 	}
 	return files
 }
@@ -117,7 +118,9 @@ func backUp(d Folder, name string, from Sources, ids ...chat.FileID) ([]Missing,
 		}
 	}
 	name = d.Owner + name + ".backup"
-	return d.Add(context.Background(), name, b.Files, from, func() error { return d.Place.Put(context.Background(), name, int64(text.Len()), &text) })
+	return d.Add(context.Background(), name, b.Files, from, func() error {
+		return d.Place.Put(context.Background(), name, int64(text.Len()), &text)
+	})
 }
 
 func mustBackUp(t *testing.T, d Folder, name string, ids ...chat.FileID) {
@@ -247,7 +250,8 @@ func (s *stepper) run(calls int) {
 	}
 }
 
-// One server sweeps a file that another's new backup needs. However they take turns, a backup that is made has the file.
+// One server sweeps a file that another's new backup needs. However they take turns, a backup that is
+// made has the file.
 func TestSweepBesideAnotherServersBackup(t *testing.T) {
 	const most = 14
 	var made, refused int
@@ -281,27 +285,31 @@ func TestFolderIsMendedAndNeverOverfilled(t *testing.T) {
 	mustBackUp(t, a, "1", 1, 2)
 	m.files[nameOf(FolderName, filesOf(1)[0].Key())][0]++
 	delete(m.files, nameOf(FolderName, filesOf(2)[0].Key()))
-	if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil || lacking["a-1.backup"] != (Shortfall{2, Bytes(filesOf(1, 2)), "file 2 is missing"}) {
+	if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil ||
+		lacking["a-1.backup"] != (Shortfall{2, Bytes(filesOf(1, 2)), "file 2 is missing"}) {
 		t.Errorf("lacking: %v %v", lacking, err)
 	}
 	mustBackUp(t, a, "2", 1, 2)
 	m.mustBeWhole(t, "after the next backup")
 	a.Fits = func(size int64) bool { return size <= filesOf(3)[0].Size }
-	if missing, err := backUp(a, "3", cluster, 1, 3, 4); err != nil || len(missing) != 1 || missing[0].ID != 4 || m.files["a-3.backup"] == nil {
+	if missing, err := backUp(a, "3", cluster, 1, 3, 4); err != nil || len(missing) != 1 || missing[0].ID != 4 ||
+		m.files["a-3.backup"] == nil {
 		t.Errorf("missing: %v %v", missing, err)
 	}
 }
 
 // A wrong copy is never passed on. The next source is asked, and the reason is given if none is good.
 func TestWrongCopiesAreSkipped(t *testing.T) {
-	bad := Sources{giving("short", func(s string) string { return s[1:] }), giving("long", func(s string) string { return s + "." }), giving("other", strings.ToUpper)}
+	bad := Sources{giving("short", func(s string) string { return s[1:] }),
+		giving("long", func(s string) string { return s + "." }), giving("other", strings.ToUpper)}
 	m := newMemory()
 	missing, err := backUp(Folder{Place: m, Owner: "a-"}, "1", bad, 1)
 	if err != nil || len(missing) != 1 || strings.Count(missing[0].Why, "damaged") != 3 || len(m.files) != 1 {
 		t.Errorf("missing: %v %v; %d files", missing, err, len(m.files))
 	}
 	var out bytes.Buffer
-	missing, err = Stream(t.Context(), filesOf(1), append(bad, cluster...), t.TempDir(), func(open func(chat.File) (io.ReadCloser, error)) error {
+	missing, err = Stream(t.Context(), filesOf(1), append(bad,
+		cluster...), t.TempDir(), func(open func(chat.File) (io.ReadCloser, error)) error {
 		r, err := open(filesOf(1)[0])
 		if r == nil {
 			return err
@@ -323,7 +331,8 @@ func TestSilentSourceIsLeftAlone(t *testing.T) {
 		})
 		begin := time.Now()
 		missing, err := Copy(t.Context(), "", slices.Repeat(filesOf(1), 100), Sources{silent}, Discard)
-		if err != nil || len(missing) != 100 || !strings.Contains(missing[99].Why, "n2: no answer") || time.Since(begin) > remoteFailures*remoteSilence {
+		if err != nil || len(missing) != 100 || !strings.Contains(missing[99].Why, "n2: no answer") ||
+			time.Since(begin) > remoteFailures*remoteSilence {
 			t.Errorf("%d are missing after %v: %v", len(missing), time.Since(begin), err)
 		}
 	})

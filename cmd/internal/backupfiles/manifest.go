@@ -21,8 +21,9 @@ import (
 // ManifestSuffix follows a backup's name in that of its manifest.
 const ManifestSuffix = ".manifest"
 
-// Manifest is what servers must know of an encrypted backup to check and prune it without the key. It is not encrypted, and no
-// restore needs it. It is stored as a line of JSON and a line with the SHA-256 of that, before the backup is published.
+// Manifest is what servers must know of an encrypted backup to check and prune it without the key. It is not encrypted,
+// and no restore needs it. It is stored as a line of JSON and a line with the SHA-256 of that, before the backup is
+// published.
 type Manifest struct {
 	Cluster    string    `json:"cluster"`
 	Node       string    `json:"node"`
@@ -38,11 +39,13 @@ type manifestFile struct {
 	Key  string `json:"key"`
 	Size int64  `json:"size"`
 	Lost bool   `json:"lost,omitempty"`
-	// CRCs has the checksum of each good copy that was written. Servers may write one at the same time, and no two encryptions are equal.
+	// CRCs has the checksum of each good copy that was written. Servers may write one at the same time, and no two
+	// encryptions are equal.
 	CRCs []uint32 `json:"crc32c,omitempty"`
 }
 
-// Checksum describes the encrypted bytes that are written to it. It finds decay; age finds deliberate changes when it decrypts.
+// Checksum describes the encrypted bytes that are written to it. It finds decay; age finds deliberate
+// changes when it decrypts.
 type Checksum struct {
 	Start []byte `json:"start"` // the first bytes, which are partly random, and so identify the file
 	Size  int64  `json:"size"`
@@ -82,7 +85,8 @@ func checksumOf(ctx context.Context, r io.Reader) (c Checksum, err error) {
 // What can be wrong with an encrypted backup.
 var (
 	ErrDamaged    = errors.New("its checksum does not match: it is damaged")
-	ErrNoManifest = errors.New("it is encrypted, and the " + ManifestSuffix + " file beside it is missing, damaged or another backup's")
+	ErrNoManifest = errors.New("it is encrypted, and the " + ManifestSuffix +
+		" file beside it is missing, damaged or another backup's")
 )
 
 func (m *Manifest) encode() []byte {
@@ -161,8 +165,8 @@ func (d Folder) withManifest(ctx context.Context, name string, use func(m *Manif
 	})
 }
 
-// CheckEncrypted compares all bytes of a backup with its manifest, and returns that. It returns neither a manifest nor an error for a
-// backup that is not encrypted.
+// CheckEncrypted compares all bytes of a backup with its manifest, and returns that. It returns neither a manifest nor
+// an error for a backup that is not encrypted.
 func (d Folder) CheckEncrypted(ctx context.Context, name string) (found *Manifest, err error) {
 	err = d.withManifest(ctx, name, func(m *Manifest, all io.Reader) error {
 		found = m

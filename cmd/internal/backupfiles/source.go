@@ -32,16 +32,19 @@ type Sources []Source
 func InBackup(name string, b *backup.Backup) Source {
 	return Source{name, func(_ context.Context, f chat.File) (io.ReadCloser, error) {
 		r, err := b.OpenFile(f)
-		return io.NopCloser(bufio.NewReaderSize(r, int(min(f.Size, 1<<20)))), err // age decrypts whole chunks for each read
+		// age decrypts whole chunks for each read
+		return io.NopCloser(bufio.NewReaderSize(r, int(min(f.Size, 1<<20)))), err
 	}}
 }
 
 // NoCopy is why a file is missing if every source has answered, and none has it.
 const NoCopy = "no copy was found"
 
-// try has use read the file from each source in turn, until a copy is good. Otherwise it says why none is. The error is one of use that
-// no source has caused. r fails instead of completing a wrong file; raw is what the source gave.
-func (sources Sources) try(ctx context.Context, f chat.File, use func(raw io.ReadCloser, r io.Reader) error) (why string, err error) {
+// try has use read the file from each source in turn, until a copy is good. Otherwise it says why none is. The error is
+// one of use that no source has caused. r fails instead of completing a wrong file; raw is what the source gave.
+func (sources Sources) try(
+	ctx context.Context, f chat.File, use func(raw io.ReadCloser, r io.Reader) error,
+) (why string, err error) {
 	var faults []string
 	for _, s := range sources {
 		raw, fault := s.Get(ctx, f)
@@ -68,7 +71,8 @@ func (sources Sources) try(ctx context.Context, f chat.File, use func(raw io.Rea
 
 var errWrong = errors.New("the copy is damaged")
 
-// checked reads one file. It holds back the last bytes of a wrong one, so whoever knows the size never has a whole wrong file.
+// checked reads one file. It holds back the last bytes of a wrong one, so whoever knows the size never
+// has a whole wrong file.
 type checked struct {
 	ctx   context.Context
 	from  io.Reader
@@ -116,7 +120,8 @@ const (
 	remotePause    = time.Minute      // … for so long
 )
 
-// Remote is a Source on another machine. It gives up on one that is silent, and does not wait for a dead one at each file.
+// Remote is a Source on another machine. It gives up on one that is silent, and does not wait for a dead
+// one at each file.
 func Remote(name string, get func(context.Context, chat.File) (io.ReadCloser, error)) Source {
 	return Source{name, (&remote{get: get}).open}
 }

@@ -43,7 +43,8 @@ type Bucket struct {
 
 // Open makes no request, and reads no credentials yet.
 func Open(at Location, c Credentials) *Bucket {
-	b := &Bucket{at: at, credentials: c, patience: 15 * time.Second, pause: 100 * time.Millisecond, filePart: 128 << 20, streamPart: 8 << 20}
+	b := &Bucket{at: at, credentials: c, patience: 15 * time.Second, pause: 100 * time.Millisecond, filePart: 128 << 20,
+		streamPart: 8 << 20}
 	b.transport = b.newTransport()
 	return b
 }
@@ -62,7 +63,8 @@ func (b *Bucket) connect() (*minio.Core, keys, error) {
 	if b.client == nil || k != b.keys {
 		lookup := map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "host": minio.BucketLookupDNS}
 		client, err := minio.NewCore(b.at.host, &minio.Options{
-			Creds: credentials.NewStaticV4(k.id, k.secret, k.token), Secure: b.at.scheme == "https", Region: b.at.region,
+			Creds: credentials.NewStaticV4(k.id, k.secret, k.token), Secure: b.at.scheme == "https",
+			Region:       b.at.region,
 			BucketLookup: lookup[b.at.style], Transport: b.transport,
 			MaxRetries: 1, // request decides: the library would also repeat what has hung
 		})
@@ -166,8 +168,8 @@ func (b *Bucket) Remove(ctx context.Context, name string) error {
 // KeepsDeleted reports whether the last Remove has only hidden its object, because the bucket keeps versions.
 func (b *Bucket) KeepsDeleted() bool { return b.keepsDeleted.Load() }
 
-// confirmMissing turns "no such key" into fs.ErrNotExist if a listing agrees. The library reports any 404 in these words,
-// also that of a proxy which has lost its route, and a file that is missing may be declared lost.
+// confirmMissing turns "no such key" into fs.ErrNotExist if a listing agrees. The library reports any 404 in these
+// words, also that of a proxy which has lost its route, and a file that is missing may be declared lost.
 func (b *Bucket) confirmMissing(ctx context.Context, name string, err error) error {
 	if f, is := errors.AsType[*failure](err); !is || f.code != minio.NoSuchKey {
 		return err
@@ -193,11 +195,14 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 	sizes := map[string]int64{}
 	err := b.request(ctx, func(c *minio.Core) error {
 		clear(sizes)
-		for o := range c.ListObjectsIter(ctx, b.at.bucket, minio.ListObjectsOptions{Prefix: b.at.key(prefix), Recursive: recursive, FetchOwner: new(false)}) {
+		for o := range c.ListObjectsIter(ctx, b.at.bucket, minio.ListObjectsOptions{
+			Prefix: b.at.key(prefix), Recursive: recursive, FetchOwner: new(false),
+		}) {
 			if o.Err != nil {
 				return o.Err
 			}
-			if name, inside := strings.CutPrefix(o.Key, b.at.key("")); inside && !(recursive && strings.HasSuffix(name, "/")) {
+			if name, inside := strings.CutPrefix(o.Key, b.at.key("")); inside &&
+				!(recursive && strings.HasSuffix(name, "/")) {
 				sizes[name] = o.Size
 			}
 		}

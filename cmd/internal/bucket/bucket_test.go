@@ -111,14 +111,17 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Objects of one part and of several come back as they were put, from files and from streams, and only in their own folder.
+// Objects of one part and of several come back as they were put, from files and from streams, and only in
+// their own folder.
 func TestPutGetListRemove(t *testing.T) {
 	f := newFake(t)
 	ctx := t.Context()
 	want := map[string]int64{}
 	for _, size := range []int{0, 1, 1000, 1001, 4500} {
 		text := strings.Repeat("0123456", size)[:size]
-		for kind, r := range map[string]io.Reader{"file": strings.NewReader(text), "stream": iotest.HalfReader(strings.NewReader(text))} {
+		for kind, r := range map[string]io.Reader{
+			"file": strings.NewReader(text), "stream": iotest.HalfReader(strings.NewReader(text)),
+		} {
 			name := fmt.Sprint(kind, "/", size)
 			if err := f.Put(ctx, name, int64(size), r); err != nil {
 				t.Fatal(err)
@@ -145,7 +148,8 @@ func TestPutGetListRemove(t *testing.T) {
 	if got, err := f.Place().List(ctx, ""); !slices.Equal(got, top) || err != nil {
 		t.Errorf("the top has %v, %v", got, err)
 	}
-	if got, err := f.Place().List(ctx, "stream"); !slices.Contains(got, place.Entry{Name: "4500", Size: 4500}) || err != nil {
+	if got, err := f.Place().List(ctx, "stream"); !slices.Contains(got, place.Entry{Name: "4500", Size: 4500}) ||
+		err != nil {
 		t.Errorf("a folder has %v, %v", got, err)
 	}
 	if _, err := f.Get(ctx, "file/1"); !errors.Is(err, fs.ErrNotExist) {
@@ -177,7 +181,8 @@ func TestBucketVerifiesWhatItGets(t *testing.T) {
 func TestAbortedUploadLeavesNothing(t *testing.T) {
 	broken := errors.New("the disk has failed")
 	for want, rest := range map[error]io.Reader{
-		broken: iotest.ErrReader(broken), io.ErrUnexpectedEOF: strings.NewReader(""), context.Canceled: bytes.NewReader(make([]byte, 3000)),
+		broken: iotest.ErrReader(broken), io.ErrUnexpectedEOF: strings.NewReader(""),
+		context.Canceled: bytes.NewReader(make([]byte, 3000)),
 	} {
 		f := newFake(t)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -189,7 +194,9 @@ func TestAbortedUploadLeavesNothing(t *testing.T) {
 			}
 			return false
 		})
-		if err := f.Put(ctx, "x", 5000, io.MultiReader(bytes.NewReader(make([]byte, 2000)), rest)); !errors.Is(err, want) {
+		if err := f.Put(
+			ctx, "x", 5000, io.MultiReader(bytes.NewReader(make([]byte, 2000)), rest),
+		); !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)
 		}
 		if objects, err := f.List(t.Context(), ""); len(objects) > 0 || err != nil || f.unfinished(t) > 0 {
@@ -203,7 +210,8 @@ func TestStreamIsReadToItsEnd(t *testing.T) {
 	f := newFake(t)
 	for _, size := range []int{10, 1000, 2500} {
 		for _, end := range []io.Reader{iotest.ErrReader(errors.New("wrong hash")), strings.NewReader("more")} {
-			err := f.Put(t.Context(), "x", int64(size), iotest.DataErrReader(io.MultiReader(bytes.NewReader(make([]byte, size)), end)))
+			err := f.Put(t.Context(), "x", int64(size),
+				iotest.DataErrReader(io.MultiReader(bytes.NewReader(make([]byte, size)), end)))
 			if _, missing := f.Get(t.Context(), "x"); err == nil || !errors.Is(missing, fs.ErrNotExist) {
 				t.Errorf("%d bytes: %v, then %v", size, err, missing)
 			}
@@ -211,7 +219,8 @@ func TestStreamIsReadToItsEnd(t *testing.T) {
 	}
 }
 
-// The parts of a killed process go after a day. Younger ones may be another server's, and those of another program are left alone.
+// The parts of a killed process go after a day. Younger ones may be another server's, and those of
+// another program are left alone.
 func TestAbandonedPartsAreDeleted(t *testing.T) {
 	clock := gofakes3.FixedTimeSource(time.Now().Add(-37 * time.Hour))
 	f := newFake(t, gofakes3.WithTimeSource(clock), gofakes3.WithTimeSkewLimit(0))
@@ -228,7 +237,8 @@ func TestAbandonedPartsAreDeleted(t *testing.T) {
 	}
 }
 
-// Whatever is wrong with the service, each call fails with the reason and without the keys. No object seems to be missing.
+// Whatever is wrong with the service, each call fails with the reason and without the keys. No object
+// seems to be missing.
 func TestFailuresSayWhy(t *testing.T) {
 	answer := func(status int, body string) fault {
 		return func(w http.ResponseWriter, _ *http.Request) bool {
@@ -250,7 +260,8 @@ func TestFailuresSayWhy(t *testing.T) {
 		{answer(502, "could not pass on "+testSecret[:10]), "502 Bad Gateway"},
 		{answer(404, "no route"), ""},
 		{answer(200, "<html><body>Welcome</body></html>"), ""},
-		{func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) }, "write to bucket chat at 127.0.0.1"},
+		{func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) },
+			"write to bucket chat at 127.0.0.1"},
 	} {
 		f := newFake(t)
 		f.set(c.fault)
@@ -341,13 +352,15 @@ func TestCredentialsChangeWithoutRestart(t *testing.T) {
 // Without credentials no request is made, and no object seems to be missing. The error has no path.
 func TestNoCredentialsNoRequest(t *testing.T) {
 	f := newFake(t)
-	f.credentials = Credentials{File: filepath.Join(t.TempDir(), CredentialsFile), Getenv: func(string) string { return "" }}
+	f.credentials = Credentials{File: filepath.Join(t.TempDir(), CredentialsFile),
+		Getenv: func(string) string { return "" }}
 	f.set(func(_ http.ResponseWriter, r *http.Request) bool {
 		t.Errorf("asked for %s", r.URL)
 		return true
 	})
 	for call, err := range f.everyCall(t.Context()) {
-		if said := fmt.Sprint(err); errors.Is(err, fs.ErrNotExist) || !strings.Contains(said, CredentialsFile) || strings.Contains(said, f.credentials.File) {
+		if said := fmt.Sprint(err); errors.Is(err, fs.ErrNotExist) || !strings.Contains(said, CredentialsFile) ||
+			strings.Contains(said, f.credentials.File) {
 			t.Errorf("%s: %v", call, err)
 		}
 	}
@@ -362,9 +375,12 @@ func TestCredentialsFile(t *testing.T) {
 		big = append(big, byte(unit>>8), byte(unit))
 	}
 	for text, want := range map[string]string{
-		plain: "", "\ufeff" + plain: "", string(little): "", string(big): "", string(little[2:]): "", "# caf\xe9\n" + plain: "",
-		"export AWS_ACCESS_KEY_ID='" + testID + "'\nexport AWS_SECRET_ACCESS_KEY=\"" + testSecret + `"`:                        "",
-		"[default]\naws_access_key_id = " + testID + "\naws_secret_access_key = " + testSecret + "\n[other]\n" + idName + "=x": "",
+		plain: "", "\ufeff" + plain: "", string(little): "", string(big): "", string(little[2:]): "",
+		"# caf\xe9\n" + plain: "",
+		"export AWS_ACCESS_KEY_ID='" + testID + "'\nexport AWS_SECRET_ACCESS_KEY=\"" + testSecret +
+			`"`: "",
+		"[default]\naws_access_key_id = " + testID + "\naws_secret_access_key = " + testSecret + "\n[other]\n" +
+			idName + "=x": "",
 		idName + "=x\n[chat]\n" + plain: "",
 
 		"":                         "has no " + idName,
@@ -376,7 +392,9 @@ func TestCredentialsFile(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got, err := Credentials{Getenv: func(name string) string { return map[string]string{fileName: file}[name] }}.load("chat")
+		got, err := Credentials{Getenv: func(name string) string {
+			return map[string]string{fileName: file}[name]
+		}}.load("chat")
 		if said := fmt.Sprint(err); (want == "" && got != (keys{id: testID, secret: testSecret})) ||
 			!strings.Contains(said, want) || strings.Contains(said, testID) {
 			t.Errorf("%q gives %v, %v; want %q", text, got, err, want)

@@ -16,8 +16,8 @@ import (
 // CredentialsFile is the name of the file with the credentials, in a server's directory.
 const CredentialsFile = "bucket-credentials"
 
-// Credentials says where keys are found: in a file, or else in the environment. It holds none itself. They are read for each
-// request, so new ones need no restart.
+// Credentials says where keys are found: in a file, or else in the environment. It holds none itself. They are read for
+// each request, so new ones need no restart.
 type Credentials struct {
 	File   string // empty: there is none
 	Getenv func(string) string
@@ -43,7 +43,8 @@ func InEnvironment() bool { return os.Getenv(idName)+os.Getenv(secretName)+os.Ge
 
 type keys struct{ id, secret, token string }
 
-// load reads the keys for a bucket. Its errors reach people who upload, so they have no path, and nothing that a file holds.
+// load reads the keys for a bucket. Its errors reach people who upload, so they have no path, and nothing
+// that a file holds.
 func (c Credentials) load(bucket string) (keys, error) {
 	const (
 		own   = "the server's file " + CredentialsFile
@@ -94,8 +95,8 @@ func readText(file string) (string, error) {
 	return textfile.ASCII(data), nil
 }
 
-// parseCredentials reads NAME=VALUE lines, as shells, systemd and the AWS tools have them. The section [BUCKET] is for that
-// bucket alone. Lines before any section, and the section [default], are for all others.
+// parseCredentials reads NAME=VALUE lines, as shells, systemd and the AWS tools have them. The section [BUCKET] is for
+// that bucket alone. Lines before any section, and the section [default], are for all others.
 func parseCredentials(text, bucket string) (map[string]string, error) {
 	sections := map[string]map[string]string{}
 	section := "default"

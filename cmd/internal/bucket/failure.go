@@ -15,7 +15,8 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// failure is why a request has failed, in words for people. It wraps nothing, because the library's errors may quote requests.
+// failure is why a request has failed, in words for people. It wraps nothing, because the library's
+// errors may quote requests.
 type failure struct {
 	text    string
 	code    string // S3's, if the service gave one
@@ -82,9 +83,11 @@ func networkRemedy(err error) string {
 	return ""
 }
 
-// AboutCredentials reports whether other credentials may end a failure. It takes the text, because servers pass on only that.
+// AboutCredentials reports whether other credentials may end a failure. It takes the text, because
+// servers pass on only that.
 func AboutCredentials(problem string) bool {
-	return strings.Contains(problem, "AWS_") || strings.Contains(problem, "credentials") || strings.Contains(problem, "(AccessDenied)")
+	return strings.Contains(problem, "AWS_") || strings.Contains(problem, "credentials") ||
+		strings.Contains(problem, "(AccessDenied)")
 }
 
 func explainRefusal(r minio.ErrorResponse, k keys) *failure {

@@ -21,7 +21,8 @@ func (zeros) ReadAt(p []byte, _ int64) (int, error) {
 	return len(p), nil
 }
 
-// To move 1 GiB allocates less than 32 MB in all: up from a file, up from a stream, and down. The service here keeps no bytes.
+// To move 1 GiB allocates less than 32 MB in all: up from a file, up from a stream, and down. The service
+// here keeps no bytes.
 func TestGibibyteNeedsLittleMemory(t *testing.T) {
 	tier.Nightly(t, "buckets")
 	const size = 1 << 30
@@ -36,7 +37,8 @@ func TestGibibyteNeedsLittleMemory(t *testing.T) {
 			moved.Add(n)
 			w.Header().Set("ETag", `"x"`)
 		case query.Has("uploadId"):
-			fmt.Fprint(w, `<CompleteMultipartUploadResult><Bucket>chat</Bucket><ETag>"x"</ETag></CompleteMultipartUploadResult>`)
+			fmt.Fprint(w,
+				`<CompleteMultipartUploadResult><Bucket>chat</Bucket><ETag>"x"</ETag></CompleteMultipartUploadResult>`)
 		case len(query) == 0:
 			http.ServeContent(w, r, "", time.Now(), content())
 		default:

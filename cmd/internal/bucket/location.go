@@ -37,13 +37,15 @@ func IsURL(text string) bool { return scheme.MatchString(strings.TrimSpace(text)
 // Parse reads a URL. Its errors repeat no part of it, because a wrong URL may hold a secret anywhere.
 func Parse(text string) (Location, error) {
 	if strings.Contains(text, "@") {
-		return Location{}, errors.New("a bucket's URL must not hold credentials: put them into the file " + CredentialsFile + " in each server's directory")
+		return Location{}, errors.New("a bucket's URL must not hold credentials: put them into the file " +
+			CredentialsFile + " in each server's directory")
 	}
 	u, err := url.Parse(strings.TrimSpace(text))
 	isHTTP := err == nil && (u.Scheme == "https" || u.Scheme == "http")
 	switch {
 	case err == nil && u.Scheme == "s3":
-		return Location{}, errors.New("an s3:// URL does not say which service has the bucket: write " + form + ", such as https://s3.eu-west-1.amazonaws.com/BUCKET")
+		return Location{}, errors.New("an s3:// URL does not say which service has the bucket: write " + form +
+			", such as https://s3.eu-west-1.amazonaws.com/BUCKET")
 	case !isHTTP || u.Hostname() == "" || u.Fragment != "":
 		return Location{}, errors.New("a bucket's URL has the form " + form)
 	}
@@ -95,23 +97,28 @@ func (l Location) check(hostname string) error {
 	case s3utils.CheckValidBucketName(l.bucket) != nil:
 		return errors.New("a bucket's name has 3 to 63 letters, digits, dots and hyphens")
 	case l.scheme == "http" && !l.plain && !ip.IsLoopback() && hostname != "localhost":
-		return errors.New("with http:// the network can read and change all files: use https://, or add ?plain-http=yes for a network that you trust")
+		return errors.New(
+			"with http:// the network can read and change all files: use https://, or add ?plain-http=yes for a network that you trust",
+		)
 	case l.prefix == "":
 		return nil
 	}
 	for part := range strings.SplitSeq(l.prefix, "/") {
 		if !folderName.MatchString(part) || strings.Trim(part, ".") == "" {
-			return errors.New("each part of the prefix after the bucket's name has letters, digits and _ . = - only, and is more than one or two dots")
+			return errors.New(
+				"each part of the prefix after the bucket's name has letters, digits and _ . = - only, and is more than one or two dots",
+			)
 		}
 	}
 	return nil
 }
 
-// keepHost makes a client ask the host that the URL names. At Amazon the library takes one from its own table of regions instead,
-// and that of us-east-1 for a region that is newer than the table.
+// keepHost makes a client ask the host that the URL names. At Amazon the library takes one from its own table of
+// regions instead, and that of us-east-1 for a region that is newer than the table.
 func (l Location) keepHost(client *minio.Core) {
 	client.SetS3EnableDualstack(strings.Contains(l.host, ".dualstack."))
-	if parts := regionHost.FindStringSubmatch(l.host); parts != nil && (l.region == "" || l.region == parts[1]) && !strings.Contains(l.bucket, ".") {
+	if parts := regionHost.FindStringSubmatch(l.host); parts != nil && (l.region == "" || l.region == parts[1]) &&
+		!strings.Contains(l.bucket, ".") {
 		client.SetS3TransferAccelerate(l.host) // it only sets the host, but refuses names with dots
 	}
 }
@@ -128,7 +135,8 @@ func (l Location) String() string {
 	if l.plain {
 		options.Set("plain-http", "yes")
 	}
-	u := url.URL{Scheme: l.scheme, Host: l.host, Path: strings.TrimSuffix("/"+l.bucket+"/"+l.prefix, "/"), RawQuery: options.Encode()}
+	u := url.URL{Scheme: l.scheme, Host: l.host, Path: strings.TrimSuffix("/"+l.bucket+"/"+l.prefix, "/"),
+		RawQuery: options.Encode()}
 	return u.String()
 }
 

@@ -22,8 +22,8 @@ const (
 	abandoned = 24 * time.Hour // an unfinished upload of this age is of a process that was killed
 )
 
-// Put stores the size bytes of r. Each request has the MD5 and the SHA-256 of its bytes, so the service refuses what was
-// changed on the way. An io.ReaderAt is read twice for that, from offset 0, and needs no buffer for a part.
+// Put stores the size bytes of r. Each request has the MD5 and the SHA-256 of its bytes, so the service refuses what
+// was changed on the way. An io.ReaderAt is read twice for that, from offset 0, and needs no buffer for a part.
 func (b *Bucket) Put(ctx context.Context, name string, size int64, r io.Reader) error {
 	s := &source{from: r, left: size, partSize: b.streamPart}
 	if s.file, _ = r.(io.ReaderAt); s.file != nil {
@@ -38,7 +38,8 @@ func (b *Bucket) Put(ctx context.Context, name string, size int64, r io.Reader) 
 		return err
 	}
 	return b.wrap("write to", b.request(ctx, func(c *minio.Core) error {
-		info, err := c.PutObject(ctx, b.at.bucket, b.at.key(name), p.reader(), p.bytes.Size(), p.md5, p.sha256, putOptions)
+		info, err := c.PutObject(ctx, b.at.bucket, b.at.key(name), p.reader(), p.bytes.Size(),
+			p.md5, p.sha256, putOptions)
 		return acknowledged(info.ETag, err)
 	}))
 }
@@ -99,8 +100,9 @@ func (b *Bucket) abort(ctx context.Context, key, upload string) {
 	_ = b.request(ctx, func(c *minio.Core) error { return c.AbortMultipartUpload(ctx, b.at.bucket, key, upload) })
 }
 
-// abortAbandoned deletes the parts that killed processes have left in this folder. No listing shows them, but they cost money.
-// Other programs may share the folder. All that Parley writes has a name, or lies in a folder, that begins with "parley-".
+// abortAbandoned deletes the parts that killed processes have left in this folder. No listing shows them, but they cost
+// money. Other programs may share the folder. All that Parley writes has a name, or lies in a folder, that begins with
+// "parley-".
 func (b *Bucket) abortAbandoned(ctx context.Context) {
 	var found minio.ListMultipartUploadsResult
 	_ = b.request(ctx, func(c *minio.Core) (err error) { // the keys may lack this right
@@ -108,7 +110,8 @@ func (b *Bucket) abortAbandoned(ctx context.Context) {
 		return err
 	})
 	for _, u := range found.Uploads {
-		if ctx.Err() == nil && strings.Contains("/"+u.Key, "/parley-") && !u.Initiated.IsZero() && time.Since(u.Initiated) > abandoned {
+		if ctx.Err() == nil && strings.Contains("/"+u.Key, "/parley-") && !u.Initiated.IsZero() &&
+			time.Since(u.Initiated) > abandoned {
 			b.abort(ctx, u.Key, u.UploadID)
 		}
 	}
@@ -154,7 +157,8 @@ func (s *source) next() (part, error) {
 	return p, nil
 }
 
-// fill reads the next part of a stream. After the last it reads to the end, where a reader that verifies gives its verdict.
+// fill reads the next part of a stream. After the last it reads to the end, where a reader that verifies
+// gives its verdict.
 func (s *source) fill(buffer []byte) error {
 	limit := int64(len(buffer))
 	if limit == s.left {

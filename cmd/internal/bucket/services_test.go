@@ -89,7 +89,8 @@ func TestSlowDownIsWaitedOut(t *testing.T) {
 
 // Requests name the URL's host, also for dual stack and for a region that the library does not know.
 func TestRequestsKeepTheHost(t *testing.T) {
-	for _, c := range [][2]string{{"eu-west-1", "chat"}, {"dualstack.eu-west-1", "chat"}, {"dualstack.eu-west-1", "our.chat"}, {"xx-new-9", "chat"}} {
+	for _, c := range [][2]string{{"eu-west-1", "chat"}, {"dualstack.eu-west-1", "chat"},
+		{"dualstack.eu-west-1", "our.chat"}, {"xx-new-9", "chat"}} {
 		host := "s3." + c[0] + ".amazonaws.com"
 		asked := ""
 		b := offline(t, "https://"+host+"/"+c[1], func(r *http.Request) (*http.Response, error) {
@@ -115,7 +116,8 @@ func TestNetworkFailuresHaveTheirRemedies(t *testing.T) {
 			t.Errorf("%q, want %q", said, want)
 		}
 	}
-	for code, want := range map[string]bool{"AccessDenied": true, "SignatureDoesNotMatch": true, "ExpiredToken": true, "NoSuchBucket": false, "InvalidRegion": false} {
+	for code, want := range map[string]bool{"AccessDenied": true, "SignatureDoesNotMatch": true, "ExpiredToken": true,
+		"NoSuchBucket": false, "InvalidRegion": false} {
 		if AboutCredentials(remedies[code]+" ("+code+")") != want {
 			t.Errorf("%s is about credentials: %v", code, !want)
 		}

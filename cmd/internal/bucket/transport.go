@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// newTransport speaks HTTP/1.1, where a connection carries one request. So a connection that stands still is a request that hangs.
+// newTransport speaks HTTP/1.1, where a connection carries one request. So a connection that stands still
+// is a request that hangs.
 func (b *Bucket) newTransport() http.RoundTripper {
 	return listingCheck{deletionCheck{b, &http.Transport{
 		Proxy: http.ProxyFromEnvironment,
@@ -37,12 +38,14 @@ func (t deletionCheck) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.RoundTripper.RoundTrip(r)
 	if err == nil && r.Method == http.MethodDelete && response.StatusCode < 300 && !r.URL.Query().Has("uploadId") {
 		// While versioning is suspended, a marker with the version "null" replaces the object.
-		t.bucket.keepsDeleted.Store(response.Header.Get("X-Amz-Delete-Marker") == "true" && response.Header.Get("X-Amz-Version-Id") != "null")
+		t.bucket.keepsDeleted.Store(response.Header.Get("X-Amz-Delete-Marker") == "true" &&
+			response.Header.Get("X-Amz-Version-Id") != "null")
 	}
 	return response, err
 }
 
-// impatientConn fails when no byte has moved in either direction for some time. A large transfer may take as long as it needs.
+// impatientConn fails when no byte has moved in either direction for some time. A large transfer may take
+// as long as it needs.
 type impatientConn struct {
 	net.Conn
 	patience time.Duration

@@ -26,7 +26,8 @@ const AskWithin = 5 * time.Second
 // Speller makes a whole command line of words that both programs know, such as "bot token NAME".
 type Speller func(words string) string
 
-// Consequences has a line for each kind of thing that a change stops, ends or leaves open. b is from before the change, and may be nil.
+// Consequences has a line for each kind of thing that a change stops, ends or leaves open. b is from before the change,
+// and may be nil.
 func Consequences(b *chat.Belongings, change Change, command Speller) (lines []string) {
 	if b == nil {
 		return nil
@@ -40,35 +41,48 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 	hooks := hookNames(b)
 	switch {
 	case change == Suspension:
-		say(hooks != "", "these webhooks stop while %s is suspended: %s. To hand them over: %s", b.Name, hooks, offboard)
+		say(hooks != "", "these webhooks stop while %s is suspended: %s. To hand them over: %s",
+			b.Name, hooks, offboard)
 	case b.Suspended:
-		say(hooks != "" && change >= Deletion, "these webhooks end for good with the account: %s. Until then, this hands them over: %s", hooks, offboard)
+		say(hooks != "" && change >= Deletion,
+			"these webhooks end for good with the account: %s. Until then, this hands them over: %s", hooks, offboard)
 	default:
-		say(hooks != "", "these webhooks go on, and %s may know their URLs: %s. To replace one: parley hook take ROOM NAME --new-url", b.Name, hooks)
+		say(hooks != "",
+			"these webhooks go on, and %s may know their URLs: %s. To replace one: parley hook take ROOM NAME --new-url",
+			b.Name, hooks)
 	}
-	say(change >= Suspension && ownerless(b) != "", "these rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerless(b))
-	say(len(b.Bots) > 0, "%s got the tokens of these bots, and can go on reading and writing with them: %s. To end one: %s",
+	say(change >= Suspension && ownerless(b) != "",
+		"these rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerless(b))
+	say(len(b.Bots) > 0,
+		"%s got the tokens of these bots, and can go on reading and writing with them: %s. To end one: %s",
 		b.Name, list(b.Bots), command("bot revoke NAME"))
-	say(change == Suspension && len(b.UserGroups) > 0, "%s stays in these user groups, but reads no mention of them: %s",
+	say(change == Suspension && len(b.UserGroups) > 0,
+		"%s stays in these user groups, but reads no mention of them: %s",
 		b.Name, list(b.UserGroups))
-	say(change >= Deletion && len(b.UserGroups) > 0, "these user groups go on without %s: %s", b.Name, list(b.UserGroups))
+	say(change >= Deletion && len(b.UserGroups) > 0, "these user groups go on without %s: %s",
+		b.Name, list(b.UserGroups))
 	say(len(b.Invites) > 0, "this ends %s that %s has made", overview.Count(len(b.Invites), "invite"), b.Name)
 	say(b.ResetLinks > 0, "this ends %s that %s has made", overview.Count(b.ResetLinks, "reset link"), b.Name)
-	say(change >= Deletion && b.Groups > 0, "this closes %s with %s; the others can still read them", overview.Count(b.Groups, "group"), b.Name)
+	say(change >= Deletion && b.Groups > 0, "this closes %s with %s; the others can still read them",
+		overview.Count(b.Groups, "group"), b.Name)
 	say(change >= Deletion && b.Suspended,
-		"if your team uses company sign-in, it no longer refuses %s afterwards: remove them at the provider first", b.Name)
-	say(change == Erasure && b.Reports > 0, "this closes %s by or about %s", overview.Count(b.Reports, "open report"), b.Name)
+		"if your team uses company sign-in, it no longer refuses %s afterwards: remove them at the provider first",
+		b.Name)
+	say(change == Erasure && b.Reports > 0, "this closes %s by or about %s",
+		overview.Count(b.Reports, "open report"), b.Name)
 	return append(lines, ofAdministrator(b, command)...)
 }
 
 // ofAdministrator says what else matters when an administrator goes.
 func ofAdministrator(b *chat.Belongings, command Speller) (lines []string) {
 	if b.Admin && len(b.OtherBots) > 0 {
-		lines = append(lines, fmt.Sprintf("it is not known who got the tokens of these bots: %s. To replace one: %s", list(b.OtherBots), command("bot token NAME")))
+		lines = append(lines, fmt.Sprintf("it is not known who got the tokens of these bots: %s. To replace one: %s",
+			list(b.OtherBots), command("bot token NAME")))
 	}
 	if b.LastAdmin {
-		lines = append(lines, fmt.Sprintf("there is no administrator but %s, and without one, warnings and reports reach nobody. To appoint another: %s",
-			b.Name, command("user role NAME admin")))
+		lines = append(lines,
+			fmt.Sprintf("there is no administrator but %s, and without one, warnings and reports reach nobody. To appoint another: %s",
+				b.Name, command("user role NAME admin")))
 	}
 	return lines
 }

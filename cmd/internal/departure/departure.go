@@ -47,7 +47,8 @@ type Options struct {
 func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
 	fl.StringVar(&o.choices.To, "to", "", toUsage)
 	fl.BoolVar(&o.choices.EndHooks, "end-hooks", false, "revoke webhooks instead of transferring them")
-	fl.BoolVar(&o.choices.KeepTokens, "keep-tokens", false, "keep bot tokens valid, even though NAME can still use them")
+	fl.BoolVar(&o.choices.KeepTokens, "keep-tokens", false,
+		"keep bot tokens valid, even though NAME can still use them")
 	fl.BoolVar(&o.choices.ArchiveRooms, "archive-rooms", false, "archive rooms that would be left without an owner")
 	fl.BoolVar(&o.EndInvites, "end-invites", false, "also revoke active invites created by other people")
 	fl.StringSliceVar(&o.addresses, "refuse-address", nil,
@@ -90,10 +91,12 @@ func Plan(b *chat.Belongings, c chat.Offboard) []string {
 		add(either(r.Private, "private room", "room"), r.Name, roomFate(b, r, c))
 	}
 	for _, h := range b.Hooks {
-		add("webhook", hookName(h), either(c.EndHooks, "is revoked", either(c.To == "", "needs --to or --end-hooks", "goes to "+c.To+", with the same URL")))
+		add("webhook", hookName(h), either(c.EndHooks, "is revoked", either(c.To == "", "needs --to or --end-hooks",
+			"goes to "+c.To+", with the same URL")))
 	}
 	for _, name := range b.Bots {
-		add("bot", name, either(c.KeepTokens, "keeps the token that "+b.Name+" got", "loses its token, and stops until it gets a new one"))
+		add("bot", name, either(c.KeepTokens, "keeps the token that "+b.Name+" got",
+			"loses its token, and stops until it gets a new one"))
 	}
 	for _, name := range b.OtherBots {
 		add("bot", name, "keeps its token; it is not known who got that")
@@ -123,12 +126,14 @@ func accountFate(b *chat.Belongings) string {
 	if b.Deleted {
 		return "is deleted already"
 	}
-	role := either(b.LastAdmin, ", and the cluster loses its last administrator", either(b.Admin, ", and loses the role of administrator", ""))
+	role := either(b.LastAdmin, ", and the cluster loses its last administrator",
+		either(b.Admin, ", and loses the role of administrator", ""))
 	return either(b.Suspended, "stays suspended", "will be suspended") + role
 }
 
 func roomFate(b *chat.Belongings, r chat.RoomOverview, c chat.Offboard) string {
-	otherwise := either(c.ArchiveRooms && !strings.EqualFold(r.Name, chat.General), "is archived, which stops its webhooks", "is managed by administrators")
+	otherwise := either(c.ArchiveRooms && !strings.EqualFold(r.Name, chat.General),
+		"is archived, which stops its webhooks", "is managed by administrators")
 	switch {
 	case len(r.Owners) > 0:
 		return "stays with " + strings.Join(r.Owners, ", ")
@@ -149,23 +154,31 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 			ownerless(after), command("user offboard "+c.Name+" --to NAME"+either(c.KeepTokens, " --keep-tokens", ""))))
 	}
 	if len(before.Hooks) > 0 && !c.EndHooks {
-		lines = append(lines, fmt.Sprintf("%s may still know the URLs of %s. To replace one: parley hook take ROOM NAME --new-url", c.Name, hookNames(before)))
+		lines = append(lines,
+			fmt.Sprintf("%s may still know the URLs of %s. To replace one: parley hook take ROOM NAME --new-url",
+				c.Name, hookNames(before)))
 	}
 	if len(before.Bots) > 0 {
-		lines = append(lines, fmt.Sprintf("these bots need a new token: %s. Whoever gets one reads that bot's private rooms. To make one: %s", list(before.Bots), command("bot token NAME")))
+		lines = append(lines,
+			fmt.Sprintf("these bots need a new token: %s. Whoever gets one reads that bot's private rooms. To make one: %s",
+				list(before.Bots), command("bot token NAME")))
 	}
 	if rooms := ownedByBots(before); rooms != "" {
-		lines = append(lines, fmt.Sprintf("only those bots own these rooms now: %s. To hand them to a person: %s", rooms, command("user offboard BOT --to NAME")))
+		lines = append(lines, fmt.Sprintf("only those bots own these rooms now: %s. To hand them to a person: %s",
+			rooms, command("user offboard BOT --to NAME")))
 	}
 	if mayBeOffboarded(before) {
-		lines = append(lines, fmt.Sprintf("if %s was offboarded before, bots may still need new tokens, and webhooks new URLs. To see them: %s, and parley hook list",
-			c.Name, command("bot list")))
+		lines = append(lines,
+			fmt.Sprintf("if %s was offboarded before, bots may still need new tokens, and webhooks new URLs. To see them: %s, and parley hook list",
+				c.Name, command("bot list")))
 	}
 	lines = append(lines, fmt.Sprintf("if your team uses company sign-in, remove %s at the provider too", c.Name)+
 		either(c.Refuse != "", "", ". If they are not linked and have another name there, they may get a new account"+
 			either(before.Deleted, "", ", unless you repeat this with --refuse-address")))
 	if before.Admin {
-		lines = append(lines, fmt.Sprintf("the setting contact tells people whom to ask for a reset link. If it names %s, change it", c.Name))
+		lines = append(lines,
+			fmt.Sprintf("the setting contact tells people whom to ask for a reset link. If it names %s, change it",
+				c.Name))
 	}
 	return append(lines, ofAdministrator(before, command)...)
 }
@@ -174,14 +187,17 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 func ownedByBots(b *chat.Belongings) string {
 	var names []string
 	for _, r := range b.Rooms {
-		if len(r.Owners) > 0 && !slices.ContainsFunc(r.Owners, func(owner string) bool { return !slices.Contains(b.Bots, owner) }) {
+		if len(r.Owners) > 0 && !slices.ContainsFunc(r.Owners, func(owner string) bool {
+			return !slices.Contains(b.Bots, owner)
+		}) {
 			names = append(names, r.Name)
 		}
 	}
 	return list(names)
 }
 
-// mayBeOffboarded says that this can be a repeat. If a failover took the first answer, nobody has been told what is left to do.
+// mayBeOffboarded says that this can be a repeat. If a failover took the first answer, nobody has been
+// told what is left to do.
 func mayBeOffboarded(b *chat.Belongings) bool {
 	return (b.Suspended || b.Deleted) && !b.Admin && len(b.Hooks) == 0
 }
@@ -220,14 +236,16 @@ type listedHook struct {
 func Describe(b *chat.Belongings, ofBots BotHooks, back WaysBack) Listed {
 	describeHook := func(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }
 	return Listed{
-		Name: b.Name, UID: b.UID, State: either(b.Deleted, "deleted", either(b.Suspended, "suspended", "active")), Admin: b.Admin, LastAdmin: b.LastAdmin,
+		Name: b.Name, UID: b.UID, State: either(b.Deleted, "deleted", either(b.Suspended, "suspended", "active")),
+		Admin: b.Admin, LastAdmin: b.LastAdmin,
 		Rooms: each(b.Rooms, func(r chat.RoomOverview) chat.RoomOverview {
 			r.Owners = append([]string{}, r.Owners...)
 			return r
 		}),
 		Hooks: each(b.Hooks, describeHook),
 		Bots:  append([]string{}, b.Bots...), OtherBots: append([]string{}, b.OtherBots...),
-		Invites: each(b.Invites, invites.Describe), ResetLinks: b.ResetLinks, Devices: overview.Devices(b.Devices), More: b.More,
+		Invites: each(b.Invites, invites.Describe), ResetLinks: b.ResetLinks,
+		Devices: overview.Devices(b.Devices), More: b.More,
 		BotHooks: each(ofBots.hooks, describeHook), UncheckedBots: append([]string{}, ofBots.unchecked...),
 		OtherInvites: each(back.Invites, invites.Describe),
 		RoomsWithTo:  append([]string{}, b.WithTo...), RoomsWithoutTo: append([]string{}, b.WithoutTo...),

@@ -12,7 +12,8 @@ import (
 
 // A repeat points to what the first attempt may have left to do, and a room that only a stopped bot owns is named.
 func TestToDoAfterOffboarding(t *testing.T) {
-	rooms := []chat.RoomOverview{{Name: "#ops", Owners: []string{"digest"}}, {Name: "#dev", Owners: []string{"digest", "bob"}}, {Name: "#diary"}}
+	rooms := []chat.RoomOverview{{Name: "#ops", Owners: []string{"digest"}},
+		{Name: "#dev", Owners: []string{"digest", "bob"}}, {Name: "#diary"}}
 	for _, tt := range []struct {
 		before chat.Belongings
 		text   string
@@ -35,19 +36,23 @@ func TestToDoAfterOffboarding(t *testing.T) {
 // The webhooks of a leaver's bots are named, and so are the bots about which no answer comes.
 func TestWebhooksOfBotsAreNamed(t *testing.T) {
 	ask := func(_ context.Context, name string) *chat.Belongings {
-		return map[string]*chat.Belongings{"idle": {}, "digest": {Hooks: []chat.Hook{{Name: "news", RoomName: "#ops", Maker: "digest"}}}}[name]
+		return map[string]*chat.Belongings{"idle": {},
+			"digest": {Hooks: []chat.Hook{{Name: "news", RoomName: "#ops", Maker: "digest"}}}}[name]
 	}
 	for _, tt := range []struct {
 		leaver chat.Belongings
 		want   string
 	}{
-		{chat.Belongings{Bots: []string{"idle", "digest"}}, "news in #ops (of digest). To replace one: parley hook take"},
-		{chat.Belongings{Bots: []string{"idle", "lost", "digest"}}, "URLs: lost, digest. To see them: user offboard BOT"},
+		{chat.Belongings{Bots: []string{"idle", "digest"}},
+			"news in #ops (of digest). To replace one: parley hook take"},
+		{chat.Belongings{Bots: []string{"idle", "lost", "digest"}},
+			"URLs: lost, digest. To see them: user offboard BOT"},
 		{chat.Belongings{Admin: true, OtherBots: []string{"digest"}}, "news in #ops"},
 		{chat.Belongings{Bots: []string{"idle"}, OtherBots: []string{"digest"}}, ""},
 		{chat.Belongings{Name: "digest", Bots: []string{"digest"}}, ""},
 	} {
-		got := strings.Join(FindBotHooks(t.Context(), &tt.leaver, ask).Notes("lea", func(words string) string { return words }), "\n")
+		got := strings.Join(FindBotHooks(t.Context(), &tt.leaver, ask).Notes("lea",
+			func(words string) string { return words }), "\n")
 		if !strings.Contains(got, tt.want) || (tt.want == "" && got != "") {
 			t.Errorf("%+v: got %q, want %q", tt.leaver, got, tt.want)
 		}

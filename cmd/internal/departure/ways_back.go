@@ -20,7 +20,9 @@ type WaysBack struct {
 func FindWaysBack(b *chat.Belongings, open []chat.OpenInvite, settings []chat.Setting) WaysBack {
 	return WaysBack{
 		Invites: slices.DeleteFunc(open, func(v chat.OpenInvite) bool { return v.By == b.Name }),
-		Open:    slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "registration" && s.Value == "open" }),
+		Open: slices.ContainsFunc(settings, func(s chat.Setting) bool {
+			return s.Name == "registration" && s.Value == "open"
+		}),
 	}
 }
 
@@ -47,7 +49,8 @@ func (w WaysBack) Notes(name string, ending bool, command Speller) (lines []stri
 		lines = append(lines, "to end all, offboard with --end-invites. To end one: "+command("invite revoke ID"))
 	}
 	if w.Open {
-		lines = append(lines, fmt.Sprintf("the setting registration is open, so %s can sign up again without an invite", name))
+		lines = append(lines,
+			fmt.Sprintf("the setting registration is open, so %s can sign up again without an invite", name))
 	}
 	return lines
 }

@@ -65,7 +65,8 @@ func (p *page) overview(root *cobra.Command, commands []*cobra.Command) {
 func (p *page) links(commands []*cobra.Command) {
 	rows := [][]string{{"command", "what it does"}}
 	for _, c := range commands {
-		rows = append(rows, []string{fmt.Sprintf("[%s](#%s)", c.CommandPath(), strings.ReplaceAll(c.CommandPath(), " ", "-")), refpage.Escape(c.Short)})
+		rows = append(rows, []string{fmt.Sprintf("[%s](#%s)", c.CommandPath(),
+			strings.ReplaceAll(c.CommandPath(), " ", "-")), refpage.Escape(c.Short)})
 	}
 	p.block(refpage.Table(rows))
 }
@@ -77,11 +78,14 @@ func (p *page) command(c *cobra.Command) {
 	}
 	p.block("### " + c.CommandPath())
 	p.block("    " + c.Parent().CommandPath() + " " + c.Use)
-	if firstWord, _, _ := strings.Cut(c.Short, " "); !strings.HasPrefix(c.Long, firstWord+" ") { // else Long says the same
+	// else Long says the same
+	if firstWord, _, _ := strings.Cut(c.Short, " "); !strings.HasPrefix(c.Long, firstWord+" ") {
 		p.block(refpage.Escape(c.Short) + ".")
 	}
 	if c.Name() == "completion" { // cobra's texts for the shells depend on the version of cobra, and say little
-		p.block("Pass the name of your shell: bash, fish, powershell or zsh. Add `--help` for installation instructions.")
+		p.block(
+			"Pass the name of your shell: bash, fish, powershell or zsh. Add `--help` for installation instructions.",
+		)
 		return
 	}
 	p.text(c.Long)

@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// variable matches the name of an environment variable in Go source: where it is read, or anywhere if it has a known prefix.
+// variable matches the name of an environment variable in Go source: where it is read, or anywhere if it
+// has a known prefix.
 var variable = regexp.MustCompile(`(?:[gG]etenv|LookupEnv)\("(\w+)"|"((?:PARLEYD?|XDG|AWS|LC)_[A-Z_]+)"`)
 
 // MissingVariables names the environment variables that the Go files below dirs read, and help does not mention.
@@ -49,7 +50,8 @@ func MissingVariables(t testing.TB, tree fs.FS, help string, dirs ...string) (mi
 	return slices.Compact(missing)
 }
 
-// MissingExitCodes names the numeric constants of a Go file that begin with prefix, and whose value begins no line of help.
+// MissingExitCodes names the numeric constants of a Go file that begin with prefix, and whose value
+// begins no line of help.
 func MissingExitCodes(t testing.TB, tree fs.FS, help, file, prefix string) (missing []string) {
 	t.Helper()
 	source, err := fs.ReadFile(tree, file)

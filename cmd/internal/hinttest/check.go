@@ -14,9 +14,10 @@ import (
 
 // Program is parley or parleyd.
 type Program struct {
-	Root     *cobra.Command
-	Top      string                        // of the repository
-	Sources  []string                      // a flag that stands alone in a string below these directories is this program's
+	Root *cobra.Command
+	Top  string // of the repository
+	// a flag that stands alone in a string below these directories is this program's
+	Sources  []string
 	Requires func(*cobra.Command) []string // the flags without which a command does nothing; nil: none
 }
 
@@ -29,7 +30,9 @@ var (
 	page     = regexp.MustCompile(`\w+/[\w/-]+\.md`)
 
 	// prose has the words that follow the name of a program, or of a group of commands, in a sentence.
-	prose = strings.Fields("alone and as asks command does goes has here is keeps move on or prints running runs says shows that to with")
+	prose = strings.Fields(
+		"alone and as asks command does goes has here is keeps move on or prints running runs says shows that to with",
+	)
 )
 
 // Faults lists what is wrong in the texts, and counts the commands that they name.
@@ -61,7 +64,8 @@ func (p Program) Faults(texts []Text) (faults []string, commands int) {
 
 // isLabel reports whether a string begins a file or the input of a hash, as "parley diary 1" does.
 func isLabel(t Text) bool {
-	return (strings.HasPrefix(t.Place, "realnet/") && strings.HasPrefix(t.Text, "parley ")) || strings.HasPrefix(t.Text, "parley diary")
+	return (strings.HasPrefix(t.Place, "realnet/") && strings.HasPrefix(t.Text, "parley ")) ||
+		strings.HasPrefix(t.Text, "parley diary")
 }
 
 // namesFaults checks the flags that stand alone, and the pages of the manual.
@@ -87,7 +91,8 @@ var otherCommand = regexp.MustCompile(`\b(parleyd?|parleysim|systemctl|jq)( [a-z
 	`|annotate --overwrite|debug -it POD( --\S+)+`) // of kubectl
 
 func hasFlag(cmd *cobra.Command, name string) bool {
-	return lookUp(cmd, "--"+name) != nil || slices.ContainsFunc(cmd.Commands(), func(c *cobra.Command) bool { return hasFlag(c, name) })
+	return lookUp(cmd, "--"+name) != nil ||
+		slices.ContainsFunc(cmd.Commands(), func(c *cobra.Command) bool { return hasFlag(c, name) })
 }
 
 func lookUp(cmd *cobra.Command, flag string) *pflag.Flag {
@@ -171,7 +176,8 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 	return nil
 }
 
-// takes reports whether a word in lower case is an argument: one of a few choices, all of them, or the value behind one.
+// takes reports whether a word in lower case is an argument: one of a few choices, all of them, or the
+// value behind one.
 func (c call) takes(w string) bool {
 	followsChoice := len(c.args) == 1 && slices.Contains(c.cmd.ValidArgs, c.args[0])
 	return slices.Contains(c.cmd.ValidArgs, w) || slices.Contains(strings.Fields(c.cmd.Use)[1:], w) || followsChoice ||
@@ -180,7 +186,8 @@ func (c call) takes(w string) bool {
 
 // lacks says what keeps a command from running.
 func (p Program) lacks(c call, form Form) string {
-	if len(c.cmd.ValidArgs) > 0 && len(c.args) > 0 && !argument.MatchString(c.args[0]) && !slices.Contains(c.cmd.ValidArgs, c.args[0]) {
+	if len(c.cmd.ValidArgs) > 0 && len(c.args) > 0 && !argument.MatchString(c.args[0]) &&
+		!slices.Contains(c.cmd.ValidArgs, c.args[0]) {
 		return fmt.Sprintf("does not know %q", c.args[0])
 	}
 	isOnlyMentioned := form == Help || (form == Span && len(c.args) == 0)

@@ -12,7 +12,9 @@ import (
 
 // CheckSuggestions checks that each synonym leads to its command, and that each guess gets exactly the expected
 // suggestion ("" for none). It runs no command.
-func CheckSuggestions(t *testing.T, newRoot func() *cobra.Command, synonyms suggest.Synonyms, guesses map[string]string) {
+func CheckSuggestions(
+	t *testing.T, newRoot func() *cobra.Command, synonyms suggest.Synonyms, guesses map[string]string,
+) {
 	t.Helper()
 	program := newRoot().Name()
 	suggested := func(typed string) string {

@@ -42,7 +42,8 @@ func Texts(t testing.TB, top string) (texts []Text) {
 	for _, root := range []string{"README.md", "docs", "cmd/parley", "cmd/parleyd", "core", "realnet",
 		"cmd/parleystorm/README.md", "linearizability/README.md", "sim/README.md", "sim/docs"} {
 		err := fs.WalkDir(tree, root, func(path string, e fs.DirEntry, err error) error {
-			code := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") && !strings.HasSuffix(path, ".pb.go")
+			code := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") &&
+				!strings.HasSuffix(path, ".pb.go")
 			switch {
 			case err != nil:
 				return err
@@ -83,7 +84,8 @@ func TextsOf(t testing.TB, path, source string) []Text {
 			}
 			text, others, ok := spelled(n)
 			if ok {
-				texts = append(texts, withExamples(Text{fmt.Sprintf("%s:%d", path, files.Position(n.Pos()).Line), form, text})...)
+				texts = append(texts,
+					withExamples(Text{fmt.Sprintf("%s:%d", path, files.Position(n.Pos()).Line), form, text})...)
 			}
 			for _, other := range others {
 				visit(other, form)

@@ -47,11 +47,13 @@ func (v Listed) String() string {
 	if left > 2*day {
 		left = left.Round(day)
 	}
-	return fmt.Sprintf("%s  uses left %-5d  ends in %-9v  %-12s  by %s", v.ID, v.Uses, trust.Lifetime(left), role, cmp.Or(v.By, "an operator"))
+	return fmt.Sprintf("%s  uses left %-5d  ends in %-9v  %-12s  by %s",
+		v.ID, v.Uses, trust.Lifetime(left), role, cmp.Or(v.By, "an operator"))
 }
 
-// Find gives the open invites that a person means by a name: an id, or the invite itself as a string or a link. Creators
-// choose the hashes, so several invites may have one id. It asks no server, and its error never repeats a secret code.
+// Find gives the open invites that a person means by a name: an id, or the invite itself as a string or a link.
+// Creators choose the hashes, so several invites may have one id. It asks no server, and its error never repeats a
+// secret code.
 func Find(open []chat.OpenInvite, name string) (found []chat.OpenInvite, err error) {
 	id, err := inviteID(strings.TrimSpace(name))
 	if err != nil {

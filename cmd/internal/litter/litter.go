@@ -11,7 +11,9 @@ import (
 
 // folders hold nothing but litter. These patterns and the next are in lower case, as path.Match reads them.
 var folders = []string{
-	"__macosx", ".appledouble", ".spotlight-v100", ".fseventsd", ".trashes", ".temporaryitems", ".documentrevisions-v100", // macOS
+	// macOS
+	"__macosx", ".appledouble", ".spotlight-v100", ".fseventsd", ".trashes", ".temporaryitems",
+	".documentrevisions-v100",
 	"$recycle.bin", "system volume information", // Windows
 	"lost+found", ".trash", ".trash-*", // Linux
 	"@eadir", "#recycle", "#snapshot", "@recycle", ".@__thumb", ".snapshot", ".snapshots", ".zfs", // file servers
@@ -23,9 +25,12 @@ var folders = []string{
 var files = []string{
 	".ds_store", "._*", ".localized", "icon\r", ".volumeicon.icns", ".apdisk", ".metadata_never_index", // macOS
 	"desktop.ini", "thumbs.db", "ehthumbs.db", "ehthumbs_vista.db", // Windows
-	"*zone.identifier", "*[:\uf03a]$data", "*[:\uf03a]encryptable", // its streams on other file systems. WSL shows a colon as U+F03A
-	"*[:\uf03a]com.dropbox.*", "*[:\uf03a]com.apple.*", "*[:\uf03a]afp_*", "*[:\uf03a]sec.endpointdlp", "*[:\uf03a]smartscreen",
-	".directory", ".hidden", ".nomedia", ".nfs*", ".fuse_hidden*", ".smbdelete*", "pax_global_header", // Linux and Android
+	// its streams on other file systems. WSL shows a colon as U+F03A
+	"*zone.identifier", "*[:\uf03a]$data", "*[:\uf03a]encryptable",
+	"*[:\uf03a]com.dropbox.*", "*[:\uf03a]com.apple.*", "*[:\uf03a]afp_*", "*[:\uf03a]sec.endpointdlp",
+	"*[:\uf03a]smartscreen",
+	// Linux and Android
+	".directory", ".hidden", ".nomedia", ".nfs*", ".fuse_hidden*", ".smbdelete*", "pax_global_header",
 	".dropbox", ".dropbox.attr", ".stignore", ".sync_*.db*", // programs that synchronize folders
 	".gitkeep", ".keep", ".gitignore", ".gitattributes", ".hgignore", // version control
 	"*~", ".*.sw[a-p]", ".*.kate-swp", ".#*", "#*#", "~$*", ".~lock.*#", // editors' backups and locks

@@ -11,8 +11,12 @@ import (
 
 // A setting that is taken is within its range, and is printed in a form that is taken again.
 func FuzzParseBotSetting(f *testing.F) {
-	for _, value := range strings.Fields("on off all 90s 2m 1h 61m 7d 31d 0s -1s 1.5s 5 d message app_mention,message.im") {
-		for _, setting := range strings.Fields("repeat-window backlog edit-events legacy-api events retry-forever other") {
+	for _, value := range strings.Fields(
+		"on off all 90s 2m 1h 61m 7d 31d 0s -1s 1.5s 5 d message app_mention,message.im",
+	) {
+		for _, setting := range strings.Fields(
+			"repeat-window backlog edit-events legacy-api events retry-forever other",
+		) {
 			f.Add(setting, value)
 		}
 	}
@@ -22,7 +26,8 @@ func FuzzParseBotSetting(f *testing.F) {
 			return
 		}
 		name, shown := c.Words()
-		if again, err := ParseBotSetting("echo", name, shown); err != nil || again != c || name != setting || c.Value > c.Option.Max() {
+		if again, err := ParseBotSetting("echo", name, shown); err != nil || again != c || name != setting ||
+			c.Value > c.Option.Max() {
 			t.Errorf("%s %s is %+v, and then %+v, %v", setting, value, c, again, err)
 		}
 	})

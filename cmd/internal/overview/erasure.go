@@ -22,8 +22,9 @@ func Count[N int | int64 | uint64](n N, noun string) string {
 	return humanize.Comma(int64(n)) + " " + noun
 }
 
-// ParseRetention reads a retention as people write it, and gives the Seconds of a chat.SetRetention. It is whole days ("90", "90d",
-// "90 days") or "off", which keeps everything. A room can also have "cluster", which follows the cluster's.
+// ParseRetention reads a retention as people write it, and gives the Seconds of a chat.SetRetention. It is whole days
+// ("90", "90d", "90 days") or "off", which keeps everything. A room can also have "cluster", which follows the
+// cluster's.
 func ParseRetention(text string, room bool) (seconds int64, err error) {
 	const most = chat.MaxRetentionSec / daySec
 	want := fmt.Sprintf("want 1 to %d days, such as 90, or off to keep everything", most)
@@ -57,7 +58,8 @@ func Retention(seconds int64) string {
 	return Count(seconds, "second")
 }
 
-// RetentionIs says what a retention means, for a room or with "" for the cluster. Seconds are those of a chat.SetRetention.
+// RetentionIs says what a retention means, for a room or with "" for the cluster. Seconds are those of a
+// chat.SetRetention.
 func RetentionIs(room string, seconds int64) string {
 	switch who := cmp.Or(room, "the cluster"); {
 	case seconds > 0:
@@ -69,8 +71,9 @@ func RetentionIs(room string, seconds int64) string {
 	}
 }
 
-// RetentionWarning says what a new retention erases, before a program asks. It is empty if that needs no question: nothing goes now,
-// and nothing sooner than before. Seconds are those of the chat.SetRetention, and clusterSec is the cluster's retention now.
+// RetentionWarning says what a new retention erases, before a program asks. It is empty if that needs no question:
+// nothing goes now, and nothing sooner than before. Seconds are those of the chat.SetRetention, and clusterSec is the
+// cluster's retention now.
 func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 	before := p.Seconds
 	after := seconds
@@ -96,12 +99,14 @@ func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 		where, Retention(after), now, ImportedStay(p.Imported)))
 }
 
-// ImportedStay tells of imported messages that are older than their retention by their dates. It is empty if there are none.
+// ImportedStay tells of imported messages that are older than their retention by their dates. It is empty
+// if there are none.
 func ImportedStay(messages uint64) string {
 	if messages == 0 {
 		return ""
 	}
-	return Count(messages, "imported message") + " with an older date will stay, because age counts from the import.\n" +
+	return Count(messages, "imported message") +
+		" with an older date will stay, because age counts from the import.\n" +
 		"To count by their dates, an operator runs: parleyd retention --imported by-date"
 }
 
@@ -122,7 +127,8 @@ func AccountWarning(p chat.Preview) string {
 	return fmt.Sprintf("This deletes the account %s, and erases its profile, %s. It cannot be undone.", p.Name, what)
 }
 
-// Erased is what a preview has counted: "1,204 messages and 3 files (2.0 MiB) in 12 conversations". That of a room names no conversations.
+// Erased is what a preview has counted: "1,204 messages and 3 files (2.0 MiB) in 12 conversations". That of a room
+// names no conversations.
 func Erased(p chat.Preview) string {
 	text := Count(p.Messages, "message")
 	if p.Files.Files > 0 {

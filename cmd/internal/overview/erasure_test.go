@@ -11,8 +11,9 @@ import (
 
 // Only whole days are a retention, so "30s" or "6m" is never taken for days. Every refusal names off.
 func TestParseRetention(t *testing.T) {
-	for text, want := range map[string][2]int64{"1": {daySec, daySec}, "90d": {90 * daySec, 90 * daySec}, " 2 Days": {2 * daySec, 2 * daySec},
-		"36500": {chat.MaxRetentionSec, chat.MaxRetentionSec}, "off": {0, chat.KeepForever}} {
+	for text, want := range map[string][2]int64{"1": {daySec, daySec}, "90d": {90 * daySec, 90 * daySec},
+		" 2 Days": {2 * daySec, 2 * daySec},
+		"36500":   {chat.MaxRetentionSec, chat.MaxRetentionSec}, "off": {0, chat.KeepForever}} {
 		for i, room := range []bool{false, true} {
 			if got, err := ParseRetention(text, room); got != want[i] || err != nil {
 				t.Errorf("%q, for a room %v: %d, %v", text, room, got, err)
@@ -22,7 +23,9 @@ func TestParseRetention(t *testing.T) {
 	if got, err := ParseRetention("cluster", true); got != 0 || err != nil {
 		t.Errorf("cluster: %d, %v", got, err)
 	}
-	for _, text := range []string{"", "0", "0d", "-1", "36501", "1.5", "30s", "1y", "6m", "d", "cluster", "213503982334602"} {
+	for _, text := range []string{
+		"", "0", "0d", "-1", "36501", "1.5", "30s", "1y", "6m", "d", "cluster", "213503982334602",
+	} {
 		if got, err := ParseRetention(text, false); err == nil || !strings.Contains(err.Error(), " off ") {
 			t.Errorf("%q: %d, %v", text, got, err)
 		}
@@ -46,13 +49,15 @@ func TestRetentionWarning(t *testing.T) {
 		{chat.Preview{Seconds: month}, week, month, "after 7 days"},
 		{chat.Preview{Seconds: week}, month, week, ""},
 		{chat.Preview{Seconds: week}, 0, week, ""},
-		{chat.Preview{Room: 5, Name: "#ops", Seconds: chat.KeepForever}, 0, month, "in #ops will be erased after 30 days"},
+		{chat.Preview{Room: 5, Name: "#ops", Seconds: chat.KeepForever}, 0, month,
+			"in #ops will be erased after 30 days"},
 		{chat.Preview{Room: 5, Name: "#ops", Messages: 1, Conversations: 1}, week, 0, "This erases 1 message now."},
 		{chat.Preview{Room: 5}, month, week, ""},
 		{chat.Preview{Room: 5}, chat.KeepForever, week, ""},
 		{chat.Preview{Room: 5, Seconds: week}, 0, 0, ""},
 	} {
-		if got := RetentionWarning(c.p, c.seconds, c.clusterSec); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+		if got := RetentionWarning(c.p, c.seconds, c.clusterSec); !strings.Contains(got, c.want) ||
+			(got == "") != (c.want == "") {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

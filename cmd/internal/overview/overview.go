@@ -29,7 +29,8 @@ type Device struct {
 // shortID is how many digits of a device's id people see.
 const shortID = 8
 
-// Devices describes the devices of one account. A device chooses its id, so one that begins like another's is shown whole.
+// Devices describes the devices of one account. A device chooses its id, so one that begins like
+// another's is shown whole.
 func Devices(list []chat.Device) []Device {
 	shown := []Device{}
 	for _, d := range list {
@@ -44,7 +45,9 @@ func Devices(list []chat.Device) []Device {
 }
 
 func beginning(list []chat.Device, digits string) []chat.Device {
-	return slices.DeleteFunc(slices.Clone(list), func(d chat.Device) bool { return !strings.HasPrefix(hex.EncodeToString(d.ID[:]), digits) })
+	return slices.DeleteFunc(slices.Clone(list), func(d chat.Device) bool {
+		return !strings.HasPrefix(hex.EncodeToString(d.ID[:]), digits)
+	})
 }
 
 // FindDevice gives the device that a person means by an id.
@@ -72,7 +75,8 @@ func (d Device) String() string {
 	case hours >= 1:
 		active = fmt.Sprintf("active %d h ago", hours)
 	}
-	return fmt.Sprintf("%s  since %s  %-22s  %q", d.ID, time.UnixMilli(d.SinceMs).Format("2006-01-02 15:04"), active, d.Label)
+	return fmt.Sprintf("%s  since %s  %-22s  %q",
+		d.ID, time.UnixMilli(d.SinceMs).Format("2006-01-02 15:04"), active, d.Label)
 }
 
 // Ended says how many devices a command has ended.
@@ -152,7 +156,9 @@ func TokenNote(name string) string {
 
 // SparedNote says what room clean has left alone.
 func SparedNote(n uint64) string {
-	return fmt.Sprintf("groups and private rooms that keep their members, who could not get the history back: %d. If they are spam, add --spam", n)
+	return fmt.Sprintf(
+		"groups and private rooms that keep their members, who could not get the history back: %d. If they are spam, add --spam", n,
+	)
 }
 
 // SpamUsage describes that flag of room clean.
@@ -202,7 +208,8 @@ func roomLine(r chat.RoomOverview, width int) string {
 	if r.Importing {
 		state = "importing"
 	}
-	line := fmt.Sprintf("%s  %-7s  %-8s  members %-4d  owners: %s", Pad(RoomName(r), width), kind, state, r.Members, cmp.Or(strings.Join(r.Owners, ", "), "none"))
+	line := fmt.Sprintf("%s  %-7s  %-8s  members %-4d  owners: %s",
+		Pad(RoomName(r), width), kind, state, r.Members, cmp.Or(strings.Join(r.Owners, ", "), "none"))
 	if r.RetentionSec != 0 {
 		line += "  retention: " + Retention(r.RetentionSec)
 	}
@@ -218,12 +225,16 @@ type ResetFlag struct{ *trust.Lifetime }
 // Set reads the flag.
 func (f ResetFlag) Set(text string) error {
 	if f.Lifetime.Set(text) != nil {
-		return fmt.Errorf("want a time such as 2h or 3d, at most %v, or %v for an unclaimed account", trust.Lifetime(chat.MaxResetLifeNs), trust.Lifetime(chat.MaxClaimLifeNs))
+		return fmt.Errorf("want a time such as 2h or 3d, at most %v, or %v for an unclaimed account",
+			trust.Lifetime(chat.MaxResetLifeNs), trust.Lifetime(chat.MaxClaimLifeNs))
 	}
 	return nil
 }
 
 // ResetNote says what to do with a new reset link.
 func ResetNote(name string, life trust.Lifetime) string {
-	return fmt.Sprintf("for %s, once, within %v. Whoever has it gets the account, so pass it on in private; parley reset asks for it", name, life)
+	return fmt.Sprintf(
+		"for %s, once, within %v. Whoever has it gets the account, so pass it on in private; parley reset asks for it",
+		name, life,
+	)
 }

@@ -12,7 +12,8 @@ func ConvertUnits(set chat.Set) chat.Set {
 	if set.Check() == nil {
 		return set
 	}
-	// Parsing the value as another setting of the same kind keeps the syntax identical. A failure leaves 0, which is out of range.
+	// Parsing the value as another setting of the same kind keeps the syntax identical. A failure leaves 0, which is
+	// out of range.
 	converted := set
 	switch set.Name {
 	case "max-body", "daily-bytes":

@@ -36,7 +36,8 @@ type Entry struct {
 	Folder bool
 }
 
-// Dir is a directory as a Place. It makes folders in the directory, but never the directory itself, whose disk may be missing.
+// Dir is a directory as a Place. It makes folders in the directory, but never the directory itself, whose
+// disk may be missing.
 type Dir string
 
 // draftMark is in the name of a file that Put has not finished.
@@ -80,7 +81,8 @@ func (d Dir) makeFolder(folder string) error {
 
 // Get implements Place.
 func (d Dir) Get(_ context.Context, name string) (io.ReadCloser, error) {
-	if info, err := os.Stat(d.path(name)); err == nil && !info.Mode().IsRegular() { // to open a pipe would wait for ever
+	// to open a pipe would wait for ever
+	if info, err := os.Stat(d.path(name)); err == nil && !info.Mode().IsRegular() {
 		return nil, &fs.PathError{Op: "open", Path: d.path(name), Err: fs.ErrNotExist}
 	}
 	f, err := os.Open(d.path(name))

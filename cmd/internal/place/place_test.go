@@ -18,7 +18,9 @@ func TestPutIsAllOrNothing(t *testing.T) {
 	if err := d.Put(ctx, "a/b/c", 3, strings.NewReader("old")); err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range []io.Reader{strings.NewReader("no"), strings.NewReader("too long"), iotest.TimeoutReader(strings.NewReader("new"))} {
+	for _, r := range []io.Reader{
+		strings.NewReader("no"), strings.NewReader("too long"), iotest.TimeoutReader(strings.NewReader("new")),
+	} {
 		if err := d.Put(ctx, "a/b/c", 3, r); err == nil {
 			t.Error("a wrong file was taken")
 		}

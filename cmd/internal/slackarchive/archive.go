@@ -150,7 +150,8 @@ func notReadable(name string, err error) error {
 }
 
 func notRegular(name string) error {
-	return fault("an export has only plain files and folders: remove it, or put a copy in its place", "%q is a symbolic link or a special file", name)
+	return fault("an export has only plain files and folders: remove it, or put a copy in its place",
+		"%q is a symbolic link or a special file", name)
 }
 
 // FromZip is Open for a zip.
@@ -165,7 +166,8 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 	for _, f := range z.File {
 		name := strings.ReplaceAll(f.Name, `\`, "/") // as some programs on Windows write it
 		if leaves(name) {
-			return nil, fault("Slack writes no such paths: find out where this zip came from", "the path %q leads out of the export", f.Name)
+			return nil, fault("Slack writes no such paths: find out where this zip came from",
+				"the path %q leads out of the export", f.Name)
 		}
 		if strings.HasSuffix(name, "/") || f.Mode().IsDir() || isUseless(name, f.Mode()) {
 			continue
@@ -178,7 +180,9 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 			json += f.UncompressedSize64
 		}
 		if packed > uint64(size) || json > smallJSON+maxExpansion*uint64(size) {
-			return nil, fault(bombHint, "it expands to more than %d times its size, or its files overlap: the limit is reached at %q", maxExpansion, f.Name)
+			return nil, fault(bombHint,
+				"it expands to more than %d times its size, or its files overlap: the limit is reached at %q",
+				maxExpansion, f.Name)
 		}
 		files = append(files, &File{Name: path.Clean(name), Size: int64(f.UncompressedSize64), zipped: f})
 	}
@@ -268,7 +272,8 @@ func (f *File) Check() error {
 func (f *File) unreadable(err error) error {
 	switch {
 	case errors.Is(err, zip.ErrAlgorithm):
-		return fault("unpack the zip, and import the folder", "%q is compressed with method %d, and only deflate can be read", f.Name, f.zipped.Method)
+		return fault("unpack the zip, and import the folder",
+			"%q is compressed with method %d, and only deflate can be read", f.Name, f.zipped.Method)
 	case errors.Is(err, zip.ErrFormat):
 		return fault(exportAgain, "%q is damaged in the zip, or expands beyond the size that it declares", f.Name)
 	case f.zipped == nil || errors.As(err, new(*fs.PathError)):

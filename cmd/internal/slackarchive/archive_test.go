@@ -95,12 +95,13 @@ func TestVariantsGiveTheSameRecords(t *testing.T) {
 		"CRLF":            {with(files{dayName: strings.ReplaceAll(dayText, "\n", "\r\n")}), "ops"},
 		"UTF-16":          {with(files{dayName: utf16}), "ops"},
 		"top folder":      {inFolder, "ops"},
-		"other files":     {with(files{"ops/canvas_in_the_conversation.json": "{", "ops/2020-09-14.json": "null"}), "ops"},
-		"backslashes":     {moved(`ops\2020-09-13.json`), "ops"},
-		"decomposed":      {moved("sto\u0308rung/2020-09-13.json"), "störung"},
-		"composed":        {moved("störung/2020-09-13.json"), "sto\u0308rung"},
-		"code page 437":   {moved("st├╢rung/2020-09-13.json"), "störung"},
-		"upper case":      {moved("OPS/2020-09-13.json"), "ops"},
+		"other files": {with(files{"ops/canvas_in_the_conversation.json": "{", "ops/2020-09-14.json": "null"}),
+			"ops"},
+		"backslashes":   {moved(`ops\2020-09-13.json`), "ops"},
+		"decomposed":    {moved("sto\u0308rung/2020-09-13.json"), "störung"},
+		"composed":      {moved("störung/2020-09-13.json"), "sto\u0308rung"},
+		"code page 437": {moved("st├╢rung/2020-09-13.json"), "störung"},
+		"upper case":    {moved("OPS/2020-09-13.json"), "ops"},
 	} {
 		if got, err := texts(zipped(c.files), c.folder); got != "grüß dich|two" || err != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
@@ -130,9 +131,12 @@ func TestBadExportsAreNamed(t *testing.T) {
 		{"symbolic link", zipped(with(nil), link)},
 		{"is encrypted", zipped(with(nil), zip.FileHeader{Name: "x", Flags: 1})},
 		{"method 9", zipped(with(nil), zip.FileHeader{Name: "ops/2020-09-14.json", Method: 9})},
-		{"expands from 100 B to 1.0 GiB", zipped(with(nil), zip.FileHeader{Name: "ops/2020-09-14.json", CompressedSize64: 100, UncompressedSize64: 1 << 30})},
-		{"expands to more than 300 times", zipped(with(nil), zip.FileHeader{Name: "a.json", UncompressedSize64: 30 << 20}, zip.FileHeader{Name: "b.json", UncompressedSize64: 30 << 20})},
-		{"beyond the size", zipped(with(nil), zip.FileHeader{Name: "ops/2020-09-14.json", CompressedSize64: 100, UncompressedSize64: 2})},
+		{"expands from 100 B to 1.0 GiB", zipped(with(nil),
+			zip.FileHeader{Name: "ops/2020-09-14.json", CompressedSize64: 100, UncompressedSize64: 1 << 30})},
+		{"expands to more than 300 times", zipped(with(nil), zip.FileHeader{Name: "a.json",
+			UncompressedSize64: 30 << 20}, zip.FileHeader{Name: "b.json", UncompressedSize64: 30 << 20})},
+		{"beyond the size", zipped(with(nil),
+			zip.FileHeader{Name: "ops/2020-09-14.json", CompressedSize64: 100, UncompressedSize64: 2})},
 		{"Enterprise Grid", zipped(with(files{"org_users.json": "[]", Users: "-"}))},
 		{"no users.json", zipped(with(files{Users: "-"}))},
 		{"no channels.json", zipped(with(files{Channels: "-"}))},
@@ -157,7 +161,8 @@ func TestBadExportsAreNamed(t *testing.T) {
 
 // A folder's link could lead to any file that the operator may read.
 func TestLinkInAFolderIsRefused(t *testing.T) {
-	_, err := FromFolder(fstest.MapFS{Users: {}, Channels: {}, "__uploads/F1/key.pem": {Mode: fs.ModeSymlink, Data: []byte("../../users.json")}})
+	_, err := FromFolder(fstest.MapFS{Users: {}, Channels: {},
+		"__uploads/F1/key.pem": {Mode: fs.ModeSymlink, Data: []byte("../../users.json")}})
 	if err == nil || !strings.Contains(err.Error(), `"__uploads/F1/key.pem" is a symbolic link`) {
 		t.Error(err)
 	}
@@ -168,7 +173,8 @@ func TestErrorsQuoteNames(t *testing.T) {
 	_, badName := FromFolder(fstest.MapFS{"\xff\x1b[2J/a": {}})
 	_, gone := (&File{Name: "\x1b[2J/a", folder: fstest.MapFS{}}).Open()
 	for _, err := range []error{badName, gone} {
-		if fault, _ := errors.AsType[*Error](err); fault == nil || fault.Hint == "" || !strings.Contains(fault.Text, `\x1b[2J`) || strings.Contains(fault.Text, "\x1b") {
+		if fault, _ := errors.AsType[*Error](err); fault == nil || fault.Hint == "" ||
+			!strings.Contains(fault.Text, `\x1b[2J`) || strings.Contains(fault.Text, "\x1b") {
 			t.Errorf("%q", err)
 		}
 	}
@@ -176,8 +182,11 @@ func TestErrorsQuoteNames(t *testing.T) {
 
 // A field of an unexpected type is left out, and the rest is read.
 func TestOddTypesAreLeftOut(t *testing.T) {
-	m, err := Decode[Message]([]byte(`{"ts":1600000000.000001,"user":{"id":1},"files":[null,7,{"size":"12"}],"reactions":{},"edited":null,"file":[],"text":"hi"}`))
-	readsRest := err == nil && m.TS.Time() == 1600000000_000001000 && m.Files[2].Is.Size.Number() == 12 && m.Body == "hi"
+	m, err := Decode[Message](
+		[]byte(`{"ts":1600000000.000001,"user":{"id":1},"files":[null,7,{"size":"12"}],"reactions":{},"edited":null,"file":[],"text":"hi"}`),
+	)
+	readsRest := err == nil && m.TS.Time() == 1600000000_000001000 &&
+		m.Files[2].Is.Size.Number() == 12 && m.Body == "hi"
 	if !readsRest || m.User != "" || bool(m.Edited.Is) {
 		t.Errorf("%+v, %v", m, err)
 	}
@@ -191,7 +200,8 @@ func TestOddTypesAreLeftOut(t *testing.T) {
 // Any bytes are read or named as bad.
 func FuzzZip(f *testing.F) {
 	f.Add(zipped(with(nil)))
-	f.Add(zipped(with(files{"__uploads/F1/a": "a", "ops/attachments/F2-b": "b"}), zip.FileHeader{Name: "ops/2020-09-14.json", Method: zip.Deflate, CompressedSize64: 9}))
+	f.Add(zipped(with(files{"__uploads/F1/a": "a", "ops/attachments/F2-b": "b"}),
+		zip.FileHeader{Name: "ops/2020-09-14.json", Method: zip.Deflate, CompressedSize64: 9}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if _, err := texts(data, "ops"); err != nil && !errors.As(err, new(*Error)) {
 			t.Errorf("%v is no *Error", err)
@@ -212,7 +222,8 @@ func FuzzRecords(f *testing.F) {
 			_, asUser := Decode[User](record)
 			_, asConversation := Decode[Conversation](record)
 			_, asMessage := Decode[Message](record)
-			if err := errors.Join(c.Record(at, again), asUser, asConversation, asMessage); err != nil || !bytes.Equal(record, again) {
+			if err := errors.Join(c.Record(at, again), asUser, asConversation, asMessage); err != nil ||
+				!bytes.Equal(record, again) {
 				t.Errorf("%q at %v is read again as %q: %v", record, at, again, err)
 			}
 			return nil

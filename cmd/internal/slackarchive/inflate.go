@@ -8,7 +8,8 @@ import (
 	"github.com/klauspost/compress/flate"
 )
 
-// inflaters has decompressors that are not in use. An export has many small files, and each new decompressor takes 40 kB.
+// inflaters has decompressors that are not in use. An export has many small files, and each new
+// decompressor takes 40 kB.
 var inflaters = sync.Pool{New: func() any { return flate.NewReader(nil) }}
 
 // inflate replaces the decompressor of package zip, which takes a fifth of the importer's time for a later export.

@@ -14,7 +14,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Each JSON file of an export is a list of records. A record is read at a time, so a file may be larger than the memory.
+// Each JSON file of an export is a list of records. A record is read at a time, so a file may be larger
+// than the memory.
 
 const (
 	maxRecord = 8 << 20 // Slack's longest text has 40,000 characters
@@ -184,7 +185,8 @@ func (c *Cursor) broken(offset int64, why string) error {
 	return c.file.Refuse(Place{Offset: offset}, errors.New(why))
 }
 
-// Refuse names a place in the file. Damage in a zip shows as broken JSON before its checksum is reached, so it looks for that first.
+// Refuse names a place in the file. Damage in a zip shows as broken JSON before its checksum is reached, so it looks
+// for that first.
 func (f *File) Refuse(at Place, why error) error {
 	if err := f.Check(); err != nil {
 		return err
@@ -193,7 +195,8 @@ func (f *File) Refuse(at Place, why error) error {
 		why = inner.Err
 	}
 	line, column := f.locate(at.Offset)
-	return fault("repair or remove that file, or make a new export", "broken JSON in %q, line %d, column %d: %v", f.Name, line, column, why)
+	return fault("repair or remove that file, or make a new export", "broken JSON in %q, line %d, column %d: %v",
+		f.Name, line, column, why)
 }
 
 func (f *File) locate(offset int64) (line, column int) {

@@ -47,7 +47,8 @@ func arrange(files []*File) (*Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Archive{lists: map[string]*File{}, days: map[string][]*File{}, folders: map[string][]string{}, uploads: map[string]*File{}}
+	a := &Archive{lists: map[string]*File{}, days: map[string][]*File{}, folders: map[string][]string{},
+		uploads: map[string]*File{}}
 	a.litter = map[string][]*File{}
 	for _, f := range files {
 		if name, inside := strings.CutPrefix(f.Name, top); inside {
@@ -57,7 +58,8 @@ func arrange(files []*File) (*Archive, error) {
 	has := func(list string) bool { return a.lists[list] != nil }
 	switch {
 	case has(gridUsers):
-		return nil, fault("export one workspace, from its own settings", "it is an export of an Enterprise Grid organization (it has %s), which cannot be imported", gridUsers)
+		return nil, fault("export one workspace, from its own settings",
+			"it is an export of an Enterprise Grid organization (it has %s), which cannot be imported", gridUsers)
 	case !has(Users):
 		return nil, fault(exportAgain, "it has no %s, so nobody would be known", Users)
 	case !slices.ContainsFunc([]string{Channels, Groups, Directs, Multiple}, has):
@@ -82,7 +84,8 @@ func otherFormat(files []*File) (name string) {
 	return name
 }
 
-// findTop gives the folder of the lists, with its slash. People who unpack an export and zip it again add a folder around it.
+// findTop gives the folder of the lists, with its slash. People who unpack an export and zip it again add
+// a folder around it.
 func findTop(files []*File) (string, error) {
 	var tops []string
 	depth := func(folder string) int { return strings.Count(folder, "/") }
@@ -97,7 +100,8 @@ func findTop(files []*File) (string, error) {
 	}
 	switch len(tops) {
 	case 0:
-		return "", fault("an export has these two files at its top, or in one folder. If slackdump made it, "+convertHint, "it is no Slack export: it has neither %s nor %s", Users, Channels)
+		return "", fault("an export has these two files at its top, or in one folder. If slackdump made it, "+
+			convertHint, "it is no Slack export: it has neither %s nor %s", Users, Channels)
 	case 1:
 		return tops[0], nil
 	}
@@ -196,15 +200,16 @@ func (a *Archive) UploadOf(shared *Shared) *File {
 	}
 	var found *File
 	for _, f := range a.litter[id] { // a program may have changed the name
-		if base := path.Base(f.Name); found == nil || base == string(shared.Name) || base == id+"-"+string(shared.Name) {
+		if base := path.Base(f.Name); found == nil || base == string(shared.Name) ||
+			base == id+"-"+string(shared.Name) {
 			found = f
 		}
 	}
 	return found
 }
 
-// TakeDays gives the day files in the folder with a name. It gives each folder once. Unless exact is set, it also takes a folder
-// whose name has changed on its way: in its case, or through a code page.
+// TakeDays gives the day files in the folder with a name. It gives each folder once. Unless exact is set, it also takes
+// a folder whose name has changed on its way: in its case, or through a code page.
 func (a *Archive) TakeDays(name string, exact bool) []*File {
 	folders := []string{norm.NFC.String(name)}
 	if !exact {
@@ -221,8 +226,10 @@ func (a *Archive) TakeDays(name string, exact bool) []*File {
 
 // codePages are those in which Windows writes the names in a zip.
 var codePages = []encoding.Encoding{
-	charmap.CodePage437, charmap.CodePage850, charmap.CodePage852, charmap.CodePage866, charmap.CodePage862, charmap.Windows874,
-	charmap.Windows1252, charmap.Windows1250, charmap.Windows1251, charmap.Windows1253, charmap.Windows1254, charmap.Windows1257,
+	charmap.CodePage437, charmap.CodePage850, charmap.CodePage852, charmap.CodePage866, charmap.CodePage862,
+	charmap.Windows874,
+	charmap.Windows1252, charmap.Windows1250, charmap.Windows1251, charmap.Windows1253, charmap.Windows1254,
+	charmap.Windows1257,
 	japanese.ShiftJIS, simplifiedchinese.GBK, traditionalchinese.Big5, korean.EUCKR,
 }
 
@@ -238,13 +245,15 @@ func recoded(name string) (names []string) {
 	return names
 }
 
-// Ambiguous finds a garbled folder that two of these names could mean. A private channel's messages must not go to another.
+// Ambiguous finds a garbled folder that two of these names could mean. A private channel's messages must
+// not go to another.
 func (a *Archive) Ambiguous(names []string) error {
 	meant := map[string]string{}
 	for i := 0; i < len(names) && len(a.days) > 0; i++ {
 		for _, folder := range recoded(norm.NFC.String(names[i])) {
 			if other := meant[folder]; a.days[folder] != nil && other != "" && other != names[i] {
-				return fault(garbledHint, "the name of the folder %q is garbled: it may be %q or %q", folder, other, names[i])
+				return fault(garbledHint, "the name of the folder %q is garbled: it may be %q or %q",
+					folder, other, names[i])
 			}
 			meant[folder] = names[i]
 		}

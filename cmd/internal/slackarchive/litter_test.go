@@ -10,9 +10,11 @@ import (
 // Litter is no loss, and takes the place of no upload. A shared file may have such a name, though.
 func TestLitterIsLeftOut(t *testing.T) {
 	all := with(files{
-		"ops/.gitkeep": "", "ops/Thumbs.db": "x", dayName + ":Zone.Identifier": "x", dayName + "~": "x", ".git/refs/heads/main": "x",
-		"@eaDir/2020-09-13.json": "x", "__uploads/F1/a.txt": "a", "__uploads/F1/desktop.ini": "larger", "__uploads/F2/desktop.ini": "x",
-		"__uploads/F3/Thumbs.db": "shared", "__uploads/F3/._Thumbs.db": "x", "ops/attachments/F4-notes~": "shared",
+		"ops/.gitkeep": "", "ops/Thumbs.db": "x", dayName + ":Zone.Identifier": "x", dayName + "~": "x",
+		".git/refs/heads/main":   "x",
+		"@eaDir/2020-09-13.json": "x", "__uploads/F1/a.txt": "a", "__uploads/F1/desktop.ini": "larger",
+		"__uploads/F2/desktop.ini": "x",
+		"__uploads/F3/Thumbs.db":   "shared", "__uploads/F3/._Thumbs.db": "x", "ops/attachments/F4-notes~": "shared",
 		"ops/attachments/F5-b.txt": "b", "ops/attachments/F5-b.txt:Zone.Identifier": "larger",
 	})
 	folder := fstest.MapFS{"ops/.#2020-09-13.json": {Mode: fs.ModeSymlink}}
@@ -29,7 +31,8 @@ func TestLitterIsLeftOut(t *testing.T) {
 			t.Fatalf("%s: %v", form, err)
 		}
 		days := a.TakeDays("ops", true)
-		if others := a.Others(map[string]bool{"F1": true, "F5": true}); len(days) != 1 || len(others)+len(a.Untaken()) > 0 {
+		if others := a.Others(map[string]bool{"F1": true, "F5": true}); len(days) != 1 ||
+			len(others)+len(a.Untaken()) > 0 {
 			t.Errorf("%s: %d days, and %q and %q are left", form, len(days), others, a.Untaken())
 		}
 		for shared, want := range map[Shared]string{

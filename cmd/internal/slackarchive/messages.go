@@ -10,8 +10,9 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Records scans each record to find its end, and Decode scans it again. Nearly all day files are small, so Messages reads those
-// whole and scans them once. It leaves large and faulty files to Records, which has the words for all errors.
+// Records scans each record to find its end, and Decode scans it again. Nearly all day files are small, so Messages
+// reads those whole and scans them once. It leaves large and faulty files to Records, which has the words for all
+// errors.
 
 const smallFile = 1 << 20
 

@@ -157,8 +157,9 @@ type Message struct {
 	}] `json:"original"`
 }
 
-// Changed returns the message as a record of the subtype message_changed leaves it. Its TS is empty if the record names none.
-// Slack's events nest that message. Its exports have the new text in the record itself, whose ts is the time of the edit.
+// Changed returns the message as a record of the subtype message_changed leaves it. Its TS is empty if the record names
+// none. Slack's events nest that message. Its exports have the new text in the record itself, whose ts is the time of
+// the edit.
 func (m *Message) Changed() *Message {
 	if m.Nested.Kind() == '{' {
 		nested, _ := Decode[Message](m.Nested) // it is valid, and other types are skipped
@@ -188,7 +189,8 @@ func (e *Edit) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return err
 }
 
-// Profile decodes the author's profile. Nearly every message has one, and it is needed only for those whom users.json lacks.
+// Profile decodes the author's profile. Nearly every message has one, and it is needed only for those
+// whom users.json lacks.
 func (m *Message) Profile() *User {
 	profile, _ := Decode[User](m.UserProfile) // without one it is empty
 	return profile
@@ -246,7 +248,8 @@ func (s String) Number() int64 {
 	return n
 }
 
-// Time reads a ts, such as "1452837318.000002", in Unix nanoseconds. It is 0 if the text is none. A float64 would make neighbours equal.
+// Time reads a ts, such as "1452837318.000002", in Unix nanoseconds. It is 0 if the text is none. A float64 would make
+// neighbours equal.
 func (s String) Time() int64 {
 	whole, fraction, _ := strings.Cut(strings.TrimSpace(string(s)), ".")
 	seconds, err := strconv.ParseUint(whole, 10, 33) // until the year 2242

@@ -44,7 +44,8 @@ func (w *writer) writeUserGroups() error {
 	}
 	var list []userGroupRecord
 	for _, g := range w.UserGroups {
-		list = append(list, userGroupRecord{ID: w.names.userGroup(g.ID), Team: w.names.cluster.ID('T', 0), Name: g.Name, Handle: g.Name,
+		list = append(list, userGroupRecord{ID: w.names.userGroup(g.ID), Team: w.names.cluster.ID('T', 0),
+			Name: g.Name, Handle: g.Name,
 			Description: g.Description, Created: g.Created / 1000, Users: ids(g.Members),
 			Parley: userGroupExtra{ids(g.Managers), g.MembersManage}})
 	}
@@ -55,7 +56,8 @@ func (w *writer) writeUserGroups() error {
 // writeEmoji writes a folder that parley emoji add takes too.
 func (w *writer) writeEmoji() error {
 	for _, e := range w.Emoji {
-		missing, err := w.writeFile(e.File, path.Join(slackarchive.EmojiFolder, emojiFileName(e)), time.Now().UnixMilli())
+		missing, err := w.writeFile(e.File, path.Join(slackarchive.EmojiFolder, emojiFileName(e)),
+			time.Now().UnixMilli())
 		switch {
 		case err != nil:
 			return err
@@ -68,7 +70,8 @@ func (w *writer) writeEmoji() error {
 	return nil
 }
 
-// emojiFileName puts a name that is not safe on every disk, such as aux or -_-, in parentheses. emojiname.OfFile drops them again.
+// emojiFileName puts a name that is not safe on every disk, such as aux or -_-, in parentheses.
+// emojiname.OfFile drops them again.
 func emojiFileName(e chat.CustomEmoji) string {
 	extension := "." + strings.TrimPrefix(e.File.Type, "image/")
 	if name := e.Name + extension; safename.Of(name) == name {
@@ -88,7 +91,8 @@ type scheduledRecord struct {
 	Files   []fileRecord `json:"files,omitempty"`
 }
 
-var scheduledKinds = map[chat.ScheduledKind]string{chat.ScheduledMessage: "message", chat.Reminder: "reminder", chat.StatusEnd: "status"}
+var scheduledKinds = map[chat.ScheduledKind]string{chat.ScheduledMessage: "message", chat.Reminder: "reminder",
+	chat.StatusEnd: "status"}
 
 func (w *writer) writeScheduled() error {
 	if len(w.Scheduled) == 0 {
@@ -101,8 +105,9 @@ func (w *writer) writeScheduled() error {
 		if err != nil {
 			return err
 		}
-		list = append(list, scheduledRecord{ID: w.names.cluster.ID('Q', uint64(item.ID)), Kind: scheduledKinds[item.Kind], To: item.To,
-			Due: cmp.Or(item.Due, item.LastDue) / 1000, Created: item.Created / 1000, Text: m.Text, Files: files})
+		list = append(list,
+			scheduledRecord{ID: w.names.cluster.ID('Q', uint64(item.ID)), Kind: scheduledKinds[item.Kind], To: item.To,
+				Due: cmp.Or(item.Due, item.LastDue) / 1000, Created: item.Created / 1000, Text: m.Text, Files: files})
 	}
 	w.summary.Scheduled = len(list)
 	return writeList(w.zip, scheduledList, list)

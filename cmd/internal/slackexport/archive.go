@@ -36,7 +36,8 @@ func newArchive(out io.Writer) *archive {
 	return a
 }
 
-// create begins an entry. Each is deflated, if only at level 0, because some readers cannot find the end of a stored one in a stream.
+// create begins an entry. Each is deflated, if only at level 0, because some readers cannot find the end of a stored
+// one in a stream.
 func (a *archive) create(name string, date time.Time, level int) (io.Writer, error) {
 	if err := a.endList(); err != nil {
 		return nil, err
@@ -75,7 +76,8 @@ func (a *archive) endList() (err error) {
 	return err
 }
 
-// addFile does not compress: most files are compressed already, and one that shrinks to nothing looks like an attack to a reader.
+// addFile does not compress: most files are compressed already, and one that shrinks to nothing looks
+// like an attack to a reader.
 func (a *archive) addFile(name string, date time.Time, from io.Reader, size int64) error {
 	to, err := a.create(name, date, flate.NoCompression)
 	if err == nil {

@@ -15,7 +15,8 @@ import (
 	"parley/realnet/slack"
 )
 
-// outline is what must be known of a whole conversation before its first message is written. A place counts its records from 0.
+// outline is what must be known of a whole conversation before its first message is written. A place
+// counts its records from 0.
 type outline struct {
 	*Conversation
 	id, folder string
@@ -35,7 +36,8 @@ type spooled struct {
 }
 
 func (w *writer) conversation(c *Conversation) error {
-	o := &outline{Conversation: c, id: w.names.conversation(c), folder: w.names.folders[c.ID], replies: map[int][]int{}, quoted: map[int]string{}}
+	o := &outline{Conversation: c, id: w.names.conversation(c), folder: w.names.folders[c.ID], replies: map[int][]int{},
+		quoted: map[int]string{}}
 	if err := w.gather(o); err != nil {
 		return err
 	}
@@ -67,7 +69,8 @@ func (w *writer) gather(o *outline) error {
 		if err = cmp.Or(err, w.ctx.Err()); err != nil {
 			return err
 		}
-		if m.Author == 0 && o.Type == Direct && len(o.Members) == 1 { // a reminder: importers allow no third author there
+		// a reminder: importers allow no third author there
+		if m.Author == 0 && o.Type == Direct && len(o.Members) == 1 {
 			m.Author = o.Members[0]
 		}
 		s := spooled{Message: m.withoutRemains(), Target: standIns[m.ReplyTo]}
@@ -98,12 +101,14 @@ func (w *writer) gather(o *outline) error {
 // withoutRemains drops all that a deleted message may still have.
 func (m Message) withoutRemains() Message {
 	if m.Deleted {
-		return Message{Seq: m.Seq, Author: m.Author, Date: m.Date, Deleted: true, Placement: m.Placement, ReplyTo: m.ReplyTo}
+		return Message{Seq: m.Seq, Author: m.Author, Date: m.Date, Deleted: true, Placement: m.Placement,
+			ReplyTo: m.ReplyTo}
 	}
 	return m
 }
 
-// standIn begins a thread whose root has expired, or is older than what the person may read. Readers drop replies without a root.
+// standIn begins a thread whose root has expired, or is older than what the person may read. Readers drop replies
+// without a root.
 func (o *outline) standIn(reply *Message) Message {
 	m := Message{Date: reply.Date - 1, Deleted: true}
 	if o.Type == Direct { // only its members can write there
@@ -115,8 +120,10 @@ func (o *outline) standIn(reply *Message) Message {
 // writeFiles puts the files of a message where slackdump does, and where Mattermost's importer looks for them.
 func (w *writer) writeFiles(o *outline, m *Message) (list []fileRecord, _ error) {
 	for _, f := range m.Files {
-		r := fileRecord{ID: w.names.cluster.ID('F', uint64(f.ID)), Name: f.Name, Title: f.Name, Mode: "hosted", Mimetype: f.Type, Size: f.Size,
-			Filetype: strings.ToLower(strings.TrimPrefix(path.Ext(f.Name), ".")), Created: m.Date / 1000, Timestamp: m.Date / 1000, User: w.names.user(m.Author)}
+		r := fileRecord{ID: w.names.cluster.ID('F', uint64(f.ID)), Name: f.Name, Title: f.Name, Mode: "hosted",
+			Mimetype: f.Type, Size: f.Size,
+			Filetype: strings.ToLower(strings.TrimPrefix(path.Ext(f.Name), ".")), Created: m.Date / 1000,
+			Timestamp: m.Date / 1000, User: w.names.user(m.Author)}
 		name := path.Join("__uploads", r.ID, safename.Of(f.Name))
 		missing, err := w.writeFile(f, name, m.Date)
 		switch {
@@ -270,13 +277,16 @@ func (w *writer) addQuote(o *outline, place int, s *spooled, r *messageRecord) {
 	}
 	name := w.names.account(o.authors[s.Target-1]).Name
 	text := slack.Mrkdwn(o.quoted[s.Target-1], nil, nil)
-	r.Attachments = []attachmentRecord{{IsShare: true, TS: r.Extra.Quote, AuthorName: name, Text: text, Fallback: name + ": " + text}}
+	r.Attachments = []attachmentRecord{
+		{IsShare: true, TS: r.Extra.Quote, AuthorName: name, Text: text, Fallback: name + ": " + text},
+	}
 	r.Extra.Text = s.Text
 }
 
 func (w *writer) addActivity(o *outline, place int, s *spooled, r *messageRecord) {
 	for _, reaction := range s.Reactions {
-		record := reactionRecord{Name: slack.EmojiName(reaction.Emoji), Users: w.names.users(reaction.By), Count: max(reaction.Count, len(reaction.By))}
+		record := reactionRecord{Name: slack.EmojiName(reaction.Emoji), Users: w.names.users(reaction.By),
+			Count: max(reaction.Count, len(reaction.By))}
 		if back, _ := slack.Emoji(record.Name); back != reaction.Emoji {
 			record.Extra.Emoji = reaction.Emoji
 		}
@@ -303,7 +313,8 @@ func (w *writer) channelRecord(o *outline) channelRecord {
 	if o.Type == Direct {
 		return r
 	}
-	r.roomRecord = &roomRecord{Name: o.folder, Updated: last, IsArchived: o.Archived, IsGeneral: chat.Key(o.Name) == chat.General && !o.Archived}
+	r.roomRecord = &roomRecord{Name: o.folder, Updated: last, IsArchived: o.Archived,
+		IsGeneral: chat.Key(o.Name) == chat.General && !o.Archived}
 	owners := w.names.users(o.Owners)
 	if candidates := slices.Concat(owners, r.Members); len(candidates) > 0 {
 		r.Creator = candidates[0]

@@ -1,11 +1,13 @@
 package slackexport
 
-// A record may have the key "parley", for what Slack's format cannot say. Other readers ignore it, and the importer prefers it.
-// These types are its values. Exports are kept for years, so they only gain fields. A reader must check them as any other input.
+// A record may have the key "parley", for what Slack's format cannot say. Other readers ignore it, and the importer
+// prefers it. These types are its values. Exports are kept for years, so they only gain fields. A reader must check
+// them as any other input.
 
 // UserExtra is in each record of users.json.
 type UserExtra struct {
-	Name      string `json:"name"` // the record's own name is unique in the export and in lower case; this one is the account's
+	// the record's own name is unique in the export and in lower case; this one is the account's
+	Name      string `json:"name"`
 	Kind      Kind   `json:"kind"`
 	Suspended bool   `json:"suspended,omitempty"` // others read "deleted": true, which is Slack's word for deactivated
 }
@@ -25,15 +27,16 @@ const (
 
 // RoomExtra is in each record of channels.json and groups.json.
 type RoomExtra struct {
-	Name   string   `json:"name"`            // with its #. The record's own name is that of its folder, which is unique and safe on any disk
+	// with its #. The record's own name is that of its folder, which is unique and safe on any disk
+	Name   string   `json:"name"`
 	Topic  string   `json:"topic,omitempty"` // as it was typed
 	Owners []string `json:"owners,omitempty"`
 }
 
 // MessageExtra is in a message that needs it.
 type MessageExtra struct {
-	// Text is the text as it was typed, without the lines that name files. It replaces the record's text and attachments.
-	// It is empty if converting those gives the same.
+	// Text is the text as it was typed, without the lines that name files. It replaces the record's text and
+	// attachments. It is empty if converting those gives the same.
 	Text    string `json:"text,omitempty"`
 	Date    int64  `json:"date,omitempty"`    // in Unix milliseconds, if ts had to differ from it to keep the order
 	Notice  bool   `json:"notice,omitempty"`  // the text says what the author did: "archived the room"

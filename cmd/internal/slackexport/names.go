@@ -30,7 +30,8 @@ type names struct {
 
 func newNames(from *Source) *names {
 	n := &names{from: from, cluster: slackid.Of(from.Cluster), named: map[chat.UID]bool{},
-		folders: map[chat.ConversationID]string{}, userIDs: map[string]string{}, roomIDs: map[string]string{}, mentioned: map[string]string{}}
+		folders: map[chat.ConversationID]string{}, userIDs: map[string]string{}, roomIDs: map[string]string{},
+		mentioned: map[string]string{}}
 	for _, uid := range from.Living {
 		id := n.user(uid)
 		name := from.Account(uid).Name
@@ -89,7 +90,8 @@ func (n *names) mrkdwn(text string, by Kind) (_ string, exact bool) {
 		Group:   func(name string) string { return n.userGroupIDs[chat.Key(name)] },
 	}.Mrkdwn(text)
 	nameOf := func(id string) string { return n.mentioned[id] }
-	back := slack.Content{Body: slack.String(converted)}.Text(slack.Names{User: nameOf, Channel: nameOf, Group: nameOf}, by.isProgram())
+	back := slack.Content{Body: slack.String(converted)}.Text(slack.Names{User: nameOf, Channel: nameOf, Group: nameOf},
+		by.isProgram())
 	return converted, back == text
 }
 
@@ -98,8 +100,8 @@ func (k Kind) isProgram() bool { return k == Bot || k == Label }
 // maxFolder leaves room for a number behind a folder's name, in bytes.
 const maxFolder = 200
 
-// chooseFolders names the folders. Readers take a room's name for its folder, so it must be unique even where a disk ignores
-// case and normal form. Rooms that are not archived choose first.
+// chooseFolders names the folders. Readers take a room's name for its folder, so it must be unique even where a disk
+// ignores case and normal form. Rooms that are not archived choose first.
 func (n *names) chooseFolders() {
 	taken := nameSet{}
 	for _, turn := range []func(*Conversation) bool{
@@ -150,7 +152,8 @@ func (taken nameSet) choose(name string) string {
 	return free
 }
 
-// foldName is equal for names that some disk takes for one. Windows compares in upper case, and macOS by Unicode's folding.
+// foldName is equal for names that some disk takes for one. Windows compares in upper case, and macOS by
+// Unicode's folding.
 func foldName(name string) string {
 	return norm.NFC.String(cases.Fold().String(strings.ToUpper(norm.NFD.String(name))))
 }
@@ -164,7 +167,9 @@ func (n *names) userRecords() (list []userRecord) {
 		return 1
 	}
 	taken := nameSet{}
-	for _, uid := range slices.SortedFunc(maps.Keys(n.named), func(a, b chat.UID) int { return cmp.Or(living(a)-living(b), cmp.Compare(a, b)) }) {
+	for _, uid := range slices.SortedFunc(maps.Keys(n.named), func(a, b chat.UID) int {
+		return cmp.Or(living(a)-living(b), cmp.Compare(a, b))
+	}) {
 		a := n.account(uid)
 		list = append(list, newUserRecord(n.user(uid), n.cluster.ID('T', 0), taken.choose(strings.ToLower(a.Name)), a))
 	}

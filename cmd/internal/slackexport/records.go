@@ -29,12 +29,14 @@ type profileRecord struct {
 
 func newUserRecord(id, team, name string, a Account) userRecord {
 	shown := cmp.Or(a.DisplayName, a.Name)
-	u := userRecord{ID: id, Team: team, Name: name, RealName: shown, Deleted: a.Kind == Deleted || a.Suspended, IsAdmin: a.Admin,
+	u := userRecord{ID: id, Team: team, Name: name, RealName: shown, Deleted: a.Kind == Deleted ||
+		a.Suspended, IsAdmin: a.Admin,
 		IsRestricted: a.Kind == Guest, IsBot: a.Kind.isProgram() || a.Kind == System,
 		Profile: profileRecord{RealName: shown, DisplayName: a.DisplayName, Title: a.Title},
 		Extra:   UserExtra{Name: a.Name, Kind: a.Kind, Suspended: a.Suspended}}
 	if u.IsBot {
-		u.Profile.BotID = id // Slack has a second id here. With one, a reader that knows bots only by this one finds their reactions too
+		// Slack has a second id here. With one, a reader that knows bots only by this one finds their reactions too
+		u.Profile.BotID = id
 	}
 	return u
 }

@@ -11,16 +11,17 @@ import (
 
 // Summary says what an export holds. Both programs print it for --json.
 type Summary struct {
-	Accounts     int           `json:"accounts"`
-	PublicRooms  int           `json:"public_rooms"`
-	PrivateRooms int           `json:"private_rooms"`
-	Groups       int           `json:"groups"`
-	Direct       int           `json:"direct"`
-	Messages     int           `json:"messages"` // with replies and notices
-	Deleted      int           `json:"deleted"`  // records that only keep a message's place; they are not among Messages
-	Files        int           `json:"files"`
-	FileBytes    int64         `json:"file_bytes"`
-	Missing      []MissingFile `json:"missing_files"`
+	Accounts     int `json:"accounts"`
+	PublicRooms  int `json:"public_rooms"`
+	PrivateRooms int `json:"private_rooms"`
+	Groups       int `json:"groups"`
+	Direct       int `json:"direct"`
+	Messages     int `json:"messages"` // with replies and notices
+	// records that only keep a message's place; they are not among Messages
+	Deleted   int           `json:"deleted"`
+	Files     int           `json:"files"`
+	FileBytes int64         `json:"file_bytes"`
+	Missing   []MissingFile `json:"missing_files"`
 
 	UserGroups int `json:"user_groups,omitempty"`
 	Emoji      int `json:"emoji,omitempty"`
@@ -50,7 +51,8 @@ func Gone(refusal chat.Code) string {
 }
 
 func (s *Summary) noteMissing(f chat.File, folder string, seq uint64, why string) {
-	s.Missing = append(s.Missing, MissingFile{f.ID, f.Name, f.Size, folder, seq, why == whyLost || why == whyErased, why})
+	s.Missing = append(s.Missing,
+		MissingFile{f.ID, f.Name, f.Size, folder, seq, why == whyLost || why == whyErased, why})
 }
 
 func (s *Summary) countConversation(t Type) {

@@ -5,9 +5,10 @@ import "sort"
 // maxDate is in the year 2255. It leaves room for messages behind it, before a ts would need an eleventh digit.
 const maxDate = 9_000_000_000_000
 
-// timestamps gives each message its ts, in milliseconds. A ts is a message's id and its place in the order, so each is above the one
-// before; some readers keep only milliseconds. Dates come from the leaders' clocks, and may repeat or go back. The longest run of
-// dates in order is kept, so a clock that was wrong for a while moves only the messages of that while.
+// timestamps gives each message its ts, in milliseconds. A ts is a message's id and its place in the order, so each is
+// above the one before; some readers keep only milliseconds. Dates come from the leaders' clocks, and may repeat or go
+// back. The longest run of dates in order is kept, so a clock that was wrong for a while moves only the messages of
+// that while.
 func timestamps(dates []int64) []int64 {
 	ts := make([]int64, len(dates))
 	for i, date := range dates {

@@ -94,7 +94,8 @@ type Reaction struct {
 
 // MessageOf gives a stored or received message, without its reactions and its pin.
 func MessageOf(m *chat.Message) Message {
-	out := Message{Seq: m.Seq, Author: m.Author, Date: m.Date, Text: m.Text(), Deleted: m.Unsent(), Notice: m.Notice, Edited: m.Edited != 0,
+	out := Message{Seq: m.Seq, Author: m.Author, Date: m.Date, Text: m.Text(), Deleted: m.Unsent(), Notice: m.Notice,
+		Edited:    m.Edited != 0,
 		Placement: m.Placement, ReplyTo: m.ReplyTo}
 	if m.Files != nil {
 		out.Files = m.Files.List
@@ -114,9 +115,11 @@ type writer struct {
 	lists           [Direct + 1][]channelRecord
 }
 
-// Write writes an export to out. Its two temporary files are in the directory scratch, private, and gone when it returns.
+// Write writes an export to out. Its two temporary files are in the directory scratch, private, and gone
+// when it returns.
 func Write(ctx context.Context, out io.Writer, scratch string, from Source) (_ Summary, err error) {
-	w := &writer{Source: from, ctx: ctx, zip: newArchive(out), names: newNames(&from), summary: Summary{Missing: []MissingFile{}}}
+	w := &writer{Source: from, ctx: ctx, zip: newArchive(out), names: newNames(&from),
+		summary: Summary{Missing: []MissingFile{}}}
 	for _, f := range []**tempFile{&w.spool, &w.fileCopy} {
 		if *f, err = newTempFile(scratch); err != nil {
 			return Summary{}, err

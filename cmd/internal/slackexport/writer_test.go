@@ -33,7 +33,8 @@ const (
 
 var accounts = map[chat.UID]Account{
 	ada: {Name: "Ada", Kind: Member, DisplayName: "Ada Lovelace"}, bob: {Name: "bob", Kind: Guest, Suspended: true},
-	oldAda: {Name: "ada", Kind: Deleted}, alerts: {Name: "alerts", Kind: Label}, unnamed: {Name: "secret-project", Kind: Label},
+	oldAda: {Name: "ada", Kind: Deleted}, alerts: {Name: "alerts", Kind: Label},
+	unnamed: {Name: "secret-project", Kind: Label},
 }
 
 // sourceOf gives each conversation the same messages. A file's bytes are its name.
@@ -97,12 +98,14 @@ func TestRecords(t *testing.T) {
 		Message{Seq: 5, Author: oldAda, Date: noon, Text: "made the room", Notice: true},
 		Message{Seq: 6, Author: ada, Date: noon, Text: "**hi** @bob & #ops", Edited: true, Pinned: true, PinnedBy: bob,
 			Reactions: []Reaction{{Emoji: "👍🏽", By: []chat.UID{bob}, Count: 30}}},
-		Message{Seq: 7, Author: bob, Date: noon + 1000, Deleted: true, Text: "taken back", Files: []chat.File{fileOf(1, "gone", chat.FileStored)}},
+		Message{Seq: 7, Author: bob, Date: noon + 1000, Deleted: true, Text: "taken back",
+			Files: []chat.File{fileOf(1, "gone", chat.FileStored)}},
 		Message{Seq: 8, Author: alerts, Date: noon + 2000, Text: "down", ReplyTo: 6},
 		Message{Seq: 9, Author: bob, Date: noon + day, Text: "both", ReplyTo: 6, Placement: chat.InBoth},
 		Message{Seq: 10, Author: bob, Date: noon + day + 1000, Text: "late", ReplyTo: 2, Placement: chat.InThread},
 		Message{Seq: 11, Author: ada, Date: noon + day + 2000, ReplyTo: 3,
-			Files: []chat.File{fileOf(2, "a:b.txt", chat.FileStored), fileOf(3, "breaks off", chat.FileStored), fileOf(4, "lost", chat.FileLost)}},
+			Files: []chat.File{fileOf(2, "a:b.txt", chat.FileStored), fileOf(3, "breaks off", chat.FileStored),
+				fileOf(4, "lost", chat.FileLost)}},
 	))
 	const file = `"mimetype":"text/plain","filetype":"%s","size":%d,"created":1700136002,"timestamp":1700136002,"user":"U_1"`
 	want := map[string]string{
@@ -125,8 +128,10 @@ func TestRecords(t *testing.T) {
 			`"reply_users_count":1,"reply_users":["U_2"],"latest_reply":"1700136001.000000","replies":[{"user":"U_2","ts":"1700136001.000000"}],"parley":{"deleted":true}}
 ,{"type":"message","ts":"1700136001.000000","user":"U_2","text":"late","thread_ts":"1700136000.999000","parent_user_id":"U_0"}
 ,{"type":"message","ts":"1700136002.000000","user":"U_1","text":"","files":[` +
-			`{"id":"F_2","name":"a:b.txt","title":"a:b.txt","mode":"hosted",` + fmt.Sprintf(file, "txt", 7) + `,"url_private":"__uploads/F_2/a_b.txt"},` +
-			`{"id":"F_3","name":"breaks off","title":"breaks off","mode":"tombstone",` + fmt.Sprintf(file, "", 10) + `},` +
+			`{"id":"F_2","name":"a:b.txt","title":"a:b.txt","mode":"hosted",` + fmt.Sprintf(file, "txt", 7) +
+			`,"url_private":"__uploads/F_2/a_b.txt"},` +
+			`{"id":"F_3","name":"breaks off","title":"breaks off","mode":"tombstone",` +
+			fmt.Sprintf(file, "", 10) + `},` +
 			`{"id":"F_4","name":"lost","title":"lost","mode":"tombstone",` + fmt.Sprintf(file, "", 4) + `}]}
 ]
 `,
@@ -249,7 +254,8 @@ func (fullDisk) Write([]byte) (int, error) { return 0, errBroken }
 
 // No failure gives an export that looks whole.
 func TestFailures(t *testing.T) {
-	whole := sourceOf(ops, Message{Seq: 1, Author: ada, Date: noon, Files: []chat.File{fileOf(1, "a", chat.FileStored)}})
+	whole := sourceOf(ops,
+		Message{Seq: 1, Author: ada, Date: noon, Files: []chat.File{fileOf(1, "a", chat.FileStored)}})
 	unreadable := whole
 	unfetched := whole
 	short := whole
@@ -281,7 +287,8 @@ func TestFailures(t *testing.T) {
 func BenchmarkWrite(b *testing.B) {
 	messages := make([]Message, 100_000)
 	for i := range messages {
-		messages[i] = Message{Seq: uint64(i + 1), Author: ada, Date: noon + int64(i)*60_000, Text: fmt.Sprint("@bob the *build* is green again, see https://example.com/", i)}
+		messages[i] = Message{Seq: uint64(i + 1), Author: ada, Date: noon + int64(i)*60_000,
+			Text: fmt.Sprint("@bob the *build* is green again, see https://example.com/", i)}
 	}
 	for b.Loop() {
 		if _, err := Write(b.Context(), io.Discard, b.TempDir(), sourceOf(ops, messages...)); err != nil {
@@ -294,7 +301,9 @@ func BenchmarkWrite(b *testing.B) {
 func TestEmojiKeepTheirNames(t *testing.T) {
 	for name, want := range map[string]string{"shipit": "shipit.png", "-_-": "(-_-).png", "aux": "(aux).png"} {
 		from := sourceOf(nil)
-		from.Emoji = []chat.CustomEmoji{{Name: name, File: chat.File{ID: 1, Name: name, Size: int64(len(name)), Type: "image/png"}}}
+		from.Emoji = []chat.CustomEmoji{
+			{Name: name, File: chat.File{ID: 1, Name: name, Size: int64(len(name)), Type: "image/png"}},
+		}
 		entries, _ := write(t, from)
 		if entries["__emoji/"+want] != name {
 			t.Errorf("%s is not in %s: %q", name, want, slices.Sorted(maps.Keys(entries)))

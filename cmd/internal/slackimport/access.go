@@ -9,11 +9,12 @@ import (
 	"parley/core/chat"
 )
 
-// Accounts and rooms follow what has changed in Slack since the last export. What people have changed here stays, and the report names
-// each difference. An older export changes nothing of this, and one of the same age gives back nothing that an import has taken.
+// Accounts and rooms follow what has changed in Slack since the last export. What people have changed here stays, and
+// the report names each difference. An older export changes nothing of this, and one of the same age gives back nothing
+// that an import has taken.
 
-// change gives a command, if the mode and the feature level allow it, and adds the outcome to the report. An error goes into r.failed,
-// and makes later calls do nothing.
+// change gives a command, if the mode and the feature level allow it, and adds the outcome to the report. An error goes
+// into r.failed, and makes later calls do nothing.
 func (r *run) change(cmd chat.Command, format string, args ...any) (done bool) {
 	text := fmt.Sprintf(format, args...)
 	why := ""
@@ -46,7 +47,8 @@ func (r *run) keep(key string, note any) {
 	}
 }
 
-// follow updates accounts and rooms. It runs before any message is added, so that people who have lost access cannot read new ones.
+// follow updates accounts and rooms. It runs before any message is added, so that people who have lost access cannot
+// read new ones.
 func (r *run) follow() error {
 	if r.older {
 		r.nameStricter()
@@ -68,8 +70,8 @@ func (r *run) follow() error {
 	return r.failed
 }
 
-// nameAbsentChannels names the public rooms whose channels the export lacks. Most exports have only public channels, so that is
-// the only sign of one that has become private.
+// nameAbsentChannels names the public rooms whose channels the export lacks. Most exports have only public channels, so
+// that is the only sign of one that has become private.
 func (r *run) nameAbsentChannels() {
 	listed := map[string]bool{}
 	for _, c := range r.conversations {
@@ -79,12 +81,14 @@ func (r *run) nameAbsentChannels() {
 		channel, _, _ := strings.Cut(c.Source, "+")
 		isListed := listed[c.Source] || listed[channel]
 		if c.Done && c.Public && strings.HasPrefix(c.Source, r.people.source("")) && !isListed {
-			r.report.adapt("access", "%s is not in this export, and stays public. In Slack it may be private or deleted by now", c.Name)
+			r.report.adapt("access",
+				"%s is not in this export, and stays public. In Slack it may be private or deleted by now", c.Name)
 		}
 	}
 }
 
-// nameStricter names where an older export gives less access. It may only seem older, because its last messages were deleted.
+// nameStricter names where an older export gives less access. It may only seem older, because its last
+// messages were deleted.
 func (r *run) nameStricter() {
 	for _, who := range r.people.all {
 		account, lives := r.living[who.uid]
@@ -103,31 +107,37 @@ func (r *run) nameStricter() {
 		listed := uidsOf(t.members)
 		for _, m := range t.now.Members {
 			if t.from.listsMembers() && !slices.Contains(listed, r.present(m.UID)) {
-				r.report.adapt("access", "%s: %s is no member in this older export, and stays", t.name, r.living[m.UID].Name)
+				r.report.adapt("access", "%s: %s is no member in this older export, and stays",
+					t.name, r.living[m.UID].Name)
 			}
 		}
 	}
 }
 
-// followAccount suspends or resumes an account, or changes its role, if that has changed in Slack since the last export.
+// followAccount suspends or resumes an account, or changes its role, if that has changed in Slack since
+// the last export.
 func (r *run) followAccount(who *person) {
 	var was accountNote
 	noted := r.readNote(r.accountKey(who), &was) || !r.unnoted
 	account, lives := r.living[who.uid]
-	now := accountNote{Guest: who.listedRole == chat.AsGuest, Deactivated: who.isDeactivated(), Suspended: was.Suspended}
+	now := accountNote{Guest: who.listedRole == chat.AsGuest, Deactivated: who.isDeactivated(),
+		Suspended: was.Suspended}
 	ours := !who.existing && !account.Admin
 	switch {
 	case !who.role.Lives():
 		if who.mayRematch && !now.Deactivated {
-			r.report.adapt("access", "%s is active in Slack now, but was imported as somebody who had left: invite them, and import again with --match", who.name)
+			r.report.adapt("access",
+				"%s is active in Slack now, but was imported as somebody who had left: invite them, and import again with --match", who.name)
 		}
 		return
 	case !who.made || !lives:
 	case now.Deactivated && account.Suspended:
 	case now.Deactivated && (was.Deactivated || !ours):
-		r.report.adapt("access", "%s is deactivated in Slack, but keeps the access that was given in Parley. To end it: parleyd user suspend %[1]s", who.name)
+		r.report.adapt("access",
+			"%s is deactivated in Slack, but keeps the access that was given in Parley. To end it: parleyd user suspend %[1]s", who.name)
 	case now.Deactivated:
-		r.keep(r.accountKey(who), accountNote{Guest: was.Guest, Suspended: true}) // a run that is killed now must not forget who did it
+		// a run that is killed now must not forget who did it
+		r.keep(r.accountKey(who), accountNote{Guest: was.Guest, Suspended: true})
 		now.Suspended = r.change(chat.Suspend{Name: who.name}, "%s is suspended: deactivated in Slack", who.name)
 	case account.Suspended && was.Suspended && r.newer:
 		now.Suspended = !r.change(chat.Resume{Name: who.name}, "%s is resumed: active in Slack again", who.name)
@@ -143,11 +153,13 @@ func (r *run) followAccount(who *person) {
 		now.Guest = now.Guest || was.Guest
 	case !isImportedPerson || now.Guest == account.Guest:
 	case ours && roleIsNews && (now.Guest || r.newer):
-		if r.change(chat.SetRole{Name: who.name, Guest: now.Guest}, "%s becomes a %s, as in Slack", who.name, roleWords[who.listedRole]) {
+		if r.change(chat.SetRole{Name: who.name, Guest: now.Guest}, "%s becomes a %s, as in Slack",
+			who.name, roleWords[who.listedRole]) {
 			who.role = who.listedRole
 		}
 	default:
-		r.report.adapt("access", "%s is a %s in Slack, but stays a %s", who.name, roleWords[who.listedRole], roleWords[who.role])
+		r.report.adapt("access", "%s is a %s in Slack, but stays a %s",
+			who.name, roleWords[who.listedRole], roleWords[who.role])
 		now.Guest = now.Guest || was.Guest
 	}
 	r.keep(r.accountKey(who), now)
@@ -160,11 +172,14 @@ func (p *plan) noteOf(t *target) roomNote {
 	note.Name = t.wanted
 	note.Topic = sumOf(topic)
 	note.Archived = bool(t.from.record.Archived)
-	note.Members = uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return !who.role.Lives() && t.kind > group }))
+	note.Members = uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool {
+		return !who.role.Lives() && t.kind > group
+	}))
 	return note
 }
 
-// guessRoomNote is for a room that was imported without notes. People's changes to its name, topic and state leave notices.
+// guessRoomNote is for a room that was imported without notes. People's changes to its name, topic and
+// state leave notices.
 func (p *plan) guessRoomNote(t *target) roomNote {
 	note := p.noteOf(t)
 	if !t.now.Used {
@@ -183,7 +198,8 @@ func (p *plan) guessRoomNote(t *target) roomNote {
 	_, last := spanOf(t.earlier.Mark)
 	for _, who := range t.members { // those who may have left here count as known
 		mayHaveLeft := (t.now.Used && !t.earlier.Public) || (t.earlier.Public && !p.living[who.uid].Unclaimed)
-		if mayHaveLeft && who.former == 0 && uint64(who.uid) < uint64(t.id) && t.from.joinedAt[who.id] <= max(last, p.workspace.Unnoted) {
+		if mayHaveLeft && who.former == 0 && uint64(who.uid) < uint64(t.id) &&
+			t.from.joinedAt[who.id] <= max(last, p.workspace.Unnoted) {
 			note.Members = append(note.Members, who.uid)
 		}
 	}
@@ -201,7 +217,8 @@ func (r *run) followRoom(t *target) {
 	} else if t.earlier.Name != "" {
 		for _, who := range t.members {
 			if _, is := r.memberOf(t, who.uid); !is && who.role.Lives() {
-				r.report.adapt("access", "%s is in %s in Slack, but cannot be added to the group %s", who.name, t.from.title(), t.earlier.Name)
+				r.report.adapt("access", "%s is in %s in Slack, but cannot be added to the group %s",
+					who.name, t.from.title(), t.earlier.Name)
 			}
 		}
 	}
@@ -217,7 +234,9 @@ func (r *run) adjust(t *target, op chat.AdjustOp, user chat.UID, text, deed stri
 func (p *plan) present(uid chat.UID) chat.UID { return cmp.Or(p.rematched[uid], uid) }
 
 func (p *plan) memberOf(t *target, uid chat.UID) (chat.ImportedMember, bool) {
-	if i := slices.IndexFunc(t.now.Members, func(m chat.ImportedMember) bool { return p.present(m.UID) == uid }); i >= 0 {
+	if i := slices.IndexFunc(t.now.Members, func(m chat.ImportedMember) bool {
+		return p.present(m.UID) == uid
+	}); i >= 0 {
 		return t.now.Members[i], true
 	}
 	return chat.ImportedMember{}, false
@@ -228,7 +247,8 @@ func (c *conversation) listsMembers() bool {
 	return c.record.Members != nil && (len(c.record.Members) > 0 || !bool(c.record.Archived))
 }
 
-// followMembers adds and removes the members who have joined or left in Slack. It updates now, which becomes the room's note.
+// followMembers adds and removes the members who have joined or left in Slack. It updates now, which
+// becomes the room's note.
 func (r *run) followMembers(t *target, now *roomNote) {
 	known := map[chat.UID]bool{}
 	for _, uid := range t.note.Members {
@@ -241,7 +261,8 @@ func (r *run) followMembers(t *target, now *roomNote) {
 		case known[who.uid]:
 			r.report.adapt("access", "%s: %s is a member in Slack, and stays out here", t.name, who.name)
 		case slices.Contains(t.note.Removed, who.uid) && !r.newer:
-			r.report.adapt("access", "%s: %s stays out, because another export of the same age says so", t.name, who.name)
+			r.report.adapt("access", "%s: %s stays out, because another export of the same age says so",
+				t.name, who.name)
 			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
 		case !r.adjust(t, chat.AdjustAddMember, who.uid, "", who.name+" is added, as in Slack"):
 			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
@@ -274,7 +295,8 @@ func (r *run) followSettings(t *target, now *roomNote) {
 	switch {
 	case t.from.kind == public && t.kind != public:
 		r.report.adapt("access", "%s is public in Slack, but stays private", t.name)
-	case t.from.kind != public && t.kind == public && r.adjust(t, chat.AdjustMakePrivate, 0, "", "it becomes private, as in Slack"):
+	case t.from.kind != public && t.kind == public &&
+		r.adjust(t, chat.AdjustMakePrivate, 0, "", "it becomes private, as in Slack"):
 		t.kind = private
 	}
 	reopenedInSlack := was.Archived && !now.Archived
@@ -314,20 +336,24 @@ func (r *run) joinMain() error {
 	for _, t := range r.targets {
 		isOpenMain := bool(t.from.record.General) && t.kind == public && !t.later && !t.archived
 		if isOpenMain && t.name != chat.General && !t.note.AutoJoin && isCurrentExport {
-			t.note.AutoJoin = r.change(chat.SetRoomOption{Room: chat.Where{ID: t.id}, Option: chat.AutoJoin, On: true}, "%s: newcomers join it, as in Slack", t.name)
+			t.note.AutoJoin = r.change(chat.SetRoomOption{Room: chat.Where{ID: t.id}, Option: chat.AutoJoin, On: true},
+				"%s: newcomers join it, as in Slack", t.name)
 			r.keep(t.key(), t.note)
 		}
 	}
 	return r.failed
 }
 
-// outdatedAccess returns a warning if an older export would decide who reads a channel, because no newer one has brought it.
+// outdatedAccess returns a warning if an older export would decide who reads a channel, because no newer
+// one has brought it.
 func (p *plan) outdatedAccess(t *target) string {
 	switch {
 	case !p.older || !p.updates() || t.earlier.Done || t.from.kind <= group:
 		return ""
 	case t.kind == public:
-		return fmt.Sprintf("%s comes from this older export as a public room. In Slack it may be private or deleted by now", t.name)
+		return fmt.Sprintf(
+			"%s comes from this older export as a public room. In Slack it may be private or deleted by now", t.name,
+		)
 	}
 	return fmt.Sprintf("%s gets its members from this older export. In Slack some may have been removed by now", t.name)
 }
@@ -354,7 +380,8 @@ func (r *run) handOver(who *person) error {
 	if !r.living[who.former].Unclaimed {
 		return nil
 	}
-	r.report.adapt("account", "%s gets the conversations of %s, which is deleted. Its messages in rooms keep the author \"%[2]s (deleted)\". To change that, %s",
+	r.report.adapt("account",
+		"%s gets the conversations of %s, which is deleted. Its messages in rooms keep the author \"%[2]s (deleted)\". To change that, %s",
 		who.name, who.formerName, importAnew)
 	if r.mode != importing {
 		return nil

@@ -11,7 +11,8 @@ import (
 
 // A room is archived and an account is suspended as in Slack. Only a newer export undoes that.
 func TestNewerExportReopensAndResumes(t *testing.T) {
-	closed := team(record(2, "U1", "b")).with("channels.json", `{"id":"C1","name":"ops","is_archived":true,"members":[]}`)
+	closed := team(record(2, "U1", "b")).with("channels.json",
+		`{"id":"C1","name":"ops","is_archived":true,"members":[]}`)
 	closed["users.json"] = strings.Replace(closed["users.json"], `"bob"`, `"bob","deleted":true`, 1)
 	afterTrial(t, team(record(1, "U1", "a")), asAda, func(t *testing.T, c *cluster) {
 		for _, x := range []export{closed, team(record(2, "U1", "b"))} {

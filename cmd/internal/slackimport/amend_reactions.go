@@ -31,8 +31,8 @@ func newMerge(m *stored, want *converted) merge {
 	return g
 }
 
-// admitOrDoubt decides whether a reaction or pin of the export is added. Without a baseline, a new one looks like one that
-// somebody has taken back in Parley. If that is possible, it is left out, and counted.
+// admitOrDoubt decides whether a reaction or pin of the export is added. Without a baseline, a new one looks like one
+// that somebody has taken back in Parley. If that is possible, it is left out, and counted.
 func (g *merge) admitOrDoubt(sum uint32, mayBeTakenBack bool) bool {
 	if slices.Contains(g.inParley, sum) || slices.Contains(g.baseline, sum) {
 		return false

@@ -88,13 +88,14 @@ func (c *cluster) evidence(device byte, info chat.Info) chat.Evidence {
 func (c *cluster) Read(_ context.Context, id chat.ConversationID, ordinals []uint64) ([]chat.ImportedMessage, error) {
 	c.applying.Lock()
 	defer c.applying.Unlock()
-	return chat.ReadImported(id, ordinals, func(look func(*chat.State)) error { look(c.s); return nil }, func(ranges []row.Range) (sets [][]row.Row, _ error) {
-		for i := range ranges {
-			rows, _ := c.fetch(ranges[i : i+1])
-			sets = append(sets, rows)
-		}
-		return sets, nil
-	})
+	return chat.ReadImported(id, ordinals, func(look func(*chat.State)) error { look(c.s); return nil },
+		func(ranges []row.Range) (sets [][]row.Row, _ error) {
+			for i := range ranges {
+				rows, _ := c.fetch(ranges[i : i+1])
+				sets = append(sets, rows)
+			}
+			return sets, nil
+		})
 }
 
 // does applies what a person does.
@@ -145,7 +146,9 @@ func (c *cluster) Upload(_ context.Context, key uint64, name string, size int64,
 }
 
 // UploadEmoji takes what begins as a GIF does.
-func (c *cluster) UploadEmoji(_ context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
+func (c *cluster) UploadEmoji(
+	_ context.Context, key uint64, name string, size int64, body io.Reader,
+) (chat.File, error) {
 	data, _ := io.ReadAll(body) // upload notices if it is cut off
 	if !bytes.HasPrefix(data, []byte("GIF")) {
 		return chat.File{}, &realnet.RefusedError{Code: chat.BadFile}
@@ -212,11 +215,13 @@ func (c *cluster) shown() string {
 	}
 	all := c.s.Exportable()
 	for _, a := range all.Accounts {
-		line(a.Name+": "+roleWords[a.Role], map[string]bool{a.DisplayName: a.DisplayName != "", "suspended": a.Suspended})
+		line(a.Name+": "+roleWords[a.Role],
+			map[string]bool{a.DisplayName: a.DisplayName != "", "suspended": a.Suspended})
 	}
 	for _, in := range all.Conversations {
 		line(fmt.Sprint(cmp.Or(in.Name, "direct"), " ", c.names(in.Members)), map[string]bool{
-			"private": in.Private && chat.IsRoom(in.Name), "archived": in.Archived, "topic " + in.Topic: in.Topic != "", fmt.Sprint("owners ", c.names(in.Owners)): in.Owners != nil,
+			"private": in.Private && chat.IsRoom(in.Name), "archived": in.Archived, "topic " + in.Topic: in.Topic != "",
+			fmt.Sprint("owners ", c.names(in.Owners)): in.Owners != nil,
 		})
 		if in.Last < in.First {
 			continue
@@ -227,8 +232,10 @@ func (c *cluster) shown() string {
 		}
 		for _, m := range messages {
 			more := map[string]bool{
-				"edited": m.Edited != 0 && m.Body != "", "notice": m.Notice, "also outside": m.Placement == chat.InBoth, "pinned by " + c.s.ShownName(m.PinnedBy): m.PinnedBy != 0,
-				fmt.Sprint("to ", m.ReplyTo): m.ReplyTo != 0, fmt.Sprint("replies: ", m.Replies): m.Replies != 0,
+				"edited": m.Edited != 0 && m.Body != "", "notice": m.Notice, "also outside": m.Placement == chat.InBoth,
+				"pinned by " + c.s.ShownName(m.PinnedBy): m.PinnedBy != 0,
+				fmt.Sprint("to ", m.ReplyTo):             m.ReplyTo != 0,
+				fmt.Sprint("replies: ", m.Replies):       m.Replies != 0,
 			}
 			for _, r := range m.Reactions {
 				more[fmt.Sprint(r.Emoji, c.names(r.By))] = true

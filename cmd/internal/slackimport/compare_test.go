@@ -17,7 +17,9 @@ type pagedCluster struct {
 	second chan struct{}
 }
 
-func (c pagedCluster) Read(_ context.Context, _ chat.ConversationID, ordinals []uint64) ([]chat.ImportedMessage, error) {
+func (c pagedCluster) Read(
+	_ context.Context, _ chat.ConversationID, ordinals []uint64,
+) ([]chat.ImportedMessage, error) {
 	switch ordinals[0] {
 	case 1:
 		<-c.second
@@ -31,9 +33,12 @@ func (c pagedCluster) Read(_ context.Context, _ chat.ConversationID, ordinals []
 
 // Pages are read back two at a time, and visited in order until one fails.
 func TestReadBackKeepsTheOrderOfPages(t *testing.T) {
-	r := run{plan: &plan{site: chat.ImportSite{MaxBody: 16 << 20}}, ctx: t.Context(), to: pagedCluster{second: make(chan struct{})}}
+	r := run{plan: &plan{site: chat.ImportSite{MaxBody: 16 << 20}}, ctx: t.Context(),
+		to: pagedCluster{second: make(chan struct{})}}
 	var got []uint64
-	err := r.readBack(&target{}, []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, func(m *chat.ImportedMessage) { got = append(got, m.Ordinal) })
+	err := r.readBack(&target{}, []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, func(m *chat.ImportedMessage) {
+		got = append(got, m.Ordinal)
+	})
 	if !errors.Is(err, errKilled) || !slices.Equal(got, []uint64{1, 2, 3, 4, 5, 6}) {
 		t.Errorf("read %v, then %v", got, err)
 	}
@@ -42,7 +47,8 @@ func TestReadBackKeepsTheOrderOfPages(t *testing.T) {
 // Reading back compares texts, also where the export marks no edit.
 func TestVerifyFindsAnotherText(t *testing.T) {
 	afterTrial(t, team(record(1, "U1", "a")), asAda, func(t *testing.T, c *cluster) {
-		wantAll(t, c.runs((*Export).Verify, team(record(1, "U1", "b")), asAda).Verdict(), "would lose 1 changed message.")
+		wantAll(t, c.runs((*Export).Verify, team(record(1, "U1", "b")), asAda).Verdict(),
+			"would lose 1 changed message.")
 	})
 }
 
@@ -57,7 +63,9 @@ func (c *tracedCluster) Site(ctx context.Context) (chat.ImportSite, error) {
 	return c.cluster.Site(ctx)
 }
 
-func (c *tracedCluster) Read(ctx context.Context, id chat.ConversationID, ordinals []uint64) ([]chat.ImportedMessage, error) {
+func (c *tracedCluster) Read(
+	ctx context.Context, id chat.ConversationID, ordinals []uint64,
+) ([]chat.ImportedMessage, error) {
 	if id == 0 {
 		c.calls = append(c.calls, "wait")
 	} else {
@@ -74,7 +82,8 @@ func TestReadBackWaitsForTheStore(t *testing.T) {
 	if err == nil {
 		_, err = later.Import(t.Context(), c, Options{})
 	}
-	if want := []string{"site", "site", "wait", "read", "site", "wait", "read"}; err != nil || !slices.Equal(c.calls, want) {
+	if want := []string{"site", "site", "wait", "read", "site", "wait", "read"}; err != nil ||
+		!slices.Equal(c.calls, want) {
 		t.Errorf("got %v, %v, want %v", c.calls, err, want)
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"parley/cmd/internal/slackarchive"
 )
 
-// Decoding JSON is most of the first pass, and most of the time that a later export takes. So a few day files are decoded at once.
+// Decoding JSON is most of the first pass, and most of the time that a later export takes. So a few day files are
+// decoded at once.
 
 type decoded struct {
 	*slackarchive.Message

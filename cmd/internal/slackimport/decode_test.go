@@ -12,10 +12,12 @@ import (
 	"parley/cmd/internal/slackarchive"
 )
 
-// The first pass scans a small file only once. It finds the same messages, places and errors as decoding each record alone does.
+// The first pass scans a small file only once. It finds the same messages, places and errors as decoding
+// each record alone does.
 func FuzzFirstPassDecodesAsTheSecond(f *testing.F) {
 	for _, text := range []string{
-		"", "null", "{}", " [ ]\n", "[,{}]", "[{},]", "[{} {}]", "[{},,{}]", "[{}", "[1", "[{}}", "[{}][]", `[{},{"a":[1,]}]`, `[{},{"ts":x}]`,
+		"", "null", "{}", " [ ]\n", "[,{}]", "[{},]", "[{} {}]", "[{},,{}]", "[{}", "[1", "[{}}", "[{}][]",
+		`[{},{"a":[1,]}]`, `[{},{"ts":x}]`,
 		"\ufeff[1, null ,[2],\r\n\t{\"ts\":1,\"ts\":\"2\",\"text\":\"\xff\",\"edited\":{\"ts\":1,\"ts\":2},\"blocks\":[ 1 ],\"user_profile\":{ }} ]\n",
 		"\xff\xfe[\x00{\x00}\x00]\x00",
 		`[{},{"a":` + strings.Repeat("[", 300) + strings.Repeat("]", 300) + "}]",
@@ -24,7 +26,8 @@ func FuzzFirstPassDecodesAsTheSecond(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		archive, err := slackarchive.FromFolder(fstest.MapFS{slackarchive.Users: {}, slackarchive.Channels: {}, "ops/1970-01-01.json": {Data: []byte(text)}})
+		archive, err := slackarchive.FromFolder(fstest.MapFS{slackarchive.Users: {}, slackarchive.Channels: {},
+			"ops/1970-01-01.json": {Data: []byte(text)}})
 		if err != nil {
 			t.Fatal(err)
 		}

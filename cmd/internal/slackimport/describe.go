@@ -21,7 +21,8 @@ func (p *plan) describe() *Report {
 	}
 	p.describeLosses()
 	if r := &p.report; r.Read != r.Imported+r.Skipped {
-		panic(fmt.Sprintf("slackimport: %d records were read, but %d imported and %d skipped", r.Read, r.Imported, r.Skipped))
+		panic(fmt.Sprintf("slackimport: %d records were read, but %d imported and %d skipped",
+			r.Read, r.Imported, r.Skipped))
 	}
 	return &p.report
 }
@@ -29,7 +30,8 @@ func (p *plan) describe() *Report {
 func (p *plan) describePerson(who *person) {
 	line := func(text string) string { return slack.Redact(chat.CleanLine(text, 320)) }
 	p.report.Accounts = append(p.report.Accounts, Account{
-		ID: line(who.id), Name: who.name, Role: roleWords[who.role], Email: line(who.email), Existing: who.existing, Admin: who.admin, Unclaimed: who.unclaimed,
+		ID: line(who.id), Name: who.name, Role: roleWords[who.role], Email: line(who.email), Existing: who.existing,
+		Admin: who.admin, Unclaimed: who.unclaimed,
 	})
 	switch {
 	case who.existing:
@@ -40,16 +42,20 @@ func (p *plan) describePerson(who *person) {
 	case who.name == accountName(who):
 		p.report.adapt("account", "%q becomes %s: the name is not allowed here", who.wanted, who.name)
 	case p.userGroupCalled(accountName(who)) != 0:
-		p.report.adapt("account", "%q (%s) becomes %s: %s is a user group", who.wanted, line(who.id), who.name, accountName(who))
+		p.report.adapt("account", "%q (%s) becomes %s: %s is a user group",
+			who.wanted, line(who.id), who.name, accountName(who))
 	default:
-		p.report.adapt("account", "%q (%s) becomes %s: %s is another account", who.wanted, line(who.id), who.name, accountName(who))
+		p.report.adapt("account", "%q (%s) becomes %s: %s is another account",
+			who.wanted, line(who.id), who.name, accountName(who))
 	}
 	if who.foreign {
 		p.report.adapt("account", "%s is of another workspace, and becomes a guest", who.name)
 	}
-	if who.role.Lives() && (cleanLine(who.displayName, chat.MaxDisplayName) != cleanLine(who.displayName, len(who.displayName)) ||
-		cleanLine(who.title, chat.MaxTitle) != cleanLine(who.title, len(who.title))) {
-		p.report.adapt("profile", "the display name or the title of %s is cut to %d characters", who.name, chat.MaxTitle)
+	if who.role.Lives() &&
+		(cleanLine(who.displayName, chat.MaxDisplayName) != cleanLine(who.displayName, len(who.displayName)) ||
+			cleanLine(who.title, chat.MaxTitle) != cleanLine(who.title, len(who.title))) {
+		p.report.adapt("profile", "the display name or the title of %s is cut to %d characters",
+			who.name, chat.MaxTitle)
 	}
 }
 
@@ -60,9 +66,11 @@ func (p *plan) describeName(t *target) {
 	case t.later && t.whyRoom != "" && p.updates():
 		p.report.adapt("room", "%s has some of its messages in the private room %s: %s", title, t.name, t.whyRoom)
 	case t.later && p.updates():
-		p.report.adapt("room", "%s has some of its messages in %s, which an import below feature level 8 has made", title, t.shownName())
+		p.report.adapt("room", "%s has some of its messages in %s, which an import below feature level 8 has made",
+			title, t.shownName())
 	case t.later:
-		p.report.adapt("room", "%s has messages that its earlier import lacks: they get a room of their own, %s", title, t.shownName())
+		p.report.adapt("room", "%s has messages that its earlier import lacks: they get a room of their own, %s",
+			title, t.shownName())
 	case t.whyRoom != "":
 		p.report.adapt("room", "%s becomes the private room %s: %s", title, t.name, t.whyRoom)
 	case t.kind <= group:
@@ -74,7 +82,8 @@ func (p *plan) describeName(t *target) {
 		p.report.adapt("room", "%s becomes %s: the name is not allowed here", title, t.name)
 	}
 	if t.from.record.Members == nil && len(t.members) > 0 {
-		p.report.adapt("members", "%s has no list of members, so it gets those who wrote there and have not left: %s", t.from.title(), t.memberNames(", "))
+		p.report.adapt("members", "%s has no list of members, so it gets those who wrote there and have not left: %s",
+			t.from.title(), t.memberNames(", "))
 	}
 	if topic, whole := p.topicOf(t); topic != whole {
 		p.report.adapt("topic", "the topic of %s is cut to %d bytes. In full: %q", t.name, chat.MaxTopic, whole)
@@ -106,7 +115,8 @@ func (p *plan) balance(t *target) (records, standIns, lacking int) {
 	r.Imported += records
 	f := r.Files
 	add := t.tally.files
-	r.Files = Files{f.Imported + add.Imported, f.AtSlack + add.AtSlack, f.External + add.External, f.Unavailable + add.Unavailable,
+	r.Files = Files{f.Imported + add.Imported, f.AtSlack + add.AtSlack, f.External + add.External,
+		f.Unavailable + add.Unavailable,
 		f.Earlier + add.Earlier, f.Missing + add.Missing}
 	return records, standIns, lacking
 }
@@ -121,7 +131,8 @@ func (p *plan) describeMessages(t *target) {
 	records, standIns, lacking := p.balance(t)
 	added = p.report.Changes.Messages - added
 	p.report.Conversations = append(p.report.Conversations, Conversation{
-		ID: cleanLine(t.from.id, maxSource), Name: name, Kind: kindWords[t.kind], Archived: t.archived, Records: records, Messages: counts.messages,
+		ID: cleanLine(t.from.id, maxSource), Name: name, Kind: kindWords[t.kind], Archived: t.archived,
+		Records: records, Messages: counts.messages,
 	})
 	for _, f := range counts.leftOut {
 		p.report.adapt("file", "%s: only the name of the file %q is kept: %s", name, f.name, f.failure)
@@ -131,18 +142,23 @@ func (p *plan) describeMessages(t *target) {
 			p.report.adapt(kind, "%s: %s %s", name, overview.Count(n, noun), fmt.Sprintf(format, args...))
 		}
 	}
-	tell("split", counts.split, "message", "split, to fit max-body=%d and %d files a message", p.site.MaxBody, chat.MaxFiles)
+	tell("split", counts.split, "message", "split, to fit max-body=%d and %d files a message",
+		p.site.MaxBody, chat.MaxFiles)
 	tell("thread", standIns, "thread", "without a first message, which is shown as deleted")
-	tell("thread", counts.lateRoots, "thread", "whose replies were imported before its first message: they stay under a deleted one")
+	tell("thread", counts.lateRoots, "thread",
+		"whose replies were imported before its first message: they stay under a deleted one")
 	if counts.lateRoots > 0 && chat.IsRoom(name) && name != chat.General && !t.now.Used {
 		p.report.adapt("thread", "%s: to join those threads, %s", name, importAnew)
 	}
-	tell("thread", counts.guessedRoots, "thread", "whose first message is not in this export, and is one of several in a millisecond: "+
-		"the replies may stand under the wrong one. An export of the whole history avoids that")
+	tell("thread", counts.guessedRoots, "thread",
+		"whose first message is not in this export, and is one of several in a millisecond: "+
+			"the replies may stand under the wrong one. An export of the whole history avoids that")
 	if t.continued && t.now.Used {
-		tell("late", added, "message", "added behind those written in Parley. Nobody is notified, but the unread count rises for members who have not read those")
+		tell("late", added, "message",
+			"added behind those written in Parley. Nobody is notified, but the unread count rises for members who have not read those")
 	}
-	tell("reaction", counts.lostReactions, "reaction", "left out, because the export does not say whose, or a message has more than %d", chat.MaxImportedReactions)
+	tell("reaction", counts.lostReactions, "reaction",
+		"left out, because the export does not say whose, or a message has more than %d", chat.MaxImportedReactions)
 	tell("reaction", counts.doubted, "reaction", "or pin left out, which somebody may have taken back in Parley")
 	tell("edit", counts.editedTwice, "message", "edited in both places: the text from Parley stays")
 	tell("missing", lacking, "message", "not in the cluster")
@@ -150,7 +166,8 @@ func (p *plan) describeMessages(t *target) {
 	tell("missing", counts.outdated, "message", "without the edits, reactions or pins of this export")
 	tell("missing", counts.otherTexts, "message", "with another text than in this export, which marks no edit")
 	if t.compared != nil {
-		tell("earlier", int(t.messages-t.now.Expired)-counts.messages-counts.lateRoots, "message", "of other exports kept, which this one lacks")
+		tell("earlier", int(t.messages-t.now.Expired)-counts.messages-counts.lateRoots, "message",
+			"of other exports kept, which this one lacks")
 	}
 }
 

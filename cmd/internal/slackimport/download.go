@@ -19,8 +19,8 @@ import (
 	"parley/realnet/slack"
 )
 
-// Downloads from Slack. Whoever made the export chose the links, and they carry a token. So only Slack's hosts are asked, and
-// no error has a link.
+// Downloads from Slack. Whoever made the export chose the links, and they carry a token. So only Slack's hosts are
+// asked, and no error has a link.
 
 const (
 	downloadAttempts = 4
@@ -59,7 +59,9 @@ const (
 func (x *Export) sampleLink(shared *slackarchive.Shared) {
 	const most = 8
 	if link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link))); err == nil && atSlack(link) {
-		if x.samples = append(x.samples, &file{link: link, mediaType: string(shared.Type), size: shared.Size.Number()}); len(x.samples) > most {
+		if x.samples = append(
+			x.samples, &file{link: link, mediaType: string(shared.Type), size: shared.Size.Number()},
+		); len(x.samples) > most {
 			x.samples = slices.Delete(x.samples, most/2, most/2+1)
 		}
 	}
@@ -79,7 +81,8 @@ func (r *run) tryLinks() error {
 	if refused == nil {
 		return nil
 	}
-	return refusal("make a new export, and do not revoke its token. Or leave out --download-files", "no file can be downloaded (%d tried): %v. Nothing was imported", len(r.samples), refused)
+	return refusal("make a new export, and do not revoke its token. Or leave out --download-files",
+		"no file can be downloaded (%d tried): %v. Nothing was imported", len(r.samples), refused)
 }
 
 // retryAfter reads seconds or a date. It is negative if the header is neither.
@@ -110,7 +113,9 @@ func (f scratchFile) Close() error {
 }
 
 // download fetches a file of at most limit bytes. The upload needs its size first, which an answer need not tell.
-func download(ctx context.Context, transport http.RoundTripper, f *file, limit int64) (body io.ReadCloser, size int64, err error) {
+func download(
+	ctx context.Context, transport http.RoundTripper, f *file, limit int64,
+) (body io.ReadCloser, size int64, err error) {
 	temp, err := os.CreateTemp("", ".parley-download-")
 	if err != nil {
 		return nil, 0, fmt.Errorf("make a temporary file (TMPDIR chooses the place): %w", err)

@@ -23,13 +23,16 @@ func withLinks(links ...string) export {
 	x := channel("ops")
 	var records []string
 	for i, link := range links {
-		records = append(records, fmt.Sprintf(`{"ts":"%d.0","user":"U1","files":[{"id":"F%[1]d","name":"f%[1]d","url_private_download":"%s?t=secret"}]}`, i+1, link))
+		records = append(records,
+			fmt.Sprintf(`{"ts":"%d.0","user":"U1","files":[{"id":"F%[1]d","name":"f%[1]d","url_private_download":"%s?t=secret"}]}`,
+				i+1, link))
 	}
 	x["ops/1970-01-01.json"] = "[" + strings.Join(records, ",") + "]"
 	return x
 }
 
-// Files come only from Slack's hosts, also after a redirect. Those that it refuses keep their names, and the token is nowhere.
+// Files come only from Slack's hosts, also after a redirect. Those that it refuses keep their names, and
+// the token is nowhere.
 func TestDownloads(t *testing.T) {
 	var attempts atomic.Int32
 	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -56,7 +59,8 @@ func TestDownloads(t *testing.T) {
 	}))
 	defer mock.Close()
 	toMock := transport(func(r *http.Request) (*http.Response, error) {
-		if at := r.URL.Scheme + "://" + r.URL.Host; at != "https://files.slack.com" && at != "https://a.slack-edge.com" {
+		if at := r.URL.Scheme + "://" + r.URL.Host; at != "https://files.slack.com" &&
+			at != "https://a.slack-edge.com" {
 			t.Errorf("%s is asked", at)
 		}
 		r = r.Clone(r.Context())
@@ -67,11 +71,15 @@ func TestDownloads(t *testing.T) {
 	const at = "https://files.slack.com"
 	c := newCluster(t)
 	r := c.imports(withLinks(at+"/good", at+"/moved", at+"/busy", at+"/away", at+"/login", at+"/large", at+"/gone",
-		"http://files.slack.com/good", "https://files.slack.com.invalid/good", "https://files.slack.com@elsewhere.invalid/good"), Options{Download: toMock})
+		"http://files.slack.com/good", "https://files.slack.com.invalid/good",
+		"https://files.slack.com@elsewhere.invalid/good"), Options{Download: toMock})
 	all := r.shown() + c.shown()
-	wantAll(t, all, "{Imported:3 AtSlack:0 External:0 Unavailable:7", `"[file: f1]", bytes good:true`, `"[file: f2]", bytes good:true`, `"[file: f3]", bytes later`,
-		`"[file: f4]"`+"\n", `"f4" is kept: Slack redirects to another host`, `"f5" is kept: Slack answered with its page for signing in`,
-		`"f6" is kept: it is larger than max-file`, `"f7" is kept: Slack answered with status 404`, `"f10" is kept: its link is not one to Slack's hosts`)
+	wantAll(t, all, "{Imported:3 AtSlack:0 External:0 Unavailable:7", `"[file: f1]", bytes good:true`,
+		`"[file: f2]", bytes good:true`, `"[file: f3]", bytes later`,
+		`"[file: f4]"`+"\n", `"f4" is kept: Slack redirects to another host`,
+		`"f5" is kept: Slack answered with its page for signing in`,
+		`"f6" is kept: it is larger than max-file`, `"f7" is kept: Slack answered with status 404`,
+		`"f10" is kept: its link is not one to Slack's hosts`)
 	if strings.Contains(all, "secret") {
 		t.Errorf("the token is in\n%s", all)
 	}
@@ -83,10 +91,12 @@ func TestDownloadThatMayPassStopsTheImport(t *testing.T) {
 	x := withLinks("https://files.slack.com/a")
 	answer := func(status int) Options {
 		return Options{Download: transport(func(*http.Request) (*http.Response, error) {
-			return &http.Response{StatusCode: status, Header: http.Header{"Retry-After": {"0"}}, Body: io.NopCloser(strings.NewReader("a"))}, nil
+			return &http.Response{StatusCode: status, Header: http.Header{"Retry-After": {"0"}},
+				Body: io.NopCloser(strings.NewReader("a"))}, nil
 		})}
 	}
-	if _, err := c.try(x, answer(503)); err == nil || err.Error() != `download the file "f1": Slack answered with status 503` {
+	if _, err := c.try(x, answer(503)); err == nil ||
+		err.Error() != `download the file "f1": Slack answered with status 503` {
 		t.Error(err)
 	}
 	c.imports(x, answer(200))
@@ -96,7 +106,9 @@ func TestDownloadThatMayPassStopsTheImport(t *testing.T) {
 // A transport may name the link in its error.
 func TestDownloadErrorHasNoToken(t *testing.T) {
 	request := httptest.NewRequest("GET", "https://a.slack-edge.com/a?t=secret", nil)
-	_, err := follow(t.Context(), transport(func(r *http.Request) (*http.Response, error) { return nil, errors.New("get " + r.URL.String()) }), request.URL)
+	_, err := follow(t.Context(), transport(func(r *http.Request) (*http.Response, error) {
+		return nil, errors.New("get " + r.URL.String())
+	}), request.URL)
 	if err == nil || strings.Contains(err.Error(), "secret") {
 		t.Error(err)
 	}
@@ -106,24 +118,30 @@ func TestDownloadErrorHasNoToken(t *testing.T) {
 func TestRevokedToken(t *testing.T) {
 	c := newCluster(t)
 	x := withLinks("https://files.slack.com/a", "https://files.slack.com/b")
-	x["ops/1970-01-01.json"] = strings.Replace(x["ops/1970-01-01.json"], `"name"`, `"mimetype":"text/html","size":9,"name"`, 1)
+	x["ops/1970-01-01.json"] = strings.Replace(x["ops/1970-01-01.json"], `"name"`,
+		`"mimetype":"text/html","size":9,"name"`, 1)
 	page := func(text string) Options {
 		return Options{Download: transport(func(*http.Request) (*http.Response, error) {
-			return &http.Response{StatusCode: 200, Header: http.Header{"Content-Type": {"text/html"}}, Body: io.NopCloser(strings.NewReader(text))}, nil
+			return &http.Response{StatusCode: 200, Header: http.Header{"Content-Type": {"text/html"}},
+				Body: io.NopCloser(strings.NewReader(text))}, nil
 		})}
 	}
 	for _, run := range []way{(*Export).DryRun, (*Export).Import} {
 		read, _ := x.read()
-		if _, err := run(read, t.Context(), c, page("<html>Sign in")); err == nil || !strings.Contains(err.Error(), "revoked") || c.s.Len() > 0 {
+		if _, err := run(read, t.Context(), c, page("<html>Sign in")); err == nil ||
+			!strings.Contains(err.Error(), "revoked") || c.s.Len() > 0 {
 			t.Errorf("%v, with %d accounts", err, c.s.Len())
 		}
 	}
-	wantAll(t, c.imports(x, page("<p>a page")).Verdict()+c.shown(), "would lose 1 file.", `"[file: f1]", bytes <p>a page`)
+	wantAll(t, c.imports(x, page("<p>a page")).Verdict()+c.shown(), "would lose 1 file.",
+		`"[file: f1]", bytes <p>a page`)
 }
 
 // Any wait that Slack asks for is read, and capped.
 func TestRetryAfter(t *testing.T) {
-	for header, want := range map[string]time.Duration{"300": 5 * time.Minute, "99999999999999999999": longestWait, "Sun, 06 Nov 1994 08:49:37 GMT": 0, "soon": -1} {
+	for header, want := range map[string]time.Duration{
+		"300": 5 * time.Minute, "99999999999999999999": longestWait, "Sun, 06 Nov 1994 08:49:37 GMT": 0, "soon": -1,
+	} {
 		if got := retryAfter(header); got != want {
 			t.Errorf("%q: %v, want %v", header, got, want)
 		}

@@ -9,8 +9,9 @@ import (
 	"parley/core/chat"
 )
 
-// An edit record has the subtype message_changed. It is all that an export has of an edited message from before its range of dates.
-// It changes the text of a message that the cluster has. It never makes one, because Slack keeps the edits of deleted messages too.
+// An edit record has the subtype message_changed. It is all that an export has of an edited message from before its
+// range of dates. It changes the text of a message that the cluster has. It never makes one, because Slack keeps the
+// edits of deleted messages too.
 
 // indexEdit makes the entry of a missing message, with the place of its edit record.
 func (c *conversation) indexEdit(m decoded, day int32) {
@@ -18,18 +19,24 @@ func (c *conversation) indexEdit(m decoded, day int32) {
 	if skipReason(changed) != "" || changed.Subtype == "tombstone" {
 		return
 	}
-	e := entry{ts: changed.TS.Time(), day: day, offset: m.at.Offset, size: m.at.Size, author: nobody, flags: isMissing | hasEditRecord}
+	e := entry{ts: changed.TS.Time(), day: day, offset: m.at.Offset, size: m.at.Size, author: nobody,
+		flags: isMissing | hasEditRecord}
 	e.setEdited(cmp.Or(changed.Edited.Time, m.TS.Time()))
 	c.edits = append(c.edits, e)
 }
 
-// sortEdits keeps the last edit of each message. If the export covers the message's millisecond, it has the last text, or Slack has deleted it.
+// sortEdits keeps the last edit of each message. If the export covers the message's millisecond, it has the last text,
+// or Slack has deleted it.
 func (c *conversation) sortEdits() {
 	slices.SortFunc(c.edits, func(a, b entry) int {
-		return cmp.Or(cmp.Compare(a.ts, b.ts), cmp.Compare(b.edited, a.edited), cmp.Compare(b.day, a.day), cmp.Compare(b.offset, a.offset))
+		return cmp.Or(cmp.Compare(a.ts, b.ts), cmp.Compare(b.edited, a.edited), cmp.Compare(b.day, a.day),
+			cmp.Compare(b.offset, a.offset))
 	})
-	c.edits = slices.DeleteFunc(slices.CompactFunc(c.edits, func(a, b entry) bool { return a.ts == b.ts }), func(e entry) bool {
-		_, covered := slices.BinarySearchFunc(c.entries, e.ts/1e6, func(other entry, date int64) int { return cmp.Compare(other.ts/1e6, date) })
+	c.edits = slices.DeleteFunc(slices.CompactFunc(c.edits,
+		func(a, b entry) bool { return a.ts == b.ts }), func(e entry) bool {
+		_, covered := slices.BinarySearchFunc(c.entries, e.ts/1e6, func(other entry, date int64) int {
+			return cmp.Compare(other.ts/1e6, date)
+		})
 		return covered
 	})
 }
@@ -60,7 +67,9 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 		return nil
 	}
 	want := c.convert(c.t, &edited, record)
-	sameParts := slices.EqualFunc(have, want.parts, func(m *stored, p part) bool { return sameText(textIn(m.Body), p.text) })
+	sameParts := slices.EqualFunc(have, want.parts, func(m *stored, p part) bool {
+		return sameText(textIn(m.Body), p.text)
+	})
 	if sameParts && !head.Edited && !bool(record.Edited.Is) { // Slack has only added a link preview
 		return nil
 	}
@@ -71,7 +80,8 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 	return c.newAmendment(&edited, have, want).apply()
 }
 
-// withUnstoredFiles adds to a text the lines of those files of which the message has only the names. They stand before those of stored ones.
+// withUnstoredFiles adds to a text the lines of those files of which the message has only the names. They stand before
+// those of stored ones.
 func (m *stored) withUnstoredFiles(text string) string {
 	lines := strings.FieldsFunc(m.Body[len(textIn(m.Body)):], func(r rune) bool { return r == '\n' })
 	for _, line := range lines[:max(len(lines)-len(m.Files), 0)] {

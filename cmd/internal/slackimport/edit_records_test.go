@@ -24,12 +24,16 @@ var editForms = map[string]func(at, of int, text string) string{
 	},
 }
 
-// An adjoining export edits earlier messages, also with kills. Reactions, files, newer edits and changes in Parley stay, and an edit makes no message.
+// An adjoining export edits earlier messages, also with kills. Reactions, files, newer edits and changes in Parley
+// stay, and an edit makes no message.
 func TestEditRecordsReachEarlierMessages(t *testing.T) {
-	trial := team(record(1, "U1", "a", `"reactions":[{"name":"+1","users":["U2"]}]`), record(2, "U1", "b", `"files":[{"id":"F1","name":"f"},{"id":"F2","name":"g"}]`),
-		record(3, "U1", "c"), record(4, "U1", "d"), record(5, "U1", "same"), record(6, "U1", "e", `"thread_ts":"5.0"`)).with("__uploads/F1/f")
+	trial := team(record(1, "U1", "a", `"reactions":[{"name":"+1","users":["U2"]}]`),
+		record(2, "U1", "b", `"files":[{"id":"F1","name":"f"},{"id":"F2","name":"g"}]`),
+		record(3, "U1", "c"), record(4, "U1", "d"), record(5, "U1", "same"), record(6, "U1", "e", `"thread_ts":"5.0"`)).
+		with("__uploads/F1/f")
 	for name, edit := range editForms {
-		later := team(edit(21, 1, "a3"), edit(20, 1, "unwanted"), edit(22, 2, "b2"), edit(23, 3, "unwanted"), edit(24, 4, "unwanted"), edit(25, 5, "same"),
+		later := team(edit(21, 1, "a3"), edit(20, 1, "unwanted"), edit(22, 2, "b2"), edit(23, 3, "unwanted"),
+			edit(24, 4, "unwanted"), edit(25, 5, "same"),
 			edit(26, 6, strings.Repeat("word ", 40)+"end"), edit(27, 7, "unwanted"), edit(28, 8, "unwanted"),
 			record(30, "U2", "reply", `"thread_ts":"1.0"`), record(31, "U2", "orphan", `"thread_ts":"8.0"`))
 		t.Run(name, func(t *testing.T) {
@@ -42,11 +46,13 @@ func TestEditRecordsReachEarlierMessages(t *testing.T) {
 				}
 				c.stepsLeft = -1
 				after := c.shown()
-				wantAll(t, after, `1000: "a3", edited, replies: 1, 👍[bob]`, `"b2\n[file: g]\n[file: f]", bytes [], edited`, `"mine"`, `"same", replies: 1`,
+				wantAll(t, after, `1000: "a3", edited, replies: 1, 👍[bob]`,
+					`"b2\n[file: g]\n[file: f]", bytes [], edited`, `"mine"`, `"same", replies: 1`,
 					`7 ada at 6000: "end", edited, to 6`, `"reply", to 1`, `"orphan"`)
 				wantNone(t, after, "unwanted", "at 7000")
 				for _, x := range []export{later, trial, team(edit(20, 1, "unwanted"))} {
-					if r := c.imports(x, asAda); c.shown() != after || strings.Contains(r.Verdict(), "changed message") {
+					if r := c.imports(x, asAda); c.shown() != after ||
+						strings.Contains(r.Verdict(), "changed message") {
 						t.Error(r.shown(), c.shown())
 					}
 				}
@@ -55,7 +61,8 @@ func TestEditRecordsReachEarlierMessages(t *testing.T) {
 	}
 }
 
-// An import below level 8 does not tell messages of one millisecond apart. An edit of one changes none, and counts as lost.
+// An import below level 8 does not tell messages of one millisecond apart. An edit of one changes none,
+// and counts as lost.
 func TestAmbiguousEditRecordIsReported(t *testing.T) {
 	c := newClusterAt(t, chat.Teams)
 	c.imports(team(record(1, "U1", "a"), `{"ts":"1.000001","user":"U1","text":"b"}`), Options{})

@@ -10,8 +10,8 @@ import (
 	"parley/core/chat"
 )
 
-// If an exporting program may not read a file, Slack answers with its page for signing in. slackdump then saves that page under the
-// file's name. Such a copy must not count as the file, in an export or in the cluster.
+// If an exporting program may not read a file, Slack answers with its page for signing in. slackdump then saves that
+// page under the file's name. Such a copy must not count as the file, in an export or in the cluster.
 
 const savedPage = "the export has a web page in its place, as Slack sends to a program that may not read files. Make a new export, or try --download-files"
 
@@ -59,9 +59,10 @@ func (t *target) originOf(id chat.FileID, m *stored) origin {
 	return fromLevel8
 }
 
-// isFailedCopyOf says whether a stored file only has the name of the one wanted, as when 0.3 has imported a saved page. The cluster
-// knows the types of pictures, sounds and videos only. Another size alone proves nothing, because Slack may change a file that it sends.
-// It must never hold for the file that replaces a failed copy, or each run would attach that again.
+// isFailedCopyOf says whether a stored file only has the name of the one wanted, as when 0.3 has imported a saved page.
+// The cluster knows the types of pictures, sounds and videos only. Another size alone proves nothing, because Slack may
+// change a file that it sends. It must never hold for the file that replaces a failed copy, or each run would attach
+// that again.
 func (f *file) isFailedCopyOf(wanted *file) bool {
 	distance := func(size int64) int64 { return max(size-f.size, f.size-size) }
 	switch {
@@ -79,5 +80,6 @@ func (f *file) isFailedCopyOf(wanted *file) bool {
 
 // mayBeHTML takes a type as Slack tells it. All snippets of code are text/plain there.
 func mayBeHTML(mediaType string) bool {
-	return mediaType == "" || mediaType == canvasType || strings.HasPrefix(mediaType, "text/") || strings.HasSuffix(mediaType, "xml")
+	return mediaType == "" || mediaType == canvasType || strings.HasPrefix(mediaType, "text/") ||
+		strings.HasSuffix(mediaType, "xml")
 }

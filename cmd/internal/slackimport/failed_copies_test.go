@@ -16,7 +16,10 @@ const signInPage = `<!DOCTYPE html><html data-cdn="https://a.slack-edge.com/">`
 
 // withCopy is an export that has some content for a file, of which Slack tells a type and a size.
 func withCopy(mediaType string, size int, content string, more ...string) export {
-	files := fmt.Sprintf(`"files":[{"id":"F1","name":"f","mimetype":%q,"size":%d,"url_private":"https://files.slack.com/f"}]`, mediaType, size)
+	files := fmt.Sprintf(
+		`"files":[{"id":"F1","name":"f","mimetype":%q,"size":%d,"url_private":"https://files.slack.com/f"}]`,
+		mediaType, size,
+	)
 	x := team(record(1, "U1", "a", append(more, files)...))
 	x["attachments/F1-f"] = content
 	return x
@@ -31,18 +34,22 @@ func (a fixedAnswer) RoundTrip(*http.Request) (*http.Response, error) {
 
 // What a failed download has left in an export counts as a loss. A better export, or a download, brings the file.
 func TestFailedCopyIsNotTheFile(t *testing.T) {
-	for mediaType, content := range map[string]string{"image/png": "<html>Forbidden", "text/plain": signInPage, "text/html": signInPage, "video/webm": ""} {
+	for mediaType, content := range map[string]string{
+		"image/png": "<html>Forbidden", "text/plain": signInPage, "text/html": signInPage, "video/webm": "",
+	} {
 		for second, o := range map[string]Options{"real": {}, content: {Download: fixedAnswer("real")}} {
 			c := newCluster(t)
 			wantAll(t, c.imports(withCopy(mediaType, 4, content), Options{}).Verdict(), "would lose 1 file.")
-			wantAll(t, c.imports(withCopy(mediaType, 4, second), o).Verdict()+c.shown(), "Nothing", `"a\n[file: f]", bytes real`+"\n")
+			wantAll(t, c.imports(withCopy(mediaType, 4, second), o).Verdict()+c.shown(), "Nothing",
+				`"a\n[file: f]", bytes real`+"\n")
 		}
 	}
 }
 
 // Web pages that people have shared are files like others.
 func TestSharedPageIsImported(t *testing.T) {
-	for _, x := range []export{withCopy("text/html", len(signInPage), signInPage), withCopy("text/plain", 4, "<html>mine"), withCopy(canvasType, 4, "<div>mine")} {
+	for _, x := range []export{withCopy("text/html", len(signInPage), signInPage),
+		withCopy("text/plain", 4, "<html>mine"), withCopy(canvasType, 4, "<div>mine")} {
 		c := newCluster(t)
 		wantAll(t, c.imports(x, Options{}).Verdict()+c.shown(), "Nothing", "bytes <")
 	}
@@ -62,7 +69,8 @@ func TestStoredPageIsNotTheFile(t *testing.T) {
 	})
 }
 
-// Slack may send another size than it tells, or a picture that the cluster cannot decode. Such a download is attached once.
+// Slack may send another size than it tells, or a picture that the cluster cannot decode. Such a download
+// is attached once.
 func TestDownloadOfAnotherSizeIsAttachedOnce(t *testing.T) {
 	pdf := withCopy("application/pdf", 4, signInPage)
 	png := withCopy("image/png", 4, "")
@@ -83,7 +91,8 @@ func TestDownloadOfAnotherSizeIsAttachedOnce(t *testing.T) {
 	})
 }
 
-// A page that 0.3 has stored counts as a loss until the file is there, also if its message changes or the next page is longer.
+// A page that 0.3 has stored counts as a loss until the file is there, also if its message changes or the
+// next page is longer.
 func TestStoredPageStaysALossUntilTheDownload(t *testing.T) {
 	for mediaType, content := range map[string]string{"application/pdf": signInPage + "\n", "image/png": ""} {
 		c := newClusterAt(t, chat.Teams)
@@ -95,7 +104,8 @@ func TestStoredPageStaysALossUntilTheDownload(t *testing.T) {
 		}
 		wantAll(t, c.imports(x, Options{}).Verdict()+c.shown(), "would lose 1 file", "👍")
 		for range 2 {
-			wantAll(t, c.imports(x, Options{Download: fixedAnswer("longer")}).Verdict()+c.shown(), "Nothing", `"a\n[file: f]\n[file: f]"`, "bytes longer")
+			wantAll(t, c.imports(x, Options{Download: fixedAnswer("longer")}).Verdict()+c.shown(), "Nothing",
+				`"a\n[file: f]\n[file: f]"`, "bytes longer")
 		}
 	}
 }

@@ -39,7 +39,8 @@ type file struct {
 	hidden  bool // by the free plan
 
 	// For isFailedCopyOf.
-	needsSize bool   // the export has it with the size that Slack tells, so a stored file of another size is not this one
+	// the export has it with the size that Slack tells, so a stored file of another size is not this one
+	needsSize bool
 	pageSize  int64  // of the page that the export has in its place, or 0
 	origin    origin // of a stored file
 }
@@ -60,7 +61,8 @@ func (f *file) fail(why string) {
 func (b *builder) withFiles(t *target, e *entry, m *slackarchive.Message, text string) (string, []*file) {
 	var files []*file
 	for i, shared := range filesOf(m) {
-		f := &file{name: fileName(shared, b.site.MaxBody), mediaType: string(shared.Type), in: t, upload: b.archive.UploadOf(shared)}
+		f := &file{name: fileName(shared, b.site.MaxBody), mediaType: string(shared.Type), in: t,
+			upload: b.archive.UploadOf(shared)}
 		sum := sha256.Sum256(fmt.Append(nil, t.source, " ", e.ts, " ", i))
 		f.key = binary.BigEndian.Uint64(sum[:])
 		if link := externalLink(shared); link != "" && f.upload == nil {
@@ -82,7 +84,8 @@ var (
 )
 
 func fileName(shared *slackarchive.Shared, maxBody int) string {
-	name := cmp.Or(string(shared.Name), strings.NewReplacer("/", "-", `\`, "-").Replace(slack.Redact(string(shared.Title))))
+	name := cmp.Or(string(shared.Name),
+		strings.NewReplacer("/", "-", `\`, "-").Replace(slack.Redact(string(shared.Title))))
 	switch {
 	case name == "" && shared.Mode == "tombstone":
 		name = "deleted in Slack"
@@ -142,7 +145,8 @@ func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
 		f.link = link
 	}
 	if f.size > b.site.MaxFile {
-		f.failure = fmt.Sprintf("it has %s, and max-file is %s", humanize.IBytes(uint64(f.size)), humanize.IBytes(uint64(b.site.MaxFile)))
+		f.failure = fmt.Sprintf("it has %s, and max-file is %s",
+			humanize.IBytes(uint64(f.size)), humanize.IBytes(uint64(b.site.MaxFile)))
 	} else if f.size == 0 && f.upload != nil {
 		f.failure = "it is empty"
 	}
@@ -171,8 +175,9 @@ func (o Options) erasures(ctx context.Context) func(*person) (bool, error) {
 	}
 }
 
-// dropErasedFiles keeps the files of an erased author from being fetched, stored or named in the report. The cluster blanks the message,
-// but an upload comes before that, and would stay on the disks until it expires. The parts stay, because they give the numbers.
+// dropErasedFiles keeps the files of an erased author from being fetched, stored or named in the report. The cluster
+// blanks the message, but an upload comes before that, and would stay on the disks until it expires. The parts stay,
+// because they give the numbers.
 func (b *builder) dropErasedFiles(e *entry, parts []part) error {
 	if e.author == nobody || len(parts[len(parts)-1].files) == 0 {
 		return nil

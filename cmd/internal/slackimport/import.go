@@ -29,7 +29,8 @@ type Cluster interface {
 type Options struct {
 	Matches  []Match
 	Download http.RoundTripper // fetches files from Slack; nil: none are fetched
-	// Erased, unless it is nil, says whether all deleted accounts with a name are erased. Their files are then left out.
+	// Erased, unless it is nil, says whether all deleted accounts with a name are erased. Their files are
+	// then left out.
 	Erased func(ctx context.Context, name string) (bool, error)
 	// Progress, unless it is nil, is told after each batch how many of the messages are converted.
 	Progress func(done, total int)
@@ -70,18 +71,20 @@ const (
 	verifying
 )
 
-// Import makes the accounts, fills new conversations while they are hidden, continues the others, and reads the result back. It can be
-// ended at any moment, and a later one goes on from there.
+// Import makes the accounts, fills new conversations while they are hidden, continues the others, and reads the result
+// back. It can be ended at any moment, and a later one goes on from there.
 func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &run{Options: o, ctx: ctx, to: to, mode: importing}
 	return r.do(x, r.tryLinks, r.askFirst, r.record, r.makeAccounts, r.follow, r.bringMessages, r.finishAll, r.joinMain,
 		r.bringUserGroups, r.bringEmoji, r.check)
 }
 
-// DryRun reports what Import would do to a cluster, or with nil to a new one. It counts every download as one that succeeds.
+// DryRun reports what Import would do to a cluster, or with nil to a new one. It counts every download as
+// one that succeeds.
 func (x *Export) DryRun(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &run{Options: o, ctx: ctx, to: to, mode: planning}
-	return r.do(x, r.tryLinks, r.askFirst, r.makeAccounts, r.follow, r.bringMessages, r.joinMain, r.bringUserGroups, r.bringEmoji)
+	return r.do(x, r.tryLinks, r.askFirst, r.makeAccounts, r.follow, r.bringMessages, r.joinMain,
+		r.bringUserGroups, r.bringEmoji)
 }
 
 // Verify reports what a cluster has of the export, and changes nothing.
@@ -96,7 +99,8 @@ func (r *run) do(x *Export, steps ...func() error) (*Report, error) {
 		return nil, err
 	}
 	if r.mode == verifying && !r.readsBack {
-		return nil, refusal("start it with this version", "the server is of an older version, which cannot read imported messages back")
+		return nil, refusal("start it with this version",
+			"the server is of an older version, which cannot read imported messages back")
 	}
 	if r.plan, err = newPlan(x, site, r.Options); err != nil {
 		return nil, err
@@ -138,8 +142,8 @@ func (r *run) readSite() (site chat.ImportSite, err error) {
 	return site, err
 }
 
-// awaitStore waits until all that the site tells of can be read back. While people write, that takes about half a second,
-// so it is put off until something is read.
+// awaitStore waits until all that the site tells of can be read back. While people write, that takes about half a
+// second, so it is put off until something is read.
 func (r *run) awaitStore() error {
 	ctx, stop := context.WithTimeout(r.ctx, callTime)
 	defer stop()
@@ -185,24 +189,32 @@ func (r *run) askFirst() error {
 			if err := r.checker().compare(t); err != nil {
 				return err
 			}
-			if t.tally.outdated+t.tally.files.Missing > 0 || slices.ContainsFunc(t.entries, func(e entry) bool { return e.presence == absent }) {
-				lines = append(lines, fmt.Sprintf("%s is private in Slack. Here, what is new in it can also be read by %s", t.shownName(), strings.Join(names, ", ")))
+			if t.tally.outdated+t.tally.files.Missing > 0 || slices.ContainsFunc(t.entries, func(e entry) bool {
+				return e.presence == absent
+			}) {
+				lines = append(lines,
+					fmt.Sprintf("%s is private in Slack. Here, what is new in it can also be read by %s",
+						t.shownName(), strings.Join(names, ", ")))
 				r.report.adapt("readers", "%s", lines[len(lines)-1])
 			}
 		}
 	}
 	grave := len(lines) > 0
 	if !r.updates() && slices.ContainsFunc(r.targets, func(t *target) bool { return t.later }) {
-		lines = append(lines, "Below feature level 8, new messages go into separate rooms. To continue the imported conversations instead, run parleyd upgrade first")
+		lines = append(lines,
+			"Below feature level 8, new messages go into separate rooms. To continue the imported conversations instead, run parleyd upgrade first")
 		r.report.adapt("room", "%s", lines[len(lines)-1])
 	}
 	if r.report.Changes.Export == OtherWorkspace {
-		lines = append(lines, "The export is of another workspace than the one imported before. Its people will be able to read all public rooms")
+		lines = append(lines,
+			"The export is of another workspace than the one imported before. Its people will be able to read all public rooms")
 	}
 	for _, who := range r.people.all {
 		if who.namesake != "" {
-			lines = append(lines, fmt.Sprintf("The account %s exists, so %q of the export becomes %s. If they are one person, give --match now: "+
-				"a later match does not change the author of messages in rooms", who.namesake, who.wanted, who.name))
+			lines = append(lines,
+				fmt.Sprintf("The account %s exists, so %q of the export becomes %s. If they are one person, give --match now: "+
+					"a later match does not change the author of messages in rooms", who.namesake,
+					who.wanted, who.name))
 		}
 	}
 	if len(lines) == 0 || r.mode != importing || r.Confirm == nil {
@@ -212,13 +224,17 @@ func (r *run) askFirst() error {
 }
 
 func (r *run) record() error {
-	if _, err := r.operate(chat.RecordImport{Accounts: uint64(len(r.people.all)), Conversations: uint64(len(r.targets))}); err != nil {
+	if _, err := r.operate(
+		chat.RecordImport{Accounts: uint64(len(r.people.all)), Conversations: uint64(len(r.targets))},
+	); err != nil {
 		return fmt.Errorf("record the import: %w", err)
 	}
-	return r.writeNote(r.workspaceKey(), workspaceNote{max(r.horizon, r.workspace.Newest), r.workspace.Followed, r.workspace.Unnoted})
+	return r.writeNote(r.workspaceKey(),
+		workspaceNote{max(r.horizon, r.workspace.Newest), r.workspace.Followed, r.workspace.Unnoted})
 }
 
-// makeAccounts begins with the matched ones, so that a run that is repeated without its matches can hardly make them anew.
+// makeAccounts begins with the matched ones, so that a run that is repeated without its matches can
+// hardly make them anew.
 func (r *run) makeAccounts() error {
 	line := progress.From(r.ctx)
 	defer line.Start("making accounts", int64(len(r.people.all)), progress.Items)()
@@ -246,12 +262,14 @@ func (r *run) makeAccount(who *person) error {
 	isBeingMade := (!who.made || note.ToSuspend) && !who.existing
 	onlyInOlder := r.older && r.updates() && isBeingMade && who.role.Lives()
 	if onlyInOlder {
-		// Without the note, a run that is killed before the suspension would leave an active account, and the next would invite it.
+		// Without the note, a run that is killed before the suspension would leave an active account, and the next
+		// would invite it.
 		if err := r.writeNote(r.accountKey(who), accountNote{ToSuspend: true}); err != nil {
 			return err
 		}
 		who.suspended = true
-		r.report.adapt("access", "%s is only in this older export, and is suspended. To change that: parleyd user resume %[1]s", who.name)
+		r.report.adapt("access",
+			"%s is only in this older export, and is suspended. To change that: parleyd user resume %[1]s", who.name)
 	}
 	switch {
 	case r.mode != importing:
@@ -290,7 +308,8 @@ func (r *run) makeAccount(who *person) error {
 // errOutdated says that people have changed what an update had read.
 var errOutdated = errors.New("the conversation has changed meanwhile")
 
-// bringMessages begins again when the cluster ends its update. It gives up after some attempts in a row that have brought nothing.
+// bringMessages begins again when the cluster ends its update. It gives up after some attempts in a row that have
+// brought nothing.
 func (r *run) bringMessages() error {
 	const attempts = 10
 	for fruitless := 0; ; fruitless++ {
@@ -313,7 +332,8 @@ func (r *run) bringMessages() error {
 	}
 }
 
-// openUpdate opens an update (chat.UpdateImport) if any conversation is continued, and then begins the new conversations.
+// openUpdate opens an update (chat.UpdateImport) if any conversation is continued, and then begins the new
+// conversations.
 func (r *run) openUpdate() error {
 	for _, t := range r.targets {
 		t.continued = r.updates() && (t.id != 0 || t.withheld != nil)
@@ -370,7 +390,9 @@ func (r *run) begin(t *target) error {
 		}
 	}
 	if r.older && t.noted && t.kind > group { // a newer export has begun it
-		t.members = slices.DeleteFunc(t.members, func(who *person) bool { return !slices.Contains(t.note.Members, who.uid) })
+		t.members = slices.DeleteFunc(t.members, func(who *person) bool {
+			return !slices.Contains(t.note.Members, who.uid)
+		})
 	}
 	t.note = r.noteOf(t)
 	return r.writeNote(t.key(), t.note)
@@ -422,7 +444,8 @@ func (r *run) check() error {
 	return nil
 }
 
-// findUnclaimed marks who needs an invite. Nobody gets one for an account that has a password, or that the import has not made.
+// findUnclaimed marks who needs an invite. Nobody gets one for an account that has a password, or that
+// the import has not made.
 func (p *plan) findUnclaimed(site chat.ImportSite) {
 	waits := map[chat.UID]bool{}
 	for _, a := range site.Living {

@@ -170,7 +170,8 @@ func channel(name string, seconds ...int) export {
 		records = append(records, fmt.Sprintf(`{"ts":"%d.000000","user":"U1","text":"m%d"}`, s, s))
 	}
 	return export{
-		"users.json": `[{"id":"U1","team_id":"T1","name":"ada"}]`, "channels.json": `[{"id":"C1","name":"` + name + `","members":["U1"]}]`,
+		"users.json":              `[{"id":"U1","team_id":"T1","name":"ada"}]`,
+		"channels.json":           `[{"id":"C1","name":"` + name + `","members":["U1"]}]`,
 		name + "/1970-01-01.json": "[" + strings.Join(records, ",") + "]",
 	}
 }
@@ -181,7 +182,8 @@ func TestLaterExportLosesNothing(t *testing.T) {
 	c.imports(channel("ops", 2, 3, 4), Options{})
 	later := channel("ops", 1, 3, 4, 5)
 	r := c.imports(later, Options{})
-	wantAll(t, r.shown(), "4 = 4 + 0", "they get a room of their own, #ops-slack", "#ops: 1 message of other exports kept")
+	wantAll(t, r.shown(), "4 = 4 + 0", "they get a room of their own, #ops-slack",
+		"#ops: 1 message of other exports kept")
 	before := c.shown()
 	wantAll(t, before, "#ops-slack [ada]\n  1 ada at 1000: \"m1\"\n  2 ada at 5000: \"m5\"\n")
 	if again := c.imports(later, Options{}); r.Already != 2 || again.Already != 4 || c.shown() != before {
@@ -214,12 +216,15 @@ func TestOutsidersBecomeGuests(t *testing.T) {
 func TestGuessedMembers(t *testing.T) {
 	c := newCluster(t)
 	r := c.imports(export{
-		"users.json": awkward["users.json"], "groups.json": `[{"id":"G1","name":"board"}]`, "dms.json": `[{"id":"D1","user":"U2"},{"id":"D2","user":"U3"}]`,
+		"users.json": awkward["users.json"], "groups.json": `[{"id":"G1","name":"board"}]`,
+		"dms.json":              `[{"id":"D1","user":"U2"},{"id":"D2","user":"U3"}]`,
 		"board/1970-01-01.json": `[{"ts":"1.0","user":"U2","text":"a"},{"ts":"2.0","user":"U2","subtype":"group_leave"},{"ts":"3.0","user":"U1","text":"b"}]`,
-		"D1/1970-01-01.json":    `[{"ts":"1.0","user":"U1","text":"a"}]`, "D2/1970-01-01.json": `[{"ts":"1.0","user":"U3","text":"a"}]`,
+		"D1/1970-01-01.json":    `[{"ts":"1.0","user":"U1","text":"a"}]`,
+		"D2/1970-01-01.json":    `[{"ts":"1.0","user":"U3","text":"a"}]`,
 	}, Options{})
 	wantAll(t, c.shown(), "#board [ada], private", "direct [ada bob]", "#dm-jose-garcia [jose-garcia], private")
-	wantAll(t, r.shown(), `"board" has no list of members, so it gets those who wrote there and have not left: ada`+"\n", "names only one of its two people")
+	wantAll(t, r.shown(), `"board" has no list of members, so it gets those who wrote there and have not left: ada`+
+		"\n", "names only one of its two people")
 }
 
 // Of two channels with one name, the public one keeps it.
@@ -231,7 +236,8 @@ func TestPublicChannelChoosesFirst(t *testing.T) {
 	wantAll(t, c.shown(), "#ops [ada]\n", "#Ops-slack [ada], private")
 }
 
-// Below level 8, other messages under the same ids are refused, whether the earlier import was finished or not. So is a private channel that was begun as a public room.
+// Below level 8, other messages under the same ids are refused, whether the earlier import was finished or not. So is a
+// private channel that was begun as a public room.
 func TestOtherExportIsNoticed(t *testing.T) {
 	madePrivate := channel("ops", 2, 4, 6)
 	madePrivate["groups.json"] = madePrivate["channels.json"]
@@ -239,14 +245,16 @@ func TestOtherExportIsNoticed(t *testing.T) {
 	for _, c := range []struct {
 		steps int
 		other export
-	}{{-1, channel("ops", 3, 5)}, {-1, channel("ops", 2, 3, 4, 6)}, {5, channel("ops", 1, 4, 6)}, {5, channel("ops", 2, 3, 4, 6)}, {5, madePrivate}} {
+	}{{-1, channel("ops", 3, 5)}, {-1, channel("ops", 2, 3, 4, 6)}, {5, channel("ops", 1, 4, 6)},
+		{5, channel("ops", 2, 3, 4, 6)}, {5, madePrivate}} {
 		to := newClusterAt(t, chat.Teams)
 		to.stepsLeft = c.steps
 		_, _ = to.try(channel("ops", 2, 4, 6), Options{})
 		before := to.s.ImportSite()
 		to.stepsLeft = -1
 		_, err := to.try(c.other, Options{})
-		if fault, _ := errors.AsType[*slackarchive.Error](err); fault == nil || !strings.Contains(fault.Hint, "parleyd room delete ops") || !cmp.Equal(before, to.s.ImportSite()) {
+		if fault, _ := errors.AsType[*slackarchive.Error](err); fault == nil ||
+			!strings.Contains(fault.Hint, "parleyd room delete ops") || !cmp.Equal(before, to.s.ImportSite()) {
 			t.Errorf("%v: %v", c.other, err)
 		}
 	}
@@ -271,20 +279,26 @@ func TestPrivateGeneralIsRenamed(t *testing.T) {
 
 // Only a listed person gets an existing account, and no invite for it.
 func TestMatches(t *testing.T) {
-	for _, file := range []string{"U1 ada", "\ufeffSlack;Parley\r\n\"ADA@example.com\";\"ada\";\r\n;;\r\n", "# people\n@ada -> Ada # she\n", "U1\tada\n"} {
+	for _, file := range []string{"U1 ada", "\ufeffSlack;Parley\r\n\"ADA@example.com\";\"ada\";\r\n;;\r\n",
+		"# people\n@ada -> Ada # she\n", "U1\tada\n"} {
 		matches, err := ReadMatches(strings.NewReader(file))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := inUse(t).imports(awkward, Options{Matches: matches}).Accounts; got[0].Name != "ada" || !got[0].Existing || got[0].Unclaimed || !got[1].Unclaimed {
+		if got := inUse(t).imports(awkward, Options{Matches: matches}).Accounts; got[0].Name != "ada" ||
+			!got[0].Existing || got[0].Unclaimed || !got[1].Unclaimed {
 			t.Errorf("%q: %+v", file, got[:2])
 		}
 	}
 	for file, want := range map[string]string{
-		"\nU1": `line 2 has only "U1"`, "U1 eve": `no account is called "eve"`, "eve ada": `nobody called "eve"`, "bob ada": `is both "U2" and "U7"`, "U\xe9 ada": "not UTF-8",
-		"ada U1": "line 1 of the matches: the columns seem swapped", "\rada,ada@example.com": "line 2 of the matches: the columns seem",
-		"Parley,Slack": "the columns are swapped", "U1,ada,Ada Lovelace": "more than two columns", "U1 ada admin": "more than two columns",
-		"eve;eve;yes": "more than two columns", "U1,ada@example.com,ada": "more than two columns", "PK\x03\x04": "a spreadsheet",
+		"\nU1": `line 2 has only "U1"`, "U1 eve": `no account is called "eve"`, "eve ada": `nobody called "eve"`,
+		"bob ada": `is both "U2" and "U7"`, "U\xe9 ada": "not UTF-8",
+		"ada U1":                "line 1 of the matches: the columns seem swapped",
+		"\rada,ada@example.com": "line 2 of the matches: the columns seem",
+		"Parley,Slack":          "the columns are swapped", "U1,ada,Ada Lovelace": "more than two columns",
+		"U1 ada admin": "more than two columns",
+		"eve;eve;yes":  "more than two columns", "U1,ada@example.com,ada": "more than two columns",
+		"PK\x03\x04": "a spreadsheet",
 	} {
 		c := inUse(t)
 		matches, err := ReadMatches(strings.NewReader(file))
@@ -335,7 +349,10 @@ func TestRereadAcrossWindows(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got string
-	err = p.reread(p.targets, p.byDate(), 100, func(_ *target, _ *entry, m *slackarchive.Message) error { got += string(m.Body); return nil })
+	err = p.reread(p.targets, p.byDate(), 100, func(_ *target, _ *entry, m *slackarchive.Message) error {
+		got += string(m.Body)
+		return nil
+	})
 	if err != nil || got != "m1m2m3m4m5m6m7m8m9m10m11m12m13" {
 		t.Errorf("%s, %v", got, err)
 	}
@@ -384,7 +401,8 @@ func FuzzSplit(f *testing.F) {
 // The cluster refuses nothing of an export that the first pass has accepted, and a second run changes nothing.
 func FuzzImport(f *testing.F) {
 	f.Add(awkward["users.json"], awkward["channels.json"], awkward["dms.json"], awkward["general/1970-01-01.json"])
-	f.Add(`[{"id":"U1","name":"李"},{"id":"U2","parley":{"kind":"label"}}]`, `[{"id":"general","name":"parley","is_mpim":true}]`, `[{"id":"D1"}]`, awkward["_ops/1970-01-01.json"])
+	f.Add(`[{"id":"U1","name":"李"},{"id":"U2","parley":{"kind":"label"}}]`,
+		`[{"id":"general","name":"parley","is_mpim":true}]`, `[{"id":"D1"}]`, awkward["_ops/1970-01-01.json"])
 	f.Fuzz(func(t *testing.T, users, channels, directs, day string) {
 		x := maps.Clone(awkward)
 		x["users.json"] = users

@@ -9,13 +9,14 @@ import (
 	"parley/core/chat"
 )
 
-// The part of the plan that is about earlier imports: how the export relates to them, and where its messages go from level 8 on.
+// The part of the plan that is about earlier imports: how the export relates to them, and where its
+// messages go from level 8 on.
 
 // updates reports whether the feature level lets an import continue conversations.
 func (p *plan) updates() bool { return p.site.Level >= chat.Upkeep }
 
-// unlessFuture returns a time in nanoseconds, or 0 if it is more than a day ahead of this machine's clock. Such a time is wrong,
-// and would make all later exports or edits count as older.
+// unlessFuture returns a time in nanoseconds, or 0 if it is more than a day ahead of this machine's clock. Such a time
+// is wrong, and would make all later exports or edits count as older.
 func unlessFuture(ns int64) int64 {
 	if ns == 0 || ns > time.Now().Add(24*time.Hour).UnixNano() {
 		return 0
@@ -41,7 +42,9 @@ func (p *plan) relate() error {
 	p.unnoted = known && p.workspace.Followed == 0
 	p.older = p.horizon < p.workspace.Newest
 	p.newer = p.horizon > max(p.workspace.Followed, p.workspace.Unnoted)
-	if i := slices.IndexFunc(p.site.Accounts, func(a chat.ImportedAccount) bool { return strings.Contains(a.Source, "/") }); i >= 0 {
+	if i := slices.IndexFunc(p.site.Accounts, func(a chat.ImportedAccount) bool {
+		return strings.Contains(a.Source, "/")
+	}); i >= 0 {
 		p.foreign = !strings.HasPrefix(p.site.Accounts[i].Source, ours)
 	}
 	switch export := &p.report.Changes.Export; {
@@ -59,22 +62,26 @@ func (p *plan) relate() error {
 	return p.refuseLookalike()
 }
 
-// refuseLookalike is for exports that name no workspace. Their conversations are known only by ids, which another workspace may have too.
+// refuseLookalike is for exports that name no workspace. Their conversations are known only by ids, which another
+// workspace may have too.
 func (p *plan) refuseLookalike() error {
 	listed := slices.DeleteFunc(slices.Clone(p.people.all), func(who *person) bool { return !who.listed })
-	if p.people.team != "" || !p.updates() || len(listed) == 0 || slices.ContainsFunc(listed, func(who *person) bool { return who.made }) {
+	if p.people.team != "" || !p.updates() || len(listed) == 0 ||
+		slices.ContainsFunc(listed, func(who *person) bool { return who.made }) {
 		return nil
 	}
 	for _, c := range p.conversations {
 		if _, known := p.earlier[p.people.source(c.id)]; known {
 			return refusal("give its people a team_id in users.json, or use a new cluster",
-				"this export is of another workspace: an earlier import has the id of %s, but none of its people", c.title())
+				"this export is of another workspace: an earlier import has the id of %s, but none of its people",
+				c.title())
 		}
 	}
 	return nil
 }
 
-// newTarget returns a target for c, with what the cluster already has of it. suffix tells several targets of one conversation apart.
+// newTarget returns a target for c, with what the cluster already has of it. suffix tells several targets of one
+// conversation apart.
 func (p *plan) newTarget(c *conversation, suffix string) *target {
 	t := &target{from: c, source: p.people.source(c.id + suffix), kind: c.kind, archived: bool(c.record.Archived)}
 	p.lookUp(t)
@@ -103,8 +110,8 @@ func (p *plan) wasDeleted(t *target) bool {
 	return t.id == 0 && slices.Contains(p.site.Deleted, t.source)
 }
 
-// continueTargets gives a conversation's messages to the place that it has. Two kinds go elsewhere: those for which an import below
-// level 8 has made further rooms, and those of a third author in a direct conversation.
+// continueTargets gives a conversation's messages to the place that it has. Two kinds go elsewhere: those for which an
+// import below level 8 has made further rooms, and those of a third author in a direct conversation.
 func (p *plan) continueTargets(c *conversation) error {
 	main := p.newTarget(c, "")
 	if main.earlier.Public && !main.earlier.Done && c.kind != public {
@@ -148,7 +155,8 @@ func (p *plan) addContinued(t *target) {
 		for range t.entries {
 			p.report.skip(erasedHere)
 		}
-		p.report.adapt("deleted", "%s was deleted in Parley, and is left out. --with-deleted-rooms imports it again", t.from.title())
+		p.report.adapt("deleted", "%s was deleted in Parley, and is left out. --with-deleted-rooms imports it again",
+			t.from.title())
 	case len(t.entries) > 0 || wasImported || (t.from.kind > group && !t.later):
 		if len(t.entries) > 0 {
 			t.first = t.entries[0].ts
@@ -179,7 +187,8 @@ func spread(all []*target) {
 	}
 }
 
-// hasFormer says that a direct or group conversation is with an account that a match has replaced. Its people cannot change, so it is imported anew.
+// hasFormer says that a direct or group conversation is with an account that a match has replaced. Its people cannot
+// change, so it is imported anew.
 func (p *plan) hasFormer(t *target) bool {
 	return t.id != 0 && slices.ContainsFunc(p.people.all, func(who *person) bool {
 		if who.former == 0 {
@@ -188,7 +197,8 @@ func (p *plan) hasFormer(t *target) bool {
 		if slices.Contains(t.now.Pair[:], who.former) {
 			return true
 		}
-		isNamedInGroup := chat.IsGroup(t.earlier.Name) && slices.Contains(strings.Split(t.earlier.Name, ","), who.formerName)
+		isNamedInGroup := chat.IsGroup(t.earlier.Name) &&
+			slices.Contains(strings.Split(t.earlier.Name, ","), who.formerName)
 		return isNamedInGroup && t.noted == slices.Contains(t.note.Members, who.former) &&
 			!slices.ContainsFunc(t.now.Members, func(m chat.ImportedMember) bool { return m.UID == who.uid })
 	})
@@ -199,7 +209,8 @@ func (p *plan) takeOutsiders(pair *target) *target {
 	t := p.newTarget(pair.from, "+others")
 	t.later = true
 	pair.entries = slices.DeleteFunc(pair.entries, func(e entry) bool {
-		outside := !e.is(isTombstone) && (e.author == nobody || e.is(isNotice) || !slices.Contains(pair.now.Pair[:], p.people.all[e.author].uid))
+		outside := !e.is(isTombstone) &&
+			(e.author == nobody || e.is(isNotice) || !slices.Contains(pair.now.Pair[:], p.people.all[e.author].uid))
 		if outside {
 			t.entries = append(t.entries, e)
 		}

@@ -55,7 +55,8 @@ func (x export) with(name string, records ...string) export {
 }
 
 func record(second int, user, text string, more ...string) string {
-	return fmt.Sprintf(`{"ts":"%d.0","user":%q,"text":%q%s}`, second, user, text, strings.Join(append([]string{""}, more...), ","))
+	return fmt.Sprintf(`{"ts":"%d.0","user":%q,"text":%q%s}`,
+		second, user, text, strings.Join(append([]string{""}, more...), ","))
 }
 
 func wantNone(t *testing.T, text string, parts ...string) {
@@ -67,7 +68,8 @@ func wantNone(t *testing.T, text string, parts ...string) {
 	}
 }
 
-// afterTrial runs a test on clusters of level 8 that have imported an export, at level 7 and at level 8. Device 1 is ada's.
+// afterTrial runs a test on clusters of level 8 that have imported an export, at level 7 and at level 8.
+// Device 1 is ada's.
 func afterTrial(t *testing.T, x export, o Options, test func(*testing.T, *cluster)) {
 	for _, level := range []uint8{chat.Teams, chat.Upkeep} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
@@ -84,8 +86,10 @@ const newEdit = `"edited":{"ts":"50.0"}`
 
 // What people have edited or taken back stays so, also if they do it after the importer has read it.
 func TestChangesInParleyStay(t *testing.T) {
-	trial := team(record(1, "U1", "a"), record(2, "U1", "b"), record(3, "U2", "c", `"reactions":[{"name":"+1","users":["U1"]}]`))
-	later := team(record(1, "U1", "a2", newEdit), record(2, "U1", "b2", newEdit), record(3, "U2", "c2", newEdit, `"reactions":[{"name":"+1","users":["U1","U2"]}]`))
+	trial := team(record(1, "U1", "a"), record(2, "U1", "b"),
+		record(3, "U2", "c", `"reactions":[{"name":"+1","users":["U1"]}]`))
+	later := team(record(1, "U1", "a2", newEdit), record(2, "U1", "b2", newEdit),
+		record(3, "U2", "c2", newEdit, `"reactions":[{"name":"+1","users":["U1","U2"]}]`))
 	afterTrial(t, trial, asAda, func(t *testing.T, c *cluster) {
 		c.does(1, chat.Edit{In: ops, Seq: 1, Body: "mine"}, chat.React{In: ops, Seq: 3, Emoji: "👍", Remove: true})
 		c.meanwhile = func() {
@@ -117,11 +121,14 @@ func TestErasedStaysErased(t *testing.T) {
 	})
 }
 
-// Access follows the later export, after a question about the reader whom Parley has added. The older export gives nothing back.
+// Access follows the later export, after a question about the reader whom Parley has added. The older export gives
+// nothing back.
 func TestAccessFollowsTheLaterExport(t *testing.T) {
 	trial := team(record(1, "U1", "a"))
-	later := team(record(2, "U1", "b")).with("channels.json", `{"id":"C1","name":"board","is_private":true,"topic":"new","members":["U1","U3"]}`)
-	later["users.json"] = strings.NewReplacer(`"bob"`, `"bob","deleted":true`, `"cy"`, `"cy","is_restricted":true`).Replace(later["users.json"])
+	later := team(record(2, "U1", "b")).with("channels.json",
+		`{"id":"C1","name":"board","is_private":true,"topic":"new","members":["U1","U3"]}`)
+	later["users.json"] = strings.NewReplacer(`"bob"`, `"bob","deleted":true`,
+		`"cy"`, `"cy","is_restricted":true`).Replace(later["users.json"])
 	afterTrial(t, trial, asAda, func(t *testing.T, c *cluster) {
 		c.does(2, chat.Signup{Name: "eve"}, chat.ChangeRoom{Op: chat.JoinRoom, Room: ops})
 		before := c.index
@@ -137,13 +144,15 @@ func TestAccessFollowsTheLaterExport(t *testing.T) {
 			t.Errorf("%+v\n%s", r.Accounts, cmp.Diff(planned, r))
 		}
 		after := c.shown()
-		wantAll(t, after+r.shown(), "bob: member, suspended", "cy: guest", "#board [ada cy eve], owners [ada], private, topic new", "eve is no member in Slack")
+		wantAll(t, after+r.shown(), "bob: member, suspended",
+			"cy: guest", "#board [ada cy eve], owners [ada], private, topic new", "eve is no member in Slack")
 		if r := c.imports(trial, Options{}); r.Changes != (Changes{Export: OlderExport}) || c.shown() != after {
 			t.Errorf("%+v\n%s", r.Changes, c.shown())
 		}
 		c.does(1, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "cy"})
 		c.Operate(t.Context(), chat.Resume{Name: "bob"})
-		wantAll(t, c.imports(later, Options{}).shown()+c.shown(), "cy is a member in Slack, and stays out", "bob: member\n", "#board [ada eve]")
+		wantAll(t, c.imports(later, Options{}).shown()+c.shown(), "cy is a member in Slack, and stays out",
+			"bob: member\n", "#board [ada eve]")
 	})
 }
 
@@ -157,7 +166,8 @@ func TestOlderExportInvitesNobodyAfterAKill(t *testing.T) {
 		c.stepsLeft = steps
 		_, err = c.try(older, Options{})
 		c.stepsLeft = -1
-		if r := c.imports(older, Options{}); r.Accounts[3].Unclaimed || !strings.Contains(c.shown(), "dan: member, suspended") {
+		if r := c.imports(older, Options{}); r.Accounts[3].Unclaimed ||
+			!strings.Contains(c.shown(), "dan: member, suspended") {
 			t.Errorf("killed after %d steps: %+v\n%s", steps, r.Accounts[3], c.shown())
 		}
 		c.Operate(t.Context(), chat.Resume{Name: "dan"})
@@ -169,7 +179,8 @@ func TestOlderExportInvitesNobodyAfterAKill(t *testing.T) {
 // An export of public channels lacks one that has become private. The report says that its room is still public.
 func TestAbsentChannelIsNamed(t *testing.T) {
 	later := team(record(2, "U1", "b"))
-	trial := team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"ops","members":["U1"]}`, `{"id":"C2","name":"pay","members":["U1"]}`)
+	trial := team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"ops","members":["U1"]}`,
+		`{"id":"C2","name":"pay","members":["U1"]}`)
 	afterTrial(t, trial, asAda, func(t *testing.T, c *cluster) {
 		report := c.imports(later, asAda).shown()
 		wantAll(t, report, "#pay is not in this export, and stays public")
@@ -179,12 +190,14 @@ func TestAbsentChannelIsNamed(t *testing.T) {
 
 // A channel that only an older export has needs a yes, because fewer people may read it in Slack by now.
 func TestChannelOfAnOlderExportNeedsAYes(t *testing.T) {
-	older := team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"ops"}`, `{"id":"C2","name":"pay"}`).with("groups.json", `{"id":"G1","name":"board"}`)
+	older := team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"ops"}`,
+		`{"id":"C2","name":"pay"}`).with("groups.json", `{"id":"G1","name":"board"}`)
 	refuse := Options{Confirm: func(q Question) error { return errors.New(fmt.Sprint(q)) }}
 	afterTrial(t, team(record(2, "U1", "b")), asAda, func(t *testing.T, c *cluster) {
 		before := c.index
 		_, err := c.try(older, refuse)
-		wantAll(t, fmt.Sprint(err), "#pay comes from this older export as a public room", "#board gets its members", " true}")
+		wantAll(t, fmt.Sprint(err), "#pay comes from this older export as a public room",
+			"#board gets its members", " true}")
 		wantNone(t, fmt.Sprint(err), "#ops")
 		if c.index != before {
 			t.Error("a refusal has changed something")
@@ -198,26 +211,32 @@ func TestChannelOfAnOlderExportNeedsAYes(t *testing.T) {
 func TestFutureTimeDoesNotDateAnExport(t *testing.T) {
 	first := record(1, "U1", "a")
 	profile := team(first)
-	later := team(record(1, "U1", "a2", newEdit)).with("channels.json", `{"id":"C1","name":"ops","is_private":true,"members":["U1"]}`)
+	later := team(record(1, "U1", "a2", newEdit)).with("channels.json",
+		`{"id":"C1","name":"ops","is_private":true,"members":["U1"]}`)
 	profile["users.json"] = strings.Replace(profile["users.json"], `"cy"`, `"cy","updated":8000000000`, 1)
-	for _, trial := range []export{profile, team(first, `{"ts":"8000000000.0","user":"U1","text":"b"}`), team(record(1, "U1", "a", `"edited":{"ts":"8000000000.0"}`))} {
+	for _, trial := range []export{profile, team(first, `{"ts":"8000000000.0","user":"U1","text":"b"}`),
+		team(record(1, "U1", "a", `"edited":{"ts":"8000000000.0"}`))} {
 		afterTrial(t, trial, asAda, func(t *testing.T, c *cluster) {
 			wantAll(t, string(c.imports(later, asAda).Changes.Export), "later")
-			wantAll(t, string(c.imports(trial, asAda).Changes.Export)+c.shown(), "older", "#ops [ada], owners [ada], private", `"a2"`)
+			wantAll(t, string(c.imports(trial, asAda).Changes.Export)+c.shown(), "older",
+				"#ops [ada], owners [ada], private", `"a2"`)
 		})
 	}
 }
 
 // A match that was forgotten still gives rooms, groups and direct conversations to the right account.
 func TestForgottenMatch(t *testing.T) {
-	x := team(record(1, "U1", "a")).with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", record(2, "U1", "two")).
-		with("mpims.json", `{"id":"G1","members":["U1","U2","U3"]}`).with("G1/1970-01-01.json", record(3, "U1", "three"))
+	x := team(record(1, "U1", "a")).with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json",
+		record(2, "U1", "two")).
+		with("mpims.json", `{"id":"G1","members":["U1","U2","U3"]}`).with("G1/1970-01-01.json",
+		record(3, "U1", "three"))
 	_, err := inUse(t).try(x, Options{Confirm: func(q Question) error { return errors.New(q.Text) }})
 	wantAll(t, fmt.Sprint(err), "becomes ada-2")
 	afterTrial(t, x, Options{}, func(t *testing.T, c *cluster) {
 		c.imports(x, asAda)
 		after := c.shown()
-		wantAll(t, after, "ada-2: deleted", "#ops [ada bob], owners [ada]", "direct [ada bob]\n  1 ada at", "ada,bob,cy [ada bob cy]\n  1 ada at")
+		wantAll(t, after, "ada-2: deleted", "#ops [ada bob], owners [ada]", "direct [ada bob]\n  1 ada at",
+			"ada,bob,cy [ada bob cy]\n  1 ada at")
 		if r := c.imports(x, Options{}); r.Already != 3 || c.shown() != after {
 			t.Error(r.shown(), c.shown())
 		}
@@ -227,39 +246,47 @@ func TestForgottenMatch(t *testing.T) {
 // Rooms that level 7 has split go on, and a third author does not stop a direct conversation.
 func TestSplitConversationsGoOn(t *testing.T) {
 	c := newClusterAt(t, chat.Teams)
-	records := []string{record(1, "U1", "a"), record(2, "U1", "b"), record(3, "U1", "c", `"thread_ts":"2.0"`), record(4, "U1", "d")}
+	records := []string{record(1, "U1", "a"), record(2, "U1", "b"), record(3, "U1", "c", `"thread_ts":"2.0"`),
+		record(4, "U1", "d")}
 	direct := func(x export, records ...string) export {
 		return x.with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", records...)
 	}
 	c.imports(direct(team(records[0]), records[0]), Options{})
 	c.imports(team(records[:2]...), Options{})
 	c.apply(0, chat.Raise{Level: chat.NewestLevel})
-	c.imports(direct(team(records...), record(5, slackbot, "reminder"), record(6, slackbot, "", `"room":{"created_by":"U2"}`)), Options{})
-	wantAll(t, c.shown(), `2 ada at 4000: "d"`, `2 ada at 3000: "c", to 1`, `2 bob at 6000: "A huddle"`, `1 slackbot (bot) at 5000`)
+	c.imports(direct(team(records...), record(5, slackbot, "reminder"),
+		record(6, slackbot, "", `"room":{"created_by":"U2"}`)), Options{})
+	wantAll(t, c.shown(), `2 ada at 4000: "d"`, `2 ada at 3000: "c", to 1`, `2 bob at 6000: "A huddle"`,
+		`1 slackbot (bot) at 5000`)
 }
 
 // An edit may need more parts than the message had, or fewer.
 func TestEditChangesTheParts(t *testing.T) {
 	long := strings.Repeat("word ", 45) + "end"
 	later := team(record(1, "U1", "short", newEdit), record(2, "U1", long, newEdit, `"thread_ts":"1.0"`))
-	afterTrial(t, team(record(1, "U1", long), record(2, "U1", "b", `"thread_ts":"1.0"`)), asAda, func(t *testing.T, c *cluster) {
-		wantAll(t, c.imports(later, asAda).Verdict()+c.shown(), "Nothing", `1 ada at 1000: "short"`, `2 ada at 1000: "…"`, `4 ada at 2000: "word word word word word end", edited, to 1`)
+	afterTrial(t, team(record(1, "U1", long),
+		record(2, "U1", "b", `"thread_ts":"1.0"`)), asAda, func(t *testing.T, c *cluster) {
+		wantAll(t, c.imports(later, asAda).Verdict()+c.shown(), "Nothing", `1 ada at 1000: "short"`,
+			`2 ada at 1000: "…"`, `4 ada at 2000: "word word word word word end", edited, to 1`)
 	})
 }
 
 // Verify counts only what is there, and names all else.
 func TestVerifyNamesWhatIsMissing(t *testing.T) {
 	forward := `"attachments":[{"is_msg_unfurl":true,"from_url":"x","text":"quoted","files":[{"id":"F1","name":"f"}]}]`
-	later := team(record(1, "U1", "a2", newEdit), record(2, "U1", "b", forward), record(3, "U1", "<https://t.slack.com/archives/C1/p1000000>")).
+	later := team(record(1, "U1", "a2", newEdit), record(2, "U1", "b", forward),
+		record(3, "U1", "<https://t.slack.com/archives/C1/p1000000>")).
 		with("canvases.json", `{"id":"F2","title":"Handbook"}`).with("attachments/F1-f")
 	afterTrial(t, team(record(1, "U1", "a"), record(2, "U1", "b", forward)), asAda, func(t *testing.T, c *cluster) {
 		before := c.index
 		r := c.runs((*Export).Verify, later, asAda)
-		wantAll(t, r.shown()+r.Verdict(), "3 = 2 + 1", `"Handbook"`, "Closing Slack would lose 1 message, 1 changed message, 1 file, 1 canvas.")
+		wantAll(t, r.shown()+r.Verdict(), "3 = 2 + 1", `"Handbook"`,
+			"Closing Slack would lose 1 message, 1 changed message, 1 file, 1 canvas.")
 		if c.index != before {
 			t.Error("it has changed something")
 		}
-		wantAll(t, c.imports(later, asAda).Verdict()+c.shown(), "would lose 1 canvas.", `"b\n> quoted\n[file: f]", bytes []`, `p1000000", to 1`)
+		wantAll(t, c.imports(later, asAda).Verdict()+c.shown(), "would lose 1 canvas.",
+			`"b\n> quoted\n[file: f]", bytes []`, `p1000000", to 1`)
 	})
 }
 
@@ -277,11 +304,13 @@ func TestOtherWorkspace(t *testing.T) {
 // Folders in a code page are read, or the export is refused. Other formats of slackdump get a hint.
 func TestOddZips(t *testing.T) {
 	for file, want := range map[string]string{
-		"\x94fen/1970-01-01.json": "1 read", "\xf6fen/1970-01-01.json": "1 read", "\xffen/1970-01-01.json": "garbled", "C012345678.json": "slackdump convert",
+		"\x94fen/1970-01-01.json": "1 read", "\xf6fen/1970-01-01.json": "1 read", "\xffen/1970-01-01.json": "garbled",
+		"C012345678.json": "slackdump convert",
 	} {
 		var b bytes.Buffer
 		w := zip.NewWriter(&b)
-		for name, text := range (export{"users.json": "[]"}).with("channels.json", `{"id":"C1","name":"öfen"}`).with(file, record(1, "U1", "a")) {
+		for name, text := range (export{"users.json": "[]"}).with("channels.json", `{"id":"C1","name":"öfen"}`).
+			with(file, record(1, "U1", "a")) {
 			to, _ := w.Create(name)
 			io.WriteString(to, text)
 		}

@@ -53,7 +53,8 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 			continue
 		}
 		line = matchComment.ReplaceAllString(strings.ReplaceAll(line, separator, ","), "")
-		if line = strings.TrimSpace(line); strings.Trim(line, "\t ,;\"\x1a") == "" || (len(matches) == 0 && matchHeader.MatchString(line)) {
+		if line = strings.TrimSpace(line); strings.Trim(line, "\t ,;\"\x1a") == "" ||
+			(len(matches) == 0 && matchHeader.MatchString(line)) {
 			continue
 		}
 		fields := matchLine.FindStringSubmatch(strings.TrimLeft(line, ",; \t")) // a table may begin with empty columns
@@ -90,7 +91,8 @@ func (p *people) matched(m Match) (*person, error) {
 			continue
 		}
 		if found != nil {
-			return nil, m.refusal("give the id instead", "%q is both %q and %q in the export", m.Slack, found.id, who.id)
+			return nil, m.refusal("give the id instead", "%q is both %q and %q in the export",
+				m.Slack, found.id, who.id)
 		}
 		found = who
 	}
@@ -111,7 +113,8 @@ func (p *people) whyUnmatched(m Match, isAccount func(name string) bool) error {
 	neitherFits := !inExport && !hasMoreColumns && !isAccount(m.Account)
 	switch {
 	case p.has(m.Account) && (isAccount(m.Slack) || neitherFits):
-		return m.refusal(matchHint, "the columns seem swapped: %q is in the export, and must come before %q", m.Account, m.Slack)
+		return m.refusal(matchHint, "the columns seem swapped: %q is in the export, and must come before %q",
+			m.Account, m.Slack)
 	case inExport:
 		return m.refusal("parleyd user list shows all names", "no account is called %q", m.Account)
 	case hasMoreColumns:
@@ -119,7 +122,8 @@ func (p *people) whyUnmatched(m Match, isAccount func(name string) bool) error {
 	case swappedHeader.MatchString(m.Slack + " " + m.Account):
 		return m.refusal(matchHint, "the columns are swapped: %q must come before %q", m.Account, m.Slack)
 	case m.Line == 1:
-		return m.refusal(matchHint+". If the line is a heading, begin it with #", "the export has nobody called %q", m.Slack)
+		return m.refusal(matchHint+". If the line is a heading, begin it with #", "the export has nobody called %q",
+			m.Slack)
 	}
 	return m.refusal(matchHint, "the export has nobody called %q", m.Slack)
 }

@@ -10,8 +10,10 @@ import (
 // Comments and Excel's line about the separator are skipped, however an editor or a spreadsheet writes them.
 func TestMatchesSkipCommentsAndSeparators(t *testing.T) {
 	for _, text := range []string{
-		"U1\tada\t# the boss", "\t# people\nU1 ada", "U1;ada;# the boss", `U1,ada,"# boss, once"`, "\"# a, b\",\nU1,ada",
-		"\ufeffsep=;\r\nSlack;Parley\r\nU1;ada", "\"sep=,\"\nU1,ada", "SEP=\t\nU1\tada", "sep=|\nU1|ada", "sep=;;\nU1;ada",
+		"U1\tada\t# the boss", "\t# people\nU1 ada", "U1;ada;# the boss", `U1,ada,"# boss, once"`,
+		"\"# a, b\",\nU1,ada",
+		"\ufeffsep=;\r\nSlack;Parley\r\nU1;ada", "\"sep=,\"\nU1,ada", "SEP=\t\nU1\tada",
+		"sep=|\nU1|ada", "sep=;;\nU1;ada",
 		"Slack,Parley\rU1,ada\r", "# people\rU1 ada", ",Slack,Parley\n,U1,,ada",
 		"U\x001\x00 \x00a\x00d\x00a\x00", "slack_id,parley_name\n\ufeff“U1”,ada\u200b",
 	} {

@@ -15,10 +15,12 @@ import (
 	"parley/realnet/progress"
 )
 
-// The second pass. One goroutine turns records into batches, and another stores each batch's files and sends it. A conversation that is
-// continued is compared first, and only what it lacks is converted. Other conversations are converted whole, to number their messages.
+// The second pass. One goroutine turns records into batches, and another stores each batch's files and sends it. A
+// conversation that is continued is compared first, and only what it lacks is converted. Other conversations are
+// converted whole, to number their messages.
 
-// maxBatchFiles keeps the files that wait for their messages well below the cluster's limit of 1,000, even after some kills.
+// maxBatchFiles keeps the files that wait for their messages well below the cluster's limit of 1,000,
+// even after some kills.
 const maxBatchFiles = 64
 
 type batch struct {
@@ -211,9 +213,11 @@ func (t *target) wasSent(ordinal uint64) bool {
 	return !t.continued && (t.earlier.Done || ordinal <= t.earlier.Messages)
 }
 
-// noteFor gives a zero note to a message that a later run can find by its date, and of which it needs to know nothing else.
+// noteFor gives a zero note to a message that a later run can find by its date, and of which it needs to
+// know nothing else.
 func (b *builder) noteFor(t *target, e *entry, want *converted) messageNote {
-	note := messageNote{ts: e.ts, parts: len(want.parts), edited: e.edited, attached: e.attached, given: givenIn(want.Reactions, want.PinnedBy)}
+	note := messageNote{ts: e.ts, parts: len(want.parts), edited: e.edited, attached: e.attached,
+		given: givenIn(want.Reactions, want.PinnedBy)}
 	if t.continued {
 		note.flags = noteLate
 	}
@@ -249,7 +253,8 @@ func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converte
 	}
 	extra := &m.Parley.Is
 	msg := chat.ImportMessage{
-		Conversation: t.id, Mark: markOf(t.first, e.ts), Date: dateOf(e, m), Root: t.seqAt(e.thread), OpensThread: e.is(opensThread),
+		Conversation: t.id, Mark: markOf(t.first, e.ts), Date: dateOf(e, m), Root: t.seqAt(e.thread),
+		OpensThread: e.is(opensThread),
 	}
 	switch {
 	case msg.Root == 0:
@@ -267,7 +272,8 @@ func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converte
 		fromProgram = fromProgram || author.isProgram()
 	} else if t.now.Pair[0] != 0 && (len(t.members) == 0 || !slices.Contains(t.now.Pair[:], t.members[0].uid)) {
 		msg.Author = t.now.Pair[0]
-	} else if t.from.kind == direct && len(t.members) > 0 && e.is(isMissing|isTombstone) { // the system cannot write there
+	} else if t.from.kind == direct && len(t.members) > 0 && e.is(isMissing|isTombstone) {
+		// the system cannot write there
 		msg.Author = t.members[0].uid
 	}
 	if e.is(isMissing|isTombstone) || bool(extra.Deleted) || e.presence == erased {
@@ -296,9 +302,11 @@ func dateOf(e *entry, m *slackarchive.Message) int64 {
 
 var messageLink = regexp.MustCompile(`\.slack\.com/archives/(\w+)/p(\d+)(\d{6})\b`)
 
-// linkedIn gives the ts of an earlier message of the same conversation to which a record links, unless the record has its quote.
+// linkedIn gives the ts of an earlier message of the same conversation to which a record links, unless
+// the record has its quote.
 func linkedIn(c *conversation, e *entry, m *slackarchive.Message) int64 {
-	if link := messageLink.FindStringSubmatch(string(m.Body)); link != nil && link[1] == c.id && len(m.Attachments) == 0 && !m.Parley.Present {
+	if link := messageLink.FindStringSubmatch(string(m.Body)); link != nil && link[1] == c.id &&
+		len(m.Attachments) == 0 && !m.Parley.Present {
 		if ts := slackarchive.String(link[2] + "." + link[3]).Time(); ts < e.ts {
 			return ts
 		}
@@ -349,7 +357,8 @@ func (b *builder) append(t *target, msg chat.ImportMessage, files []*file) error
 	for _, f := range files {
 		size += len(chat.WithFiles("\n", f.name)) + 8
 	}
-	if len(b.batch.list) == replica.MaxImportMessages || b.batch.bytes+size > replica.MaxImportBytes || b.batch.waiting >= maxBatchFiles {
+	if len(b.batch.list) == replica.MaxImportMessages || b.batch.bytes+size > replica.MaxImportBytes ||
+		b.batch.waiting >= maxBatchFiles {
 		if err := b.flush(); err != nil {
 			return err
 		}

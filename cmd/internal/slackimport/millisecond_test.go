@@ -26,7 +26,8 @@ func TestAmbiguousRootIsReported(t *testing.T) {
 	wantAll(t, texts["#ops"][2], "root 1 ")
 }
 
-// Of two messages in one millisecond, Slack has deleted the first, and marks the second as edited. The first keeps its text.
+// Of two messages in one millisecond, Slack has deleted the first, and marks the second as edited. The
+// first keeps its text.
 func TestEditDoesNotOverwriteADeletedNeighbour(t *testing.T) {
 	h := history{{folder: "ops", user: "U1", text: "one"}, {folder: "ops", user: "U1", text: "two more", micro: 1}}
 	c := newClusterAt(t, chat.Teams)
@@ -44,7 +45,8 @@ func neighbour(user, text string, more ...string) string {
 	return strings.Replace(record(1, user, text, more...), `"1.0"`, `"1.000001"`, 1)
 }
 
-// Later exports change no other message of a millisecond than the one that they mean, or say that they cannot tell which.
+// Later exports change no other message of a millisecond than the one that they mean, or say that they
+// cannot tell which.
 func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 	const (
 		liked = `"reactions":[{"name":"+1","users":["U2"]}]`
@@ -83,8 +85,10 @@ func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 		},
 		"of three, one is deleted and one gets two parts": {
 			trial: team(record(1, "U1", "a"), neighbour("U1", "b"), third),
-			later: []export{team(record(1, "U1", strings.Repeat("word ", 45), newEdit), neighbour("U1", "changed", newEdit))},
-			want:  []string{`"a"`, `"b"`, `"c"`, "2 changed messages"},
+			later: []export{
+				team(record(1, "U1", strings.Repeat("word ", 45), newEdit), neighbour("U1", "changed", newEdit)),
+			},
+			want: []string{`"a"`, `"b"`, `"c"`, "2 changed messages"},
 		},
 		"a file has no certain message": {
 			trial: team(record(1, "U1", "a"), neighbour("U1", "b", file)),
@@ -125,12 +129,17 @@ func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 // A late match brings no text back that was edited or taken back here, also if Slack has deleted its neighbour.
 func TestLateMatchBringsNoNeighbourBack(t *testing.T) {
 	direct := func(records ...string) export {
-		return team().with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", append(records, record(3, "U2", "fine"))...)
+		return team().with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json",
+			append(records, record(3, "U2", "fine"))...)
 	}
-	for i, pair := range [][]string{{record(1, "U1", "secret"), neighbour("U1", "b")}, {record(1, "U1", "b"), neighbour("U1", "secret")}} {
+	for i, pair := range [][]string{
+		{record(1, "U1", "secret"), neighbour("U1", "b")}, {record(1, "U1", "b"), neighbour("U1", "secret")},
+	} {
 		bob := chat.Where{Name: "bob"}
 		seq := uint64(i + 1)
-		for _, change := range []chat.Command{chat.Edit{In: bob, Seq: seq, Body: "mine"}, chat.Unsend{In: bob, Seq: seq}} {
+		for _, change := range []chat.Command{
+			chat.Edit{In: bob, Seq: seq, Body: "mine"}, chat.Unsend{In: bob, Seq: seq},
+		} {
 			c := newClusterAt(t, chat.Teams)
 			c.does(1, chat.Signup{Name: "ada"})
 			c.imports(direct(pair...), asAda)

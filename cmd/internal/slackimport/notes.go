@@ -10,8 +10,9 @@ import (
 	"parley/core/chat"
 )
 
-// The notes that an import leaves in the cluster say what the last export has said. What differs from them in a later export has changed
-// in Slack, and what differs in the cluster has changed here. They are stored data, so they only gain fields.
+// The notes that an import leaves in the cluster say what the last export has said. What differs from them in a later
+// export has changed in Slack, and what differs in the cluster has changed here. They are stored data, so they only
+// gain fields.
 
 // messageNote belongs to one message. A first import leaves it out if the message's date tells all of it.
 type messageNote struct {
@@ -33,7 +34,10 @@ const (
 
 func (n *messageNote) encode() string {
 	b := binary.AppendUvarint(nil, uint64(n.ts))
-	for _, v := range append([]uint32{uint32(n.part), uint32(n.parts), uint32(n.flags), n.edited, n.attached, uint32(len(n.given))}, n.given...) {
+	for _, v := range append(
+		[]uint32{uint32(n.part), uint32(n.parts), uint32(n.flags), n.edited, n.attached, uint32(len(n.given))},
+		n.given...,
+	) {
 		b = binary.AppendUvarint(b, uint64(v))
 	}
 	return string(b)
@@ -50,7 +54,8 @@ func decodeNote(text string) messageNote {
 		}
 		return v
 	}
-	n := messageNote{ts: int64(next()), part: int(next()), parts: int(next()), flags: noteFlags(next()), edited: uint32(next()), attached: uint32(next())}
+	n := messageNote{ts: int64(next()), part: int(next()), parts: int(next()), flags: noteFlags(next()),
+		edited: uint32(next()), attached: uint32(next())}
 	for left := next(); left > 0 && len(rest) > 0; left-- {
 		n.given = append(n.given, uint32(next()))
 	}
@@ -90,8 +95,9 @@ type workspaceNote struct {
 type accountNote struct {
 	Guest       bool `json:"guest,omitempty"`
 	Deactivated bool `json:"deactivated,omitempty"`
-	Suspended   bool `json:"suspended,omitempty"`  // by an import
-	ToSuspend   bool `json:"to_suspend,omitempty"` // only an older export has it, and its import has not suspended it yet
+	Suspended   bool `json:"suspended,omitempty"` // by an import
+	// only an older export has it, and its import has not suspended it yet
+	ToSuspend bool `json:"to_suspend,omitempty"`
 }
 
 type roomNote struct {

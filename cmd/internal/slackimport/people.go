@@ -73,7 +73,8 @@ func readPeople(list *slackarchive.File) (*people, error) {
 			p.byBotID[string(u.Profile.Is.BotID)] = i
 		}
 	})
-	for _, who := range p.all { // a shared channel's people are no members of this workspace, and must not read its other channels
+	// a shared channel's people are no members of this workspace, and must not read its other channels
+	for _, who := range p.all {
 		if who.role == chat.AsMember && who.team != "" && who.team != p.team {
 			who.role = chat.AsGuest
 			who.foreign = true
@@ -82,7 +83,8 @@ func readPeople(list *slackarchive.File) (*people, error) {
 	return p, err
 }
 
-// vote is a user's weight in finding the export's own workspace. Those of shared channels may outnumber its people, but do not run it.
+// vote is a user's weight in finding the export's own workspace. Those of shared channels may outnumber its people, but
+// do not run it.
 func vote(u *slackarchive.User) int64 {
 	switch {
 	case bool(u.PrimaryOwner):
@@ -104,7 +106,9 @@ func listedPerson(id string, u *slackarchive.User) *person {
 	profile := &u.Profile.Is
 	extra := &u.Parley.Is
 	p := &person{
-		id: id, listed: true, wanted: string(cmp.Or(extra.Name, u.Name, profile.DisplayName, profile.RealName, u.RealName)), role: chat.AsMember,
+		id: id, listed: true,
+		wanted:      string(cmp.Or(extra.Name, u.Name, profile.DisplayName, profile.RealName, u.RealName)),
+		role:        chat.AsMember,
 		displayName: string(cmp.Or(profile.RealName, u.RealName, profile.DisplayName)), title: string(profile.Title),
 		team: string(u.Team), email: string(profile.Email), admin: bool(u.Admin),
 	}
@@ -139,7 +143,8 @@ func (p *people) find(id slackarchive.String) *person {
 	return nil
 }
 
-// meet finds the person with an id, or adds one who cannot sign in. The profile in their message, if there is one, gives a name.
+// meet finds the person with an id, or adds one who cannot sign in. The profile in their message, if there is one,
+// gives a name.
 func (p *people) meet(id slackarchive.String, m *slackarchive.Message) int32 {
 	i, known := p.byID[string(id)]
 	switch {

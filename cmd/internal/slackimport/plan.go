@@ -16,8 +16,9 @@ import (
 
 // plan says what each person and conversation becomes. Making it changes nothing in the cluster.
 //
-// Names are given in two rounds: first those that are free as they are, then the others in the export's order. An account or a room
-// of an earlier run has the name that this gave it. So the names of the rest come out the same, however many are made already.
+// Names are given in two rounds: first those that are free as they are, then the others in the export's order. An
+// account or a room of an earlier run has the name that this gave it. So the names of the rest come out the same,
+// however many are made already.
 type plan struct {
 	*Export
 	site        chat.ImportSite
@@ -41,7 +42,8 @@ type plan struct {
 	foreign      bool // the cluster's first import was of another workspace
 }
 
-// target is a conversation in the cluster. A conversation of the export can have several: see addTargets and continueTargets.
+// target is a conversation in the cluster. A conversation of the export can have several: see addTargets and
+// continueTargets.
 type target struct {
 	from    *conversation
 	source  string
@@ -114,7 +116,8 @@ func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
 	for _, t := range p.targets {
 		living := slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return !who.role.Lives() })
 		if !t.earlier.Done && site.MaxMembers > 0 && int64(len(living)) > site.MaxMembers {
-			return nil, refusal(fmt.Sprintf("parleyd set max-members %d", len(living)), "%s has %d members, and the limit is max-members=%d",
+			return nil, refusal(fmt.Sprintf("parleyd set max-members %d", len(living)),
+				"%s has %d members, and the limit is max-members=%d",
 				t.shownName(), len(living), site.MaxMembers)
 		}
 	}
@@ -202,7 +205,8 @@ func (p *plan) giveFreeNames() takenNames {
 	for _, who := range p.people.all {
 		switch {
 		case who.name != "": // from an earlier import or a match
-		case who.role == chat.AsDeleted && p.userGroupCalled(accountName(who)) != 0: // texts that name the person would name the group
+		case who.role == chat.AsDeleted && p.userGroupCalled(accountName(who)) != 0:
+			// texts that name the person would name the group
 		case !who.role.Lives(): // only living accounts need unique names
 			who.name = accountName(who)
 		case chat.ValidName(who.wanted):
@@ -246,7 +250,8 @@ func (p *plan) match(m Match, living map[string]chat.Account) error {
 		who.name = account.Name
 		who.role = roleOf(account)
 	case who.made && who.uid != account.UID:
-		return m.refusal("only an unclaimed account can be replaced, from feature level 8 on: remove the line", "an earlier import has made %q the account %s", m.Slack, who.name)
+		return m.refusal("only an unclaimed account can be replaced, from feature level 8 on: remove the line",
+			"an earlier import has made %q the account %s", m.Slack, who.name)
 	case who.existing && who.uid != account.UID:
 		return m.refusal("remove one of the lines", "%q is matched with %s already", m.Slack, who.name)
 	case !who.made:
@@ -268,7 +273,8 @@ func roleOf(a chat.Account) chat.ImportRole {
 	return chat.AsMember
 }
 
-// A mark has the ts of its message, and that of the conversation's first. So the last mark tells which span of time the cluster has.
+// A mark has the ts of its message, and that of the conversation's first. So the last mark tells which
+// span of time the cluster has.
 func markOf(first, ts int64) string { return formatTS(ts) + " " + formatTS(first) }
 
 func spanOf(mark string) (first, last int64) {
@@ -276,7 +282,8 @@ func spanOf(mark string) (first, last int64) {
 	return slackarchive.String(since).Time(), slackarchive.String(ts).Time()
 }
 
-// addTargets has the rules below level 8. It gives each finished import of a conversation its span of the messages. The rest goes to the next target.
+// addTargets has the rules below level 8. It gives each finished import of a conversation its span of the messages. The
+// rest goes to the next target.
 func (p *plan) addTargets(c *conversation) error {
 	rest := c.entries
 	c.entries = nil
@@ -319,7 +326,9 @@ func (t *target) continues(first, last int64, records int) bool {
 }
 
 func (t *target) differs() error {
-	return t.conflict("an earlier import has brought other messages for %s: it had another export with the same ids, or another max-body")
+	return t.conflict(
+		"an earlier import has brought other messages for %s: it had another export with the same ids, or another max-body",
+	)
 }
 
 // conflict refuses to go on with what an earlier import has left. The format gets the conversation's title.
@@ -329,7 +338,9 @@ func (t *target) conflict(format string) error {
 		if !t.earlier.Done || t.archived {
 			name = fmt.Sprint(name, ":", t.earlier.ID)
 		}
-		hint = fmt.Sprintf("give the export that was imported before. Or delete that room with all its messages, and import again: parleyd room delete %s", name)
+		hint = fmt.Sprintf(
+			"give the export that was imported before. Or delete that room with all its messages, and import again: parleyd room delete %s", name,
+		)
 	}
 	return refusal(hint, format, t.from.title())
 }
@@ -366,7 +377,8 @@ func (p *plan) planKinds() {
 		}
 		key := fmt.Sprint(slices.Sorted(slices.Values(uidsOf(t.members))))
 		t.whyRoom = p.misfit(t, hasLabel)
-		isUnique := t.kind == direct || (!t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.Lives() }))
+		isUnique := t.kind == direct ||
+			(!t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.Lives() }))
 		becameRoom := t.kind == direct && t.id != 0 && p.updates() && t.now.Pair[0] == 0
 		switch {
 		case t.earlier.Done && !chat.IsRoom(t.earlier.Name):
@@ -385,7 +397,8 @@ func (p *plan) planKinds() {
 
 const haveOne = "these people have one already"
 
-// membersOf leaves out programs without an account, which can be members of nothing. Without a list, the members are the authors who have not left since.
+// membersOf leaves out programs without an account, which can be members of nothing. Without a list, the members are
+// the authors who have not left since.
 func (p *plan) membersOf(t *target) (members []*person, hasLabel bool) {
 	seen := map[chat.UID]bool{}
 	add := func(who *person) {
@@ -463,7 +476,9 @@ func (p *plan) planNames() {
 			}
 		}
 	}
-	publicFirst := slices.SortedStableFunc(slices.Values(p.targets), func(a, b *target) int { return cmp.Compare(b.from.kind, a.from.kind) })
+	publicFirst := slices.SortedStableFunc(slices.Values(p.targets), func(a, b *target) int {
+		return cmp.Compare(b.from.kind, a.from.kind)
+	})
 	for _, t := range publicFirst {
 		switch {
 		case t.name != "" || !t.wantsOwnName():
@@ -489,7 +504,9 @@ func (p *plan) namesInTexts() slack.Names {
 			rooms[t.from.id] = t.name[1:]
 		}
 	}
-	return slack.Names{Channel: func(id string) string { return rooms[id] }, Group: p.handleOf, User: func(id string) string {
+	return slack.Names{Channel: func(id string) string {
+		return rooms[id]
+	}, Group: p.handleOf, User: func(id string) string {
 		if who := p.people.find(slackarchive.String(id)); who != nil {
 			return who.name
 		}
@@ -543,7 +560,8 @@ func (p *plan) topicOf(t *target) (topic, whole string) {
 		whole = strings.ReplaceAll(string(r.Parley.Is.Topic), "\x00", "")
 	default:
 		lines := []string{convert(r.Topic, p.names), convert(r.Purpose, p.names)}
-		whole = strings.Join(slices.DeleteFunc(slices.Compact(lines), func(line string) bool { return line == "" }), " · ")
+		whole = strings.Join(slices.DeleteFunc(slices.Compact(lines), func(line string) bool { return line == "" }),
+			" · ")
 	}
 	if len(whole) <= chat.MaxTopic {
 		return whole, whole
@@ -566,7 +584,9 @@ func (p *plan) ownersOf(t *target) (owners []chat.UID) {
 		}
 	}
 	if t.from.kind <= group { // nobody was above the others there
-		return uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return who.role != chat.AsMember }))
+		return uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool {
+			return who.role != chat.AsMember
+		}))
 	}
 	return owners
 }

@@ -33,18 +33,24 @@ func randomExport(r *rand.Rand) export {
 	ts := func() string { return fmt.Sprintf(`"%d.0"`, r.IntN(9)) }
 	x := export{"__uploads/F1/a": "a", "users.json": list(6, func(i int) string {
 		return fmt.Sprintf(`{"id":"U%d","name":%q%s}`, i, one("ada", "Ada", "ada-2", "_ada", "system", "李", "", "bob"),
-			one("", "", "", `,"deleted":true`, `,"is_bot":true`, `,"is_restricted":true`, `,"parley":{"kind":"member","suspended":true}`, `,"parley":{"kind":"system"}`))
+			one("", "", "", `,"deleted":true`, `,"is_bot":true`, `,"is_restricted":true`,
+				`,"parley":{"kind":"member","suspended":true}`, `,"parley":{"kind":"system"}`))
 	})}
 	for _, name := range []string{"channels", "groups", "dms", "mpims"} {
 		x[name+".json"] = list(3, func(i int) string {
 			id := fmt.Sprint(name, i)
 			x[id+"/1970-01-01.json"] = list(6, func(int) string {
-				return fmt.Sprintf(`{"ts":%s,"user":%s,"text":%q%s%s}`, ts(), user(0), one("hi <@U1> <#channels0>", "", strings.Repeat("<@U2> ", 50)), one("", `,"thread_ts":`+ts()),
-					one("", "", `,"subtype":"tombstone"`, `,"subtype":"thread_broadcast"`, `,"bot_id":"B1"`, `,"pinned_to":["C"]`, `,"files":[{"id":"F1"},{"id":"F1"},{}]`,
-						`,"reactions":[{"name":"a b","users":`+list(3, user)+`}]`, `,"parley":{"notice":true}`, `,"parley":{"deleted":true,"quote":`+ts()+`}`))
+				return fmt.Sprintf(`{"ts":%s,"user":%s,"text":%q%s%s}`, ts(), user(0),
+					one("hi <@U1> <#channels0>", "", strings.Repeat("<@U2> ", 50)), one("", `,"thread_ts":`+ts()),
+					one("", "", `,"subtype":"tombstone"`, `,"subtype":"thread_broadcast"`,
+						`,"bot_id":"B1"`, `,"pinned_to":["C"]`, `,"files":[{"id":"F1"},{"id":"F1"},{}]`,
+						`,"reactions":[{"name":"a b","users":`+list(3, user)+`}]`, `,"parley":{"notice":true}`,
+						`,"parley":{"deleted":true,"quote":`+ts()+`}`))
 			})
-			return fmt.Sprintf(`{"id":%q,"name":%q,"creator":%s,"members":%s%s}`, id, one("general", "General", "lunch", "_lunch", "lunch-slack", "parley", "", "dm-ada-2"),
-				user(0), one(list(2, user), list(5, user), "null"), one("", "", `,"is_archived":true`, `,"is_archived":true,"parley":{}`))
+			return fmt.Sprintf(`{"id":%q,"name":%q,"creator":%s,"members":%s%s}`,
+				id, one("general", "General", "lunch", "_lunch", "lunch-slack", "parley", "", "dm-ada-2"),
+				user(0), one(list(2, user), list(5, user), "null"),
+				one("", "", `,"is_archived":true`, `,"is_archived":true,"parley":{}`))
 		})
 	}
 	return x

@@ -32,10 +32,11 @@ type Export struct {
 	conversations []*conversation
 	userGroups    []*slackarchive.UserGroup
 	report        Report
-	horizon       int64    // the latest time that it mentions, in nanoseconds, apart from future ones. No export tells when it was made
-	samples       []*file  // see tryLinks
-	unread        []string // what it has beside messages, for Report.Lost
-	blankRecords  int      // among those without a ts
+	// the latest time that it mentions, in nanoseconds, apart from future ones. No export tells when it was made
+	horizon      int64
+	samples      []*file  // see tryLinks
+	unread       []string // what it has beside messages, for Report.Lost
+	blankRecords int      // among those without a ts
 }
 
 // conversation is one of the export.
@@ -114,8 +115,9 @@ func compareTS(e entry, ts int64) int { return cmp.Compare(e.ts, ts) }
 var skippedSubtypes = map[slackarchive.String]Reason{
 	"channel_join": joined, "group_join": joined, "channel_leave": left, "group_leave": left,
 	"channel_topic": topicSet, "group_topic": topicSet, "channel_purpose": topicSet, "group_purpose": topicSet,
-	"channel_archive": archiveNotice, "group_archive": archiveNotice, "channel_unarchive": archiveNotice, "group_unarchive": archiveNotice,
-	"pinned_item": pinNotice, "unpinned_item": pinNotice,
+	"channel_archive": archiveNotice, "group_archive": archiveNotice, "channel_unarchive": archiveNotice,
+	"group_unarchive": archiveNotice,
+	"pinned_item":     pinNotice, "unpinned_item": pinNotice,
 	"message_changed": changeNotice, "message_deleted": changeNotice, "message_replied": changeNotice,
 }
 
@@ -273,7 +275,9 @@ func (c *conversation) prepare() {
 	}
 }
 
-func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, number int32, shared map[string]bool) error {
+func (x *Export) readDay(
+	ctx context.Context, c *conversation, day *decodedDay, number int32, shared map[string]bool,
+) error {
 	line := progress.From(ctx)
 	shown := int64(0)
 	garbled := 0
@@ -306,7 +310,8 @@ func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, 
 	}
 	line.Add(day.Size - shown)
 	if garbled > 0 {
-		x.report.adapt("text", "%q is not UTF-8: some characters become \uFFFD in %s", day.Name, overview.Count(garbled, "message"))
+		x.report.adapt("text", "%q is not UTF-8: some characters become \uFFFD in %s",
+			day.Name, overview.Count(garbled, "message"))
 	}
 	return day.err
 }
@@ -343,7 +348,8 @@ func (c *conversation) summarize(e *entry, m *slackarchive.Message) {
 	reactions := 0
 	for _, r := range m.Reactions {
 		for _, id := range r.Is.Users {
-			e.attached += sumOf(fmt.Sprint(sumOf(string(r.Is.Name + " " + id)))) // twice, or the sums of swapped reactions could add up alike
+			// twice, or the sums of swapped reactions could add up alike
+			e.attached += sumOf(fmt.Sprint(sumOf(string(r.Is.Name + " " + id))))
 		}
 		reactions += len(r.Is.Users)
 		if r.Is.Count.Number() > int64(len(r.Is.Users)) || r.Is.Name == "" || slices.Contains(r.Is.Users, "") {
@@ -411,7 +417,8 @@ func (x *Export) checkUploads(m *slackarchive.Message, shared map[string]bool) e
 	return nil
 }
 
-// sort orders the messages, whichever day they were filed under. Of those with one ts it keeps the last edit, or else the first.
+// sort orders the messages, whichever day they were filed under. Of those with one ts it keeps the last
+// edit, or else the first.
 func (x *Export) sort(c *conversation) {
 	slices.SortFunc(c.entries, func(a, b entry) int {
 		if a.ts != b.ts {
@@ -443,7 +450,8 @@ func (x *Export) sort(c *conversation) {
 	})
 }
 
-// linkThreads gives every reply a root that is no reply, adds the roots that are missing, and marks where threads begin and end.
+// linkThreads gives every reply a root that is no reply, adds the roots that are missing, and marks where
+// threads begin and end.
 func linkThreads(entries []entry) []entry {
 	var missing []entry
 	for i := range entries {

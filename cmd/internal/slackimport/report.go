@@ -10,10 +10,11 @@ import (
 	"parley/realnet/slack"
 )
 
-// Report says what an import has done, or would do. It is the same after any number of interrupted runs, but for Already,
-// Changes and the adaptations of access. Scripts read it as JSON, so it only gains fields.
+// Report says what an import has done, or would do. It is the same after any number of interrupted runs, but for
+// Already, Changes and the adaptations of access. Scripts read it as JSON, so it only gains fields.
 type Report struct {
-	// The balance counts the records of the day files. Invariant: Read = Imported + Skipped, and Reasons adds up to Skipped.
+	// The balance counts the records of the day files. Invariant: Read = Imported + Skipped, and Reasons
+	// adds up to Skipped.
 	Read     int            `json:"read"`
 	Imported int            `json:"imported"`
 	Skipped  int            `json:"skipped"`
@@ -121,11 +122,15 @@ const (
 // Words completes a line that begins with a number of records.
 func (r Reason) Words() string {
 	return map[Reason]string{
-		joined: "notices that somebody joined", left: "notices that somebody left", topicSet: "notices of a new topic or purpose",
+		joined: "notices that somebody joined", left: "notices that somebody left",
+		topicSet:      "notices of a new topic or purpose",
 		archiveNotice: "notices that a channel was archived or opened again",
-		pinNotice:     "notices of pins", changeNotice: "notices that a message was changed or deleted", deleted: "deleted messages without replies",
-		duplicate: "repeats of a message, with the same ts", empty: "without any text or file", noTS: "without a readable ts",
-		erasedHere: "deleted or erased in Parley, or no newer than what its retention has erased", notThere: "messages that the cluster lacks",
+		pinNotice:     "notices of pins", changeNotice: "notices that a message was changed or deleted",
+		deleted:   "deleted messages without replies",
+		duplicate: "repeats of a message, with the same ts", empty: "without any text or file",
+		noTS:       "without a readable ts",
+		erasedHere: "deleted or erased in Parley, or no newer than what its retention has erased",
+		notThere:   "messages that the cluster lacks",
 	}[r]
 }
 
@@ -141,7 +146,8 @@ type Account struct {
 	Unclaimed bool `json:"unclaimed,omitempty"`
 }
 
-var roleWords = map[chat.ImportRole]string{chat.AsMember: "member", chat.AsGuest: "guest", chat.AsBot: "bot", chat.AsDeleted: "deleted", chat.AsLabel: "program"}
+var roleWords = map[chat.ImportRole]string{chat.AsMember: "member", chat.AsGuest: "guest", chat.AsBot: "bot",
+	chat.AsDeleted: "deleted", chat.AsLabel: "program"}
 
 // Conversation is what a conversation of the export is here.
 type Conversation struct {
@@ -170,7 +176,8 @@ type Adaptation struct {
 }
 
 func newReport() Report {
-	return Report{Reasons: map[Reason]int{}, Accounts: []Account{}, Conversations: []Conversation{}, Adaptations: []Adaptation{}}
+	return Report{Reasons: map[Reason]int{}, Accounts: []Account{}, Conversations: []Conversation{},
+		Adaptations: []Adaptation{}}
 }
 
 func (r *Report) skip(why Reason) {

@@ -10,21 +10,25 @@ import (
 
 // A canvas counts once, in however many places the export has it. Tabs are named too.
 func TestCanvasesAndTabsAreNamedOnce(t *testing.T) {
-	x := team(record(1, "U1", "a")).with("ops/attachments/F1-Untitled").with("canvases.json", `{"id":"F2","title":"Handbook"}`).with("channels.json",
+	x := team(record(1, "U1", "a")).with("ops/attachments/F1-Untitled").with("canvases.json",
+		`{"id":"F2","title":"Handbook"}`).with("channels.json",
 		`{"id":"C1","name":"ops","properties":{"canvas":{"file_id":"F1"},"tabs":[{"type":"canvas"},{"type":"files"},{"type":"folder","label":"Links"}]}}`,
 		`{"id":"C2","name":"pay","properties":{"canvas":{"file_id":"F3","is_empty":true},"tabs":[{"type":"canvas","data":{"file_id":"F3"}},
 			{"type":"canvas","data":{"file_id":"F2"}},{"type":"canvas","label":"Rates"},{"type":"list"}]}}`)
 	r := newCluster(t).imports(x, Options{})
-	wantAll(t, r.Verdict()+r.shown(), "would lose 3 canvases, 1 list.", `or see "ops/attachments/F1-Untitled"`, `the bookmarks in the tab "Links"`, `the canvas in the tab "Rates"`)
+	wantAll(t, r.Verdict()+r.shown(), "would lose 3 canvases, 1 list.", `or see "ops/attachments/F1-Untitled"`,
+		`the bookmarks in the tab "Links"`, `the canvas in the tab "Rates"`)
 }
 
-// The dry run and the import say that replies stay apart from a first message that comes after them. Their advice works.
+// The dry run and the import say that replies stay apart from a first message that comes after them.
+// Their advice works.
 func TestLateRootIsNamed(t *testing.T) {
 	older := team(record(1, "U1", "root"))
 	later := team(record(2, "U2", "reply", `"thread_ts":"1.0"`))
 	afterTrial(t, later, asAda, func(t *testing.T, c *cluster) {
 		for _, run := range []way{(*Export).DryRun, (*Export).Import} {
-			wantAll(t, c.runs(run, older, asAda).shown(), "1 thread whose replies were imported before", "--with-deleted-rooms", "1 message of other exports")
+			wantAll(t, c.runs(run, older, asAda).shown(), "1 thread whose replies were imported before",
+				"--with-deleted-rooms", "1 message of other exports")
 		}
 		c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.ImportSite().Conversations[0].ID, Name: "#ops"})
 		c.imports(older, Options{WithDeletedRooms: true})
@@ -104,7 +108,8 @@ func FuzzNoteOfCopy(f *testing.F) {
 	f.Fuzz(func(t *testing.T, note string, touched bool) {
 		original := chat.ImportedMessage{Note: note, Touched: touched, Basis: chat.ImportBasis{Revised: true}}
 		copied := chat.ImportedMessage{Note: NoteOfCopy(&chat.ImportedMessage{Note: NoteOfCopy(&original)})}
-		if was, is := newStored(&original), newStored(&copied); is.Note != was.Note || is.Touched != was.Touched || !is.isRevised() {
+		if was, is := newStored(&original), newStored(&copied); is.Note != was.Note || is.Touched != was.Touched ||
+			!is.isRevised() {
 			t.Errorf("%+v has become %+v", was, is)
 		}
 	})

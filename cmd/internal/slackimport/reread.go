@@ -8,9 +8,9 @@ import (
 	"parley/cmd/internal/slackarchive"
 )
 
-// The second pass needs the records by date, over all conversations, and a zip gives each file only from its beginning. So it takes a
-// window of the next records, reads them in the order in which they lie, and then visits them by date. A file that has more than
-// one window stays open.
+// The second pass needs the records by date, over all conversations, and a zip gives each file only from its beginning.
+// So it takes a window of the next records, reads them in the order in which they lie, and then visits them by date. A
+// file that has more than one window stays open.
 
 const (
 	windowBytes  = 16 << 20

@@ -26,7 +26,9 @@ func (t *target) wasAdded(m chat.ImportedMember) bool {
 
 // NotesOfCopy returns the notes for the copy of an imported room. backup is the site that has the room. The copy has
 // these members, and lacks so many of the first imported messages.
-func NotesOfCopy(backup chat.ImportSite, from, to chat.ConversationID, members []chat.UID, lacking uint64) []chat.NoteImport {
+func NotesOfCopy(
+	backup chat.ImportSite, from, to chat.ConversationID, members []chat.UID, lacking uint64,
+) []chat.NoteImport {
 	p := &plan{notes: map[string]string{}}
 	for _, n := range backup.Notes {
 		p.notes[n.Key] = n.Note

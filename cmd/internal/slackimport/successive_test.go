@@ -34,8 +34,10 @@ func (m *said) ts() string { return fmt.Sprintf("%d.%06d", 1000+m.second, m.micr
 func randomHistory(r *rand.Rand) (h history) {
 	for second := 0; second < 100; second += r.IntN(2) * r.IntN(10) {
 		later := func() int { return second + 1 + r.IntN(100-second) }
-		m := said{folder: []string{"ops", "ops", "ops", "board", "D1", "trio"}[r.IntN(6)], user: fmt.Sprint("U", 1+r.IntN(2)), second: second, micro: len(h)}
-		m.text = []string{"yes", fmt.Sprint("m", len(h)), fmt.Sprint("<@U1> ", len(h)), strings.Repeat(fmt.Sprintf("w%03d ", len(h)), 50)}[r.IntN(4)]
+		m := said{folder: []string{"ops", "ops", "ops", "board", "D1", "trio"}[r.IntN(6)],
+			user: fmt.Sprint("U", 1+r.IntN(2)), second: second, micro: len(h)}
+		m.text = []string{"yes", fmt.Sprint("m", len(h)), fmt.Sprint("<@U1> ", len(h)),
+			strings.Repeat(fmt.Sprintf("w%03d ", len(h)), 50)}[r.IntN(4)]
 		m.files = r.IntN(9) / 7 * (1 + r.IntN(2))
 		if root := r.IntN(2*len(h) + 1); root < len(h) && h[root].thread == "" {
 			m.folder = h[root].folder
@@ -58,9 +60,13 @@ func randomHistory(r *rand.Rand) (h history) {
 // export has the messages of the seconds from…to. stateAt says as of which second.
 func (h history) export(from, to int, stateAt func(i int) int, hasFiles func(i int) bool) export {
 	x := export{
-		"users.json":    fmt.Sprintf(`[{"id":"U1","team_id":"T1","name":"ada","updated":%d},{"id":"U2","team_id":"T1","name":"bob"},{"id":"U3","team_id":"T1","name":"cy"}]`, 1001+to),
-		"channels.json": `[{"id":"C1","name":"ops","members":["U1","U2"]}]`, "groups.json": `[{"id":"G1","name":"board","members":["U1","U2"]}]`,
-		"dms.json": `[{"id":"D1","members":["U1","U2"]}]`, "mpims.json": `[{"id":"G2","name":"trio","members":["U1","U2","U3"]}]`,
+		"users.json": fmt.Sprintf(
+			`[{"id":"U1","team_id":"T1","name":"ada","updated":%d},{"id":"U2","team_id":"T1","name":"bob"},{"id":"U3","team_id":"T1","name":"cy"}]`, 1001+to,
+		),
+		"channels.json": `[{"id":"C1","name":"ops","members":["U1","U2"]}]`,
+		"groups.json":   `[{"id":"G1","name":"board","members":["U1","U2"]}]`,
+		"dms.json":      `[{"id":"D1","members":["U1","U2"]}]`,
+		"mpims.json":    `[{"id":"G2","name":"trio","members":["U1","U2","U3"]}]`,
 	}
 	days := map[string][]string{}
 	for i, m := range h {
@@ -87,8 +93,10 @@ func (h history) export(from, to int, stateAt func(i int) int, hasFiles func(i i
 				x[fmt.Sprintf("__uploads/F%d%d/f", i, n)] = fmt.Sprint(i, n)
 			}
 		}
-		days[m.folder] = append(days[m.folder], fmt.Sprintf(`{"ts":%q,"user":%q,"thread_ts":%q,"text":%q,"edited":%s,"reactions":[%s],"files":[%s],"pinned_to":%t}`,
-			m.ts(), m.user, m.thread, m.text, edited, strings.Join(reactions, ","), strings.Join(files, ","), m.pinned[0] <= now && now < m.pinned[1]))
+		days[m.folder] = append(days[m.folder],
+			fmt.Sprintf(`{"ts":%q,"user":%q,"thread_ts":%q,"text":%q,"edited":%s,"reactions":[%s],"files":[%s],"pinned_to":%t}`,
+				m.ts(), m.user, m.thread, m.text, edited, strings.Join(reactions, ","), strings.Join(files, ","),
+				m.pinned[0] <= now && now < m.pinned[1]))
 	}
 	for folder, records := range days {
 		x[folder+"/1970-01-01.json"] = "[" + strings.Join(records, ",") + "]"
@@ -96,15 +104,18 @@ func (h history) export(from, to int, stateAt func(i int) int, hasFiles func(i i
 	return x
 }
 
-// withAmbiguousRoots moves the beginning of an export back to each root that shares its millisecond, and is from a second up to unnoted.
-// Nothing else could tell that root from its neighbours: see TestAmbiguousRootIsReported.
+// withAmbiguousRoots moves the beginning of an export back to each root that shares its millisecond, and is from a
+// second up to unnoted. Nothing else could tell that root from its neighbours: see TestAmbiguousRootIsReported.
 func (h history) withAmbiguousRoots(from, to, unnoted int) int {
 	for _, root := range slices.Backward(h) {
-		isNeighbour := func(m said) bool { return m.folder == root.folder && m.second == root.second && m.micro != root.micro }
+		isNeighbour := func(m said) bool {
+			return m.folder == root.folder && m.second == root.second && m.micro != root.micro
+		}
 		isExportedReply := func(m said) bool { return m.thread == root.ts() && from <= m.second && m.second <= to }
 		isSplit := root.text[0] == 'w' // its parts look like neighbours
 		isEarlierAndUnnoted := root.second < from && root.second <= unnoted
-		if isEarlierAndUnnoted && (isSplit || slices.ContainsFunc(h, isNeighbour)) && slices.ContainsFunc(h, isExportedReply) {
+		if isEarlierAndUnnoted && (isSplit || slices.ContainsFunc(h, isNeighbour)) &&
+			slices.ContainsFunc(h, isExportedReply) {
 			from = root.second
 		}
 	}
@@ -141,7 +152,8 @@ func (c *cluster) readable() (texts map[string][]string, numbers map[string][]ui
 				attached = append(attached, c.contents[m.Files.List[i].ID])
 			}
 			slices.Sort(attached)
-			texts[in.Name] = append(texts[in.Name], fmt.Sprintln(c.s.ShownName(m.Author), m.Date, m.Text(), "edited", m.Edited != 0, "pinned", m.PinnedBy != 0,
+			texts[in.Name] = append(texts[in.Name], fmt.Sprintln(c.s.ShownName(m.Author), m.Date, m.Text(), "edited",
+				m.Edited != 0, "pinned", m.PinnedBy != 0,
 				"root", slices.Index(numbers[in.Name], m.ReplyTo), "replies", m.Replies, attached))
 			numbers[in.Name] = append(numbers[in.Name], m.Seq)
 		}
@@ -149,8 +161,9 @@ func (c *cluster) readable() (texts map[string][]string, numbers map[string][]ui
 	return texts, numbers
 }
 
-// A workspace is cut into exports that overlap or adjoin. They are imported with kills, the first perhaps below level 8, while somebody
-// writes. People then read the same as after one import of the whole, and no number has changed. An older export changes nothing.
+// A workspace is cut into exports that overlap or adjoin. They are imported with kills, the first perhaps below level
+// 8, while somebody writes. People then read the same as after one import of the whole, and no number has changed. An
+// older export changes nothing.
 func TestSuccessiveExportsEqualTheWhole(t *testing.T) {
 	tier.Again(t, "sweeps")
 	for seed := range *seeds {
@@ -178,7 +191,10 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 		abandoned := to < 100 && r.IntN(4) == 0
 		withFiles := r.IntN(2) == 0
 		withFiles = withFiles && !abandoned
-		x := h.export(from, to, func(i int) int { seenAt[i] = to; return to }, func(i int) bool { hadFiles[i] = hadFiles[i] || withFiles; return withFiles })
+		x := h.export(from, to, func(i int) int { seenAt[i] = to; return to }, func(i int) bool {
+			hadFiles[i] = hadFiles[i] || withFiles
+			return withFiles
+		})
 		for runs, err := 0, errKilled; err != nil && !(abandoned && runs > 2); runs++ {
 			c.stepsLeft = r.IntN(20) + runs
 			c.meanwhile = nil
@@ -188,7 +204,9 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 					write.ReplyTo = 1
 					write.Placement = chat.InThread
 				}
-				c.meanwhile = func() { c.does(1, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: "#ops"}}, write) }
+				c.meanwhile = func() {
+					c.does(1, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: "#ops"}}, write)
+				}
 			}
 			if _, err = c.try(x, Options{}); err != nil && !errors.Is(err, errKilled) {
 				t.Fatal(err)

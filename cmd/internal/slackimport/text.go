@@ -39,7 +39,9 @@ var (
 
 // withoutCodeAddresses drops the addresses of the links in code.
 func withoutCodeAddresses(text string) string {
-	return codeWithAddresses.ReplaceAllStringFunc(text, func(code string) string { return addedAddress.ReplaceAllString(code, "") })
+	return codeWithAddresses.ReplaceAllStringFunc(text, func(code string) string {
+		return addedAddress.ReplaceAllString(code, "")
+	})
 }
 
 // sameText allows for what version 0.4 has imported: plain text with ＠ for @, no space between a mention and a
@@ -107,7 +109,8 @@ func split(text string, files []*file, maxBody int) (parts []part) {
 
 const fence = "```"
 
-// cutText cuts at the end of a line if it can, or else of a word. A block of code is closed, and opened again in the rest.
+// cutText cuts at the end of a line if it can, or else of a word. A block of code is closed, and opened
+// again in the rest.
 func cutText(text string, most int) (head, rest string) {
 	keepsCode := most >= 64 && strings.Contains(text[:most], fence)
 	if keepsCode {
@@ -136,7 +139,8 @@ func cutText(text string, most int) (head, rest string) {
 	return head, rest
 }
 
-// reactionsOf merges the names that give one emoji, such as +1 and thumbsup. It counts the reactions that cannot be kept.
+// reactionsOf merges the names that give one emoji, such as +1 and thumbsup. It counts the reactions that
+// cannot be kept.
 func (p *people) reactionsOf(m *slackarchive.Message) (list []chat.ImportedReaction, lost int) {
 	total := 0
 	for _, reaction := range m.Reactions {

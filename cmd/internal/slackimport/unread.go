@@ -7,11 +7,12 @@ import (
 	"parley/cmd/internal/slackarchive"
 )
 
-// nameUnread names what the export has beside its messages and their files. known has the ids of the files in messages. It gets those
-// that are named here too, so that each counts once.
+// nameUnread names what the export has beside its messages and their files. known has the ids of the files in messages.
+// It gets those that are named here too, so that each counts once.
 func (x *Export) nameUnread(known map[string]bool) error {
 	for _, list := range []struct{ file, one, many string }{
-		{"canvases.json", "canvas", "canvases"}, {"lists.json", "list", "lists"}, {"huddle_transcripts.json", "transcript", "transcripts"},
+		{"canvases.json", "canvas", "canvases"}, {"lists.json", "list", "lists"},
+		{"huddle_transcripts.json", "transcript", "transcripts"},
 	} {
 		n := 0
 		name := func(id slackarchive.String, title string) {
@@ -26,7 +27,9 @@ func (x *Export) nameUnread(known map[string]bool) error {
 			}
 			x.report.adapt("unread", "the %s %s is not imported: %s", list.one, title, advice)
 		}
-		err := decodeAll(x.archive.List(list.file), func(f *slackarchive.Shared) { name(f.ID, fmt.Sprintf("%q", cmp.Or(f.Title, f.Name, f.ID))) })
+		err := decodeAll(x.archive.List(list.file), func(f *slackarchive.Shared) {
+			name(f.ID, fmt.Sprintf("%q", cmp.Or(f.Title, f.Name, f.ID)))
+		})
 		if err != nil && !x.archive.List(list.file).IsBlank() {
 			x.report.adapt("unread", "%s is not imported, and cannot be read: %v", list.file, err)
 			x.unread = append(x.unread, list.file)
@@ -54,7 +57,8 @@ func (x *Export) nameUnread(known map[string]bool) error {
 	return x.archive.RefuseGarbled()
 }
 
-// eachTab visits the tabs of one type, which Slack shows above a conversation's messages. It leaves out a canvas that is known to be empty.
+// eachTab visits the tabs of one type, which Slack shows above a conversation's messages. It leaves out a canvas that
+// is known to be empty.
 func (c *conversation) eachTab(tabType string, visit func(file slackarchive.String, title string)) {
 	canvas := c.record.Properties.Is.Canvas.Is
 	var own slackarchive.String // a channel's own canvas has a tab too. If tabs have no ids, the first is taken for it

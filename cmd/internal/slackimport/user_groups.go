@@ -1,7 +1,7 @@
 package slackimport
 
-// Parley's exports have user groups, and an operator can add those of Slack to its export. Each is made once: what people
-// change or delete here stays so. Its note leads from Slack's id to the group, for the programs that mention it.
+// Parley's exports have user groups, and an operator can add those of Slack to its export. Each is made once: what
+// people change or delete here stays so. Its note leads from Slack's id to the group, for the programs that mention it.
 
 import (
 	"fmt"
@@ -73,7 +73,8 @@ const (
 	notInCluster  = "it is not in the cluster"
 )
 
-// bringUserGroup takes a group of the same name for this one, and leaves it as it is. The note is 0 while a group is being made.
+// bringUserGroup takes a group of the same name for this one, and leaves it as it is. The note is 0 while
+// a group is being made.
 func (r *run) bringUserGroup(g *slackarchive.UserGroup) (whyNot string, err error) {
 	key := chat.UserGroupNote + r.people.source(string(g.ID))
 	name := string(g.Handle)
@@ -104,7 +105,8 @@ func (r *run) bringUserGroup(g *slackarchive.UserGroup) (whyNot string, err erro
 		return "", err
 	}
 	if id == 0 {
-		did, err := r.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: name, People: strings.Join(members, ","),
+		did, err := r.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: name,
+			People:      strings.Join(members, ","),
 			Description: cleanLine(string(g.Description), chat.MaxUserGroupDescription)})
 		if slices.Contains([]chat.Code{chat.NameTaken, chat.BadName, chat.TooManyUserGroups}, did.Code) {
 			return err.Error(), nil
@@ -146,5 +148,7 @@ func (p *plan) livingNames(ids []slackarchive.String) (names []string) {
 func (p *plan) isAccount(name string) bool {
 	key := chat.Key(name)
 	return slices.ContainsFunc(p.site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == key }) ||
-		slices.ContainsFunc(p.people.all, func(who *person) bool { return who.role.Lives() && chat.Key(who.name) == key })
+		slices.ContainsFunc(p.people.all, func(who *person) bool {
+			return who.role.Lives() && chat.Key(who.name) == key
+		})
 }

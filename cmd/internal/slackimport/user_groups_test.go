@@ -35,7 +35,8 @@ func (c *cluster) groupsAndEmoji() (lines []string) {
 		return list
 	}
 	for g := range c.s.UserGroupsAfter(0, "") {
-		lines = append(lines, fmt.Sprintf("@%s %q %v by %v", g.Name, g.Description, names(g.Members), names(g.Managers)))
+		lines = append(lines,
+			fmt.Sprintf("@%s %q %v by %v", g.Name, g.Description, names(g.Members), names(g.Managers)))
 	}
 	emoji, _ := c.s.Emoji().After(0, "", chat.MaxCustomEmoji)
 	for _, e := range emoji {
@@ -53,7 +54,8 @@ func TestUserGroupsAndEmojiComeOnce(t *testing.T) {
 	if got := c.groupsAndEmoji(); !slices.Equal(got, importedGroupsAndEmoji) {
 		t.Errorf("the cluster has %q", got)
 	}
-	wantAll(t, report.shown(), `"bob" is not imported: an account has its name`, `"here" is not imported: its name is not allowed`,
+	wantAll(t, report.shown(), `"bob" is not imported: an account has its name`,
+		`"here" is not imported: its name is not allowed`,
 		`"__emoji/logo.png" is not imported: refused: E_BAD_FILE`)
 	wantAll(t, report.Verdict(), "2 user groups, 1 emoji")
 	wantAll(t, c.shown(), `"@oncall :partyparrot:"`)
@@ -114,7 +116,8 @@ func TestImportNamesTheUserGroupsThatItLeavesOut(t *testing.T) {
 	}
 }
 
-// A deleted person does not keep the name of a user group either: texts would seem to mention the group, and an edit would.
+// A deleted person does not keep the name of a user group either: texts would seem to mention the group,
+// and an edit would.
 func TestDeletedPersonLeavesAUserGroupItsName(t *testing.T) {
 	c := newCluster(t)
 	if _, err := c.Operate(t.Context(), chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "Gone"}); err != nil {
@@ -127,7 +130,8 @@ func TestDeletedPersonLeavesAUserGroupItsName(t *testing.T) {
 	wantAll(t, c.shown(), `"ask @gone-2"`)
 }
 
-// A dry run, an import and a verification agree on the emoji that no cluster takes: a standard name, or a second file for a name.
+// A dry run, an import and a verification agree on the emoji that no cluster takes: a standard name, or a
+// second file for a name.
 func TestImportNamesTheEmojiThatItLeavesOut(t *testing.T) {
 	c := newCluster(t)
 	x := channel("ops")
@@ -139,7 +143,8 @@ func TestImportNamesTheEmojiThatItLeavesOut(t *testing.T) {
 		wantAll(t, report.shown(), `"__emoji/tada.gif" is not imported: a standard emoji has its name`,
 			`"__emoji/partyparrot.png" is not imported: another file has its name`)
 		if report.Emoji != 1 || report.Outdated != 0 {
-			t.Errorf("%d emoji are imported, and %d are left for an import; want 1 and 0", report.Emoji, report.Outdated)
+			t.Errorf("%d emoji are imported, and %d are left for an import; want 1 and 0",
+				report.Emoji, report.Outdated)
 		}
 	}
 }

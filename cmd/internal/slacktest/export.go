@@ -26,7 +26,8 @@ type Counts struct {
 // WriteFile writes an export with so many ordinary messages. The same number gives the same bytes.
 func WriteFile(path string, ordinary int) (Counts, error) { return write(path, ordinary, 0) }
 
-// WriteLater writes a later export of the same workspace. It has 1 % more messages, and one in 500 of the others has got an edit or a reaction.
+// WriteLater writes a later export of the same workspace. It has 1 % more messages, and one in 500 of the others has
+// got an edit or a reaction.
 func WriteLater(path string, ordinary int) (Counts, error) {
 	return write(path, ordinary+ordinary/100, 10)
 }
@@ -41,7 +42,8 @@ func write(path string, ordinary, changedEvery int) (Counts, error) {
 	w.lists()
 	w.oddities()
 	w.ordinary(ordinary, changedEvery)
-	return w.counts, errors.Join(w.err, w.zip.Close(), f.Sync(), f.Close()) // else the system writes it while a benchmark runs
+	// else the system writes it while a benchmark runs
+	return w.counts, errors.Join(w.err, w.zip.Close(), f.Sync(), f.Close())
 }
 
 // writer keeps its first error.

@@ -39,22 +39,27 @@ func (w *writer) lists() {
 	}, ordinaryPeople()...))
 	topic := func(text string) object { return object{"value": text, "creator": "UADA", "last_set": 1} }
 	w.json("channels.json", append([]object{
-		channel("CGENERAL", "general", object{"is_general": true, "topic": topic("Everybody"), "pins": []object{{"id": ts(0, 30), "type": "C", "user": "UBOB"}}},
+		channel("CGENERAL", "general", object{"is_general": true, "topic": topic("Everybody"),
+			"pins": []object{{"id": ts(0, 30), "type": "C", "user": "UBOB"}}},
 			"UADA", "UBOB", "UZOE", "USCORE", "UOTHERBOB", "USYSTEM", "UGONE"),
-		channel("CALERTS", "alerts", object{"created": "1614585600", "purpose": topic("What the machines say")}, "UBOB", "UADA", "UDEPLOY"),
-		channel("CCAFE", "caf\u00e9", object{"topic": topic(strings.Repeat("A very long topic. ", 40))}, "UZOE", "UGUEST"),
+		channel("CALERTS", "alerts", object{"created": "1614585600", "purpose": topic("What the machines say")},
+			"UBOB", "UADA", "UDEPLOY"),
+		channel("CCAFE", "caf\u00e9", object{"topic": topic(strings.Repeat("A very long topic. ", 40))},
+			"UZOE", "UGUEST"),
 		channel("CSCORE", "_drafts", nil, "UADA"),
 		channel("CRESERVED", "parley", nil, "UADA"),
 		channel("COLD", "launch", object{"is_archived": true}, "UGONE", "UADA"),
 		channel("CEMPTY", "no-folder", nil, "UADA"),
 	}, ordinaryChannels()...))
-	w.json("groups.json", []object{channel("GBOARD", "board", nil, "UADA", "UZOE"), channel("GALERTS", "Alerts", nil, "UADA")})
+	w.json("groups.json",
+		[]object{channel("GBOARD", "board", nil, "UADA", "UZOE"), channel("GALERTS", "Alerts", nil, "UADA")})
 	w.json("mpims.json", []object{
 		channel("GTHREE", "mpdm-ada--bob--zoe-1", nil, "UADA", "UBOB", "UZOE"),
 		channel("GWITHGONE", "mpdm-ada--bob--dan-1", nil, "UADA", "UBOB", "UGONE"),
 	})
 	w.json("dms.json", []object{
-		{"id": "DADABOB", "members": []string{"UADA", "UBOB"}}, {"id": "DADAGONE", "members": []string{"UADA", "UGONE"}},
+		{"id": "DADABOB", "members": []string{"UADA", "UBOB"}},
+		{"id": "DADAGONE", "members": []string{"UADA", "UGONE"}},
 		{"id": "DSELF", "members": []string{"UADA", "UADA"}}, {"id": "DSILENT", "members": []string{"UBOB", "UZOE"}},
 	})
 }
@@ -77,7 +82,8 @@ func inThread(root int) object { return object{"thread_ts": ts(0, root)} }
 
 func linked(id, name string) object {
 	link := "https://files.slack.com/files-pri/T0EXAMPLE-" + id + "/" + name + "?t=" + FileToken
-	return object{"id": id, "name": name, "title": name, "mode": "hosted", "url_private": link, "url_private_download": link}
+	return object{"id": id, "name": name, "title": name, "mode": "hosted", "url_private": link,
+		"url_private_download": link}
 }
 
 func files(list ...object) object { return object{"files": list} }
@@ -93,10 +99,12 @@ func (w *writer) oddities() {
 	w.general()
 	w.programs()
 	w.day("cafe\u0301", 0, 0, // the other normal form
-		record(10, "UZOE", "Grüße, 世界 :coffee:"), record(20, "UGUEST", strings.Repeat("This goes on and on. ", 1500)+"The end."))
+		record(10, "UZOE", "Grüße, 世界 :coffee:"),
+		record(20, "UGUEST", strings.Repeat("This goes on and on. ", 1500)+"The end."))
 	w.day("_drafts", 0, 0, record(10, "USCORE", "A draft"))
 	w.day("parley", 0, 0, record(10, "USYSTEM", "A reserved name"))
-	w.day("launch", 0, 1, record(10, "UGONE", "We launch on Monday"), record(20, "UADA", "archived the channel", subtype("channel_archive")))
+	w.day("launch", 0, 1, record(10, "UGONE", "We launch on Monday"),
+		record(20, "UADA", "archived the channel", subtype("channel_archive")))
 	w.day("board", 0, 0, record(10, "UADA", "The budget is secret"))
 	w.day("Alerts", 0, 0, record(10, "UADA", "A name that differs only in its case"))
 	w.day("mpdm-ada--bob--zoe-1", 0, 0, record(10, "UZOE", "Lunch?"), record(20, "UBOB", "Yes"))
@@ -104,9 +112,11 @@ func (w *writer) oddities() {
 	w.day("DADAGONE", 0, 0, record(10, "UGONE", "Goodbye"))
 	w.day("DSELF", 0, 0, record(10, "UADA", "A note to myself"))
 
-	direct, err := json.MarshalIndent([]object{record(10, "UADA", "Just between us"), record(20, "UBOB", "Of course", inThread(10))}, "", "\t")
+	direct, err := json.MarshalIndent([]object{record(10, "UADA", "Just between us"),
+		record(20, "UBOB", "Of course", inThread(10))}, "", "\t")
 	w.err = errors.Join(w.err, err)
-	w.file(topFolder+dayFile("DADABOB", 0), append([]byte("\ufeff"), bytes.ReplaceAll(direct, []byte("\n"), []byte("\r\n"))...))
+	w.file(topFolder+dayFile("DADABOB", 0),
+		append([]byte("\ufeff"), bytes.ReplaceAll(direct, []byte("\n"), []byte("\r\n"))...))
 	w.counts.Records += 2
 	w.counts.Messages += 2
 
@@ -122,15 +132,21 @@ func (w *writer) general() {
 		{"name": "partyparrot", "users": []string{"UBOB"}, "count": 1},
 	}}
 	w.day("general", 0, 5,
-		record(40, "UBOB", "Thanks! See <#CALERTS|alerts>, <https://example.org/plan?a=1&amp;b=2|the plan>, or <mailto:ops@example.org|ops@example.org>",
-			object{"attachments": []object{{"from_url": "https://example.org/plan", "original_url": "https://example.org/plan", "title": "A link preview"}}}),
+		record(40, "UBOB",
+			"Thanks! See <#CALERTS|alerts>, <https://example.org/plan?a=1&amp;b=2|the plan>, or <mailto:ops@example.org|ops@example.org>",
+			object{"attachments": []object{{"from_url": "https://example.org/plan",
+				"original_url": "https://example.org/plan", "title": "A link preview"}}}),
 		record(10, "UBOB", "<@UBOB> has joined the channel", subtype("channel_join")),
 		record(20, "UADA", "set the channel topic: Everybody", subtype("channel_topic")),
-		record(30, "UADA", "<!here> Welcome, <@UBOB> and <!subteam^S1|@ops>! *Read this* by <!date^1614585600^{date}|March 1st>", reactions, inThread(30),
+		record(30, "UADA",
+			"<!here> Welcome, <@UBOB> and <!subteam^S1|@ops>! *Read this* by <!date^1614585600^{date}|March 1st>",
+			reactions, inThread(30),
 			object{"pinned_to": []string{"CGENERAL"}}),
 		record(35, "UBOB", "pinned a message to this channel.", subtype("pinned_item")),
-		record(50, "UZOE", "`a &lt; b &amp;&amp; b &gt; c`, and &amp;lt; is written so", object{"edited": object{"user": "UZOE", "ts": ts(0, 55)}}),
-		record(55, "", "", subtype("message_changed"), object{"message": record(50, "UZOE", "`a &lt; b &amp;&amp; b &gt; c`, and &amp;lt; is written so")}),
+		record(50, "UZOE", "`a &lt; b &amp;&amp; b &gt; c`, and &amp;lt; is written so",
+			object{"edited": object{"user": "UZOE", "ts": ts(0, 55)}}),
+		record(55, "", "", subtype("message_changed"),
+			object{"message": record(50, "UZOE", "`a &lt; b &amp;&amp; b &gt; c`, and &amp;lt; is written so")}),
 		record(56, "", "", subtype("message_deleted"), object{"deleted_ts": ts(0, 45)}),
 		record(60, "UGONE", "waves", subtype("me_message")),
 		record(70, "UUNKNOWN", "I am in no list of people"),
@@ -141,10 +157,14 @@ func (w *writer) general() {
 		record(120, "UADA", "The first message of this thread is missing", inThread(115)),
 		record(130, "UADA", "Our new colours", subtype("file_share"), files(linked("FPICTURE", "colours.png"))),
 		record(140, "UBOB", "", files(linked("FNOTES", "notes.txt"), linked("FREMOTE", "slides.pdf"))),
-		record(150, "UZOE", "Some files are not there", files(object{"id": "FGONE", "mode": "tombstone"}, object{"id": "FOLD", "mode": "hidden_by_limit"},
-			object{"id": "FEXTERNAL", "name": "Roadmap", "mode": "external", "is_external": true, "url_private": "https://docs.example.org/roadmap"})),
-		record(160, "", "<@UBOB> commented on a file: Nice", subtype("file_comment"), object{"comment": object{"user": "UBOB", "comment": "Nice"}}),
-		record(170, "", "An old kind of upload", subtype("file_share"), object{"file": object{"id": "FLEGACY", "name": "old.txt", "user": "UZOE"}}))
+		record(150, "UZOE", "Some files are not there",
+			files(object{"id": "FGONE", "mode": "tombstone"}, object{"id": "FOLD", "mode": "hidden_by_limit"},
+				object{"id": "FEXTERNAL", "name": "Roadmap", "mode": "external", "is_external": true,
+					"url_private": "https://docs.example.org/roadmap"})),
+		record(160, "", "<@UBOB> commented on a file: Nice",
+			subtype("file_comment"), object{"comment": object{"user": "UBOB", "comment": "Nice"}}),
+		record(170, "", "An old kind of upload",
+			subtype("file_share"), object{"file": object{"id": "FLEGACY", "name": "old.txt", "user": "UZOE"}}))
 	w.day("general", 1, 0,
 		record(0, "UBOB", "A reply on the next day", inThread(30), object{"ts": ts(1, 10)}),
 		record(0, "UZOE", "A reply for everybody", inThread(30), subtype("thread_broadcast"), object{"ts": ts(1, 20)}))
@@ -156,7 +176,8 @@ func (w *writer) programs() {
 	github := object{"subtype": "bot_message", "bot_id": "BGITHUB", "username": "GitHub"}
 	w.day("alerts", 0, 0,
 		record(10, "", "", github, inThread(10), object{"attachments": []object{{
-			"pretext": "Build failed", "title": "main: 2 tests", "title_link": "https://ci.example.org/7", "text": "TestLogin timed out",
+			"pretext": "Build failed", "title": "main: 2 tests", "title_link": "https://ci.example.org/7",
+			"text":   "TestLogin timed out",
 			"fields": []object{{"title": "Branch", "value": "main", "short": true}},
 		}}}),
 		record(20, "UADA", "I am on it", inThread(10)),

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Ordinary messages have all the fields that Slack writes today, so that they are as long as real ones: about 900 bytes each.
-// A fifth are replies, a tenth have a reaction, and one in twenty is edited.
+// Ordinary messages have all the fields that Slack writes today, so that they are as long as real ones: about 900 bytes
+// each. A fifth are replies, a tenth have a reaction, and one in twenty is edited.
 
 const (
 	people   = 50
@@ -46,7 +46,8 @@ func (w *writer) ordinary(n, changedEvery int) {
 		data = append(data[:0], '[')
 		for i := range min(n, perFile) {
 			changed := changedEvery > 0 && i == 7 && file/channels%changedEvery == 0
-			data = append(appendOrdinary(data, random, words, file/channels, i, changed && file%2 == 0, changed && file%2 == 1), ',')
+			data = append(appendOrdinary(data, random, words, file/channels, i, changed && file%2 == 0,
+				changed && file%2 == 1), ',')
 		}
 		data[len(data)-1] = ']'
 		w.file(topFolder+dayFile(fmt.Sprint("team-", file%channels), file/channels), data)
@@ -66,12 +67,14 @@ func appendOrdinary(b []byte, random *rand.Rand, words *rand.Zipf, day, i int, n
 		text = text + " after all"
 		edited++
 	}
-	b = fmt.Appendf(b, ordinaryRecord, personID(author), ts(day, i*apart), random.Uint64(), random.Uint64(), text, author)
+	b = fmt.Appendf(b, ordinaryRecord, personID(author), ts(day, i*apart), random.Uint64(),
+		random.Uint64(), text, author)
 	if i >= roots && random.IntN(9) < 2 {
 		b = fmt.Appendf(b, ",\n        \"thread_ts\": %q", ts(max(day-random.IntN(2), 0), random.IntN(roots)*apart))
 	}
 	if random.IntN(10) == 0 {
-		b = fmt.Appendf(b, ",\n        \"reactions\": [{\"name\": \"+1\", \"users\": [%q], \"count\": 1}]", personID(random.IntN(people)))
+		b = fmt.Appendf(b, ",\n        \"reactions\": [{\"name\": \"+1\", \"users\": [%q], \"count\": 1}]",
+			personID(random.IntN(people)))
 	} else if newReaction {
 		b = fmt.Appendf(b, `, "reactions": [{"name": "eyes", "users": [%q], "count": 1}]`, personID(author))
 	}

@@ -151,7 +151,8 @@ func Check(s string) (fault, hint string) {
 		where = fmt.Sprintf("line %d, %s", strings.Count(before, "\n")+1, where)
 	}
 	if s[at] == 0 {
-		return fmt.Sprintf("has a NUL byte (%s)", where), "if it is UTF-16 without a byte-order mark: iconv -f UTF-16LE -t UTF-8"
+		return fmt.Sprintf("has a NUL byte (%s)", where),
+			"if it is UTF-16 without a byte-order mark: iconv -f UTF-16LE -t UTF-8"
 	}
 	return fmt.Sprintf("is not UTF-8: byte 0x%02x (%s)", s[at], where), "if it is Latin-1: iconv -f LATIN1 -t UTF-8"
 }

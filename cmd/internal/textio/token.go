@@ -16,10 +16,11 @@ const (
 	maxPasted = 32 << 10 // bytes
 )
 
-// Token reads as many lines as an invite or a token takes, and returns it unwrapped. It fails only if the input has no text.
+// Token reads as many lines as an invite or a token takes, and returns it unwrapped. It fails only if the
+// input has no text.
 //
-// In a pipe, the lines behind the token stay for the next reader: they may hold a password. At a terminal, Token writes its
-// prompts to out, and drops the rest of a paste, which would otherwise answer the next prompt.
+// In a pipe, the lines behind the token stay for the next reader: they may hold a password. At a terminal, Token writes
+// its prompts to out, and drops the rest of a paste, which would otherwise answer the next prompt.
 func (in *Reader) Token(out io.Writer, prompt string) (string, error) {
 	r := reading{in: in, out: io.Discard}
 	if in.IsTerminal() {
@@ -87,7 +88,8 @@ func (r *reading) wantsMore() bool {
 func (r *reading) finish() {
 	r.in.Unread(r.lines[r.used:])
 	switch {
-	case r.found >= trust.CodelessToken && r.token == strings.TrimSpace(r.lines[0]): // no mail: what follows was typed ahead, or is a script's
+	case r.found >= trust.CodelessToken && r.token == strings.TrimSpace(r.lines[0]):
+		// no mail: what follows was typed ahead, or is a script's
 	case r.in.IsTerminal():
 		r.in.Discard(pasteGap)
 	default:

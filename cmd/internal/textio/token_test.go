@@ -28,7 +28,8 @@ func TestTokenLeavesThePassword(t *testing.T) {
 	t.Parallel()
 	for _, token := range tokens {
 		for width := 5; width <= len(token); width++ {
-			for _, text := range []string{wrap(token, width, "\n"), "\n> Hello\n> " + wrap(token, width, "\r\n> ") + "\n>\n> Ada", wrap("<"+token+">.", width, "\n")} {
+			for _, text := range []string{wrap(token, width, "\n"),
+				"\n> Hello\n> " + wrap(token, width, "\r\n> ") + "\n>\n> Ada", wrap("<"+token+">.", width, "\n")} {
 				in := NewReader(strings.NewReader(text + "\nsecret\n"))
 				got, err := in.Token(io.Discard, "")
 				if password, _ := in.Password(); got != token || password != "secret" {

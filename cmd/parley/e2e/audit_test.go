@@ -19,7 +19,8 @@ import (
 	"parley/realnet/backup"
 )
 
-// backUp takes a backup of a running server. What it returns restores that in the stopped server's place, and starts it.
+// backUp takes a backup of a running server. What it returns restores that in the stopped server's place,
+// and starts it.
 func backUp(t *testing.T, s *servers) (restore func()) {
 	t.Helper()
 	must := func(err error) {
@@ -94,8 +95,8 @@ func (p profiles) watch(name string) (watched func(want string)) {
 	}
 }
 
-// After the server was put back to an older copy, each device says so once and misses nothing new. The cluster has passed their
-// positions again by then.
+// After the server was put back to an older copy, each device says so once and misses nothing new. The cluster has
+// passed their positions again by then.
 func TestDevicesNoticeARollback(t *testing.T) {
 	tier.Slow(t)
 	p := startProfiles(t)
@@ -108,10 +109,13 @@ func TestDevicesNoticeARollback(t *testing.T) {
 	home := s.nodes[0].home
 	image := filepath.Join(t.TempDir(), "image")
 	ok(t, os.CopyFS(image, os.DirFS(home)))
-	ok(t, errors.Join(os.Chmod(filepath.Join(image, "node.json"), 0o600), os.Chmod(filepath.Join(image, "key.pem"), 0o600), s.start()))
+	ok(t, errors.Join(os.Chmod(filepath.Join(image, "node.json"), 0o600),
+		os.Chmod(filepath.Join(image, "key.pem"), 0o600), s.start()))
 
 	watched := p.watch("cat")
-	for _, line := range []string{"ada send cat lost", "ada send bob lost", "ada send #general lost", "ada send fay lost", "dan signup dan"} {
+	for _, line := range []string{
+		"ada send cat lost", "ada send bob lost", "ada send #general lost", "ada send fay lost", "dan signup dan",
+	} {
 		run(line, 0)
 	}
 	watched("lost")
@@ -154,7 +158,8 @@ func TestDevicesNoticeARollback(t *testing.T) {
 	run("gus read", 0, "R[eve] first")
 }
 
-// After a restore devices go on without a login. Each message is read once; what was lost is shown and can be sent again.
+// After a restore devices go on without a login. Each message is read once; what was lost is shown and
+// can be sent again.
 func TestDevicesGoOnAfterRestore(t *testing.T) {
 	tier.Slow(t)
 	p := startProfiles(t)

@@ -29,7 +29,8 @@ func TestCheckWithoutMemory(t *testing.T) {
 			_, rest, _ := strings.Cut(string(stat), ") ") // it may be gone by now
 			if f := strings.Fields(rest); len(f) > 1 && f[1] == strconv.Itoa(cmd.Process.Pid) {
 				env, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "environ"))
-				if !strings.Contains(string(env), "PARLEY_CHECKS_APART=1") { // Go tries out pidfd with a child of its own
+				// Go tries out pidfd with a child of its own
+				if !strings.Contains(string(env), "PARLEY_CHECKS_APART=1") {
 					continue
 				}
 				judge, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))

@@ -36,7 +36,8 @@ func TestEmojiCommands(t *testing.T) {
 		{"ada", 0, "emoji list", `no custom emoji`},
 		{"ada", 0, "emoji add :Party: $D/one.png", `\A:party: is added\.\n\z`},
 		{"bob", 0, "emoji add party $D/one.png --json", `"state":"unchanged","name":"party","by":"ada"`},
-		{"bob", 0, "emoji add 了解 $D/two.png --json", `"added","name":"了解","by":"bob","type":"image/png",.*"width":2,.*"pos":\d+`},
+		{"bob", 0, "emoji add 了解 $D/two.png --json",
+			`"added","name":"了解","by":"bob","type":"image/png",.*"width":2,.*"pos":\d+`},
 		{"bob", exit.Taken, "emoji add party $D/two.png", `another picture is called "party"`},
 		{"bob", exit.Taken, "emoji add tada $D/two.png", `belongs to a standard emoji`},
 		{"bob", exit.Data, "emoji add a.b $D/two.png", `cannot name an emoji: the name has "\."`},
@@ -58,7 +59,8 @@ func TestEmojiCommands(t *testing.T) {
 	p.operate(chat.Set{Name: "add-emoji", Value: "admins"})
 	p.play([]step{{"ada", exit.Refused, "emoji add x1 $D/one.png", `only administrators may add emoji`}})
 	p.stores(1)
-	tab := parley(t, filepath.Join(p.dir, "bob"), p.servers.addresses(), "__complete", "--timeout", "10m", "emoji", "remove", "了")
+	tab := parley(t, filepath.Join(p.dir, "bob"), p.servers.addresses(), "__complete", "--timeout", "10m",
+		"emoji", "remove", "了")
 	if offered, err := tab.Output(); !strings.HasPrefix(string(offered), "了解\n:") {
 		t.Errorf("a shell's Tab offers %q; error %v", offered, err)
 	}
@@ -80,8 +82,10 @@ func TestEmojiFolder(t *testing.T) {
 	p.play([]step{
 		{"ada", exit.Taken, "emoji add $D",
 			`(?s):e1: is added.*:my_holiday: is added.*"a\.txt": the name "a" belongs.*"b\.txt".*Refused: "e1\.png": another picture`},
-		{"ada", exit.Taken, "emoji add $D", `(?s)subfolder "out" is left out.*of 14 files, 0 added, 11 unchanged, 3 refused`},
-		{"ada", exit.Taken, "emoji add $D --json", `"state":"refused","name":"e1","path":".*e1\.png","code":"E_EMOJI_TAKEN","why":`},
+		{"ada", exit.Taken, "emoji add $D",
+			`(?s)subfolder "out" is left out.*of 14 files, 0 added, 11 unchanged, 3 refused`},
+		{"ada", exit.Taken, "emoji add $D --json",
+			`"state":"refused","name":"e1","path":".*e1\.png","code":"E_EMOJI_TAKEN","why":`},
 	})
 	p.stores(11)
 	copies, _ := filepath.Glob(filepath.Join(p.servers.nodes[0].home, "files", "??", "*"))

@@ -46,7 +46,8 @@ func (p *inProcess) once(wrap func(app.Link) app.Link, run func()) {
 	run()
 }
 
-// A removal that is pending at a restore does not hit the message that gets its number. Whichever command comes next says so.
+// A removal that is pending at a restore does not hit the message that gets its number. Whichever command
+// comes next says so.
 func TestPendingRemovalEndsWithItsHistory(t *testing.T) {
 	tier.Nightly(t, "servers")
 	tier.Again(t, "race")
@@ -66,7 +67,8 @@ func TestPendingRemovalEndsWithItsHistory(t *testing.T) {
 		p.does("bob send #ops innocent", 0)
 		said := next()
 		p.does("ada send bob after", 0)
-		if got := p.does("bob history #ops", 0); strings.Contains(got, "removed") || !strings.Contains(said, "given up") {
+		if got := p.does("bob history #ops", 0); strings.Contains(got, "removed") ||
+			!strings.Contains(said, "given up") {
 			t.Fatalf("command %d says\n%sand the history is\n%s", i, said, got)
 		}
 	}
@@ -134,7 +136,8 @@ func TestLookUpEndsWithItsHistory(t *testing.T) {
 	}
 }
 
-// What a restore has lost stays in the receipts: when its number is removed or changed, and when its account is lost, too.
+// What a restore has lost stays in the receipts: when its number is removed or changed, and when its
+// account is lost, too.
 func TestLostTextsStayInTheReceipts(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -159,7 +162,8 @@ func TestLostTextsStayInTheReceipts(t *testing.T) {
 	p.does("ada audit", exit.No, "2 missing", "to #ops: first", "to #ops: second")
 }
 
-// A deletion elsewhere takes nothing from a profile. An erasure does, as soon as the profile can hear of it. A damaged outbox always stays.
+// A deletion elsewhere takes nothing from a profile. An erasure does, as soon as the profile can hear of it. A damaged
+// outbox always stays.
 func TestDeletionElsewhereLeavesTheProfile(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)

@@ -83,7 +83,8 @@ func TestErasedTextsLeaveTheProfile(t *testing.T) {
 	p.does("ada send #ops --reply 3 answer", 0)
 	typed := "@ada edited-mark\nunsent-mark\naccount-mark\n#ops removed-mark\nroom-mark\n\\rooms\n"
 	ok(t, os.WriteFile(filepath.Join(p.dir, "bob", "history"), []byte(typed), 0o600))
-	ok(t, os.WriteFile(filepath.Join(p.dir, "bob", "default", "receipts.1.new"), []byte("left by a crash: edited-mark"), 0o600))
+	ok(t, os.WriteFile(filepath.Join(p.dir, "bob", "default", "receipts.1.new"),
+		[]byte("left by a crash: edited-mark"), 0o600))
 	p.does("ada read --peek", 0)
 	for _, text := range []string{"unsent-mark", "account-mark", "removed-mark", "room-mark"} {
 		p.holds("ada", text, "inbox")
@@ -161,7 +162,8 @@ func TestErasingNeedsConfirmation(t *testing.T) {
 	} {
 		p.does(c.line, c.exit, c.want)
 	}
-	p.types("ada", "\\delete-room #ops\n\\erase bob\n\\retention 7\n\\delete --erase\n\\delete --erse\n", exit.Usage, "--confirm '#ops'", "--confirm bob", "--yes", "--confirm ada")
+	p.types("ada", "\\delete-room #ops\n\\erase bob\n\\retention 7\n\\delete --erase\n\\delete --erse\n",
+		exit.Usage, "--confirm '#ops'", "--confirm bob", "--yes", "--confirm ada")
 	p.types("ada", "\\remove-message #ops .\n", exit.Usage, "add --yes")
 	if after := p.does("ada actions --json", 0); after != before {
 		t.Errorf("the record was\n%sand is\n%s", before, after)
@@ -170,7 +172,8 @@ func TestErasingNeedsConfirmation(t *testing.T) {
 	p.does("ada remove #ops last --yes", 0, "Message 2 in #ops is removed.")
 }
 
-// An account that is meant by --deleted is confirmed with its id, so the same command erases no earlier one of that name.
+// An account that is meant by --deleted is confirmed with its id, so the same command erases no earlier
+// one of that name.
 func TestErasingADeletedAccountTwice(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -185,7 +188,8 @@ func TestErasingADeletedAccountTwice(t *testing.T) {
 	p.does(line, exit.Data, "nothing was changed")
 }
 
-// A direct message is reported, shown to an administrator, and removed or left. All of it is in the record, without the text.
+// A direct message is reported, shown to an administrator, and removed or left. All of it is in the
+// record, without the text.
 func TestReportsAndRecord(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -211,13 +215,16 @@ func TestReportsAndRecord(t *testing.T) {
 	p.types("ada", "\\erase eve --confirm eve\n", 0, "deleted already", "eve is erased.")
 	p.types("bob", "\\delete --erase --confirm bob\n", 0, "its messages erased")
 	p.holds("bob", "harmless")
-	if record := p.does("ada actions", 0, "removed message 1 of eve", "dismissed", "to 90 days", "erased the account eve"); strings.Contains(record, "rude") {
+	if record := p.does(
+		"ada actions", 0, "removed message 1 of eve", "dismissed", "to 90 days", "erased the account eve",
+	); strings.Contains(record, "rude") {
 		t.Errorf("the record has a text:\n%s", record)
 	}
 	p.does("ada actions --limit 1", 0, "older ones")
 }
 
-// asCatchUp has a feed name the messages of direct conversations in one catch-up, from 1 to a number, as a full queue does.
+// asCatchUp has a feed name the messages of direct conversations in one catch-up, from 1 to a number, as
+// a full queue does.
 type asCatchUp struct {
 	app.Link
 	to uint64
@@ -286,7 +293,8 @@ func TestTooLateSaysWhatElse(t *testing.T) {
 	p.does("bob edit ada 1 new", exit.Refused, "parley unsend ada 1")
 }
 
-// Conversations that begin above number 1 can be read in every way. parley audit finds no fault in them, but still finds a loss.
+// Conversations that begin above number 1 can be read in every way. parley audit finds no fault in them, but still
+// finds a loss.
 func TestConversationsBeginLater(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)

@@ -58,7 +58,8 @@ func (l smallPages) Download(ctx context.Context, d client.Download) (chat.File,
 	return l.Link.Download(ctx, d)
 }
 
-// A person's export has what they may read and no more, in a private file that replaces nothing. A missing file is reported.
+// A person's export has what they may read and no more, in a private file that replaces nothing. A
+// missing file is reported.
 func TestPersonalExport(t *testing.T) {
 	tier.Slow(t)
 	p := newWithFolder(t)
@@ -79,14 +80,16 @@ func TestPersonalExport(t *testing.T) {
 	})
 	p.wrap = func(l app.Link) app.Link { return smallPages{Link: l} }
 	p.play([]step{
-		{"bob", 0, "export $D/out/bob.zip", `: 2 accounts, 3 public rooms, 1 private room, 1 direct conversation, \d messages, 1 file \(6 B\)$`},
+		{"bob", 0, "export $D/out/bob.zip",
+			`: 2 accounts, 3 public rooms, 1 private room, 1 direct conversation, \d messages, 1 file \(6 B\)$`},
 		{"bob", exit.Taken, "export $D/out/bob.zip", "exists, and is not replaced"},
 		{"bob", exit.IO, "export $D/none/bob.zip", "none"},
 		{"bob", exit.Usage, "export - --json", "give one"},
 	})
 	content, err := os.ReadFile(p.path("out/bob.zip"))
 	ok(t, err)
-	exportHas(t, string(content), "look", "/a.txt\nfirst\n", `"reply_count":1`, `"name":"tada"`, "#unjoined", "after-bob", `"direct"`,
+	exportHas(t, string(content), "look", "/a.txt\nfirst\n", `"reply_count":1`, `"name":"tada"`, "#unjoined",
+		"after-bob", `"direct"`,
 		"!regretted", "!before-bob", "!b.txt", "!own-note")
 	p.saved("bob.zip", string(content))
 	if info, _ := os.Stat(p.path("out/bob.zip")); runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
@@ -100,5 +103,6 @@ func TestPersonalExport(t *testing.T) {
 		t.Errorf("it says %s", said)
 	}
 	p.wrap = func(l app.Link) app.Link { return smallPages{l, &client.FileError{Code: string(chat.LostFile)}} }
-	p.play([]step{{"bob", 0, "export $D/lost.zip --json", `\A{"v":1,"t":"export",.*"name":"a.txt","size":6,"folder":"ops","seq":2,"lost":true,`}})
+	p.play([]step{{"bob", 0, "export $D/lost.zip --json",
+		`\A{"v":1,"t":"export",.*"name":"a.txt","size":6,"folder":"ops","seq":2,"lost":true,`}})
 }

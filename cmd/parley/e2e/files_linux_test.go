@@ -40,12 +40,15 @@ func TestDownloadOntoFullDisk(t *testing.T) {
 	p := newWithFolder(t)
 	p.write("large", strings.Repeat("x", 1<<20))
 	p.play([]step{{"ada", 0, "send bob --file $D/large", ""}})
-	for shell, want := range map[string]string{`ulimit -f 512; exec "$0" "$@"`: "file too large", `exec "$0" "$@" -o - >/dev/full`: "no space left"} {
+	for shell, want := range map[string]string{
+		`ulimit -f 512; exec "$0" "$@"`: "file too large", `exec "$0" "$@" -o - >/dev/full`: "no space left",
+	} {
 		plain := parley(t, filepath.Join(p.dir, "bob"), p.servers.addresses())
 		cmd := exec.Command("sh", "-c", shell, plain.Path, "download", "ada", "1", "--timeout", "5m")
 		cmd.Env = plain.Env
 		cmd.Dir = p.path("out")
-		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exit.IO || !strings.Contains(string(out), want) {
+		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exit.IO ||
+			!strings.Contains(string(out), want) {
 			t.Errorf("%s: %v: %s", shell, cmd.ProcessState, out)
 		}
 	}

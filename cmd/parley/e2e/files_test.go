@@ -83,17 +83,21 @@ func (p withFolder) stores(files int64) {
 	}
 }
 
-// Files are sent, listed and saved. A download replaces nothing, an edit keeps the files, and taking the message back removes them.
+// Files are sent, listed and saved. A download replaces nothing, an edit keeps the files, and taking the message back
+// removes them.
 func TestSendAndDownloadFiles(t *testing.T) {
 	tier.Slow(t)
 	p := newWithFolder(t)
 	p.stdin = "\xff\x00\r\n"
 	p.play([]step{
-		{"ada", 0, "send #ops look --file $D/a.txt --file $D/b.txt", `\AS\[#ops\] look\n    \[file: a.txt\]\n    \[file: b.txt\]\n\z`},
-		{"ada", 0, "send #ops --thread 2 --file - --name ../.profile --json", `"seq":3,.*"thread":2,"files":\[{"id":\d+,"name":".profile","size":4,`},
+		{"ada", 0, "send #ops look --file $D/a.txt --file $D/b.txt",
+			`\AS\[#ops\] look\n    \[file: a.txt\]\n    \[file: b.txt\]\n\z`},
+		{"ada", 0, "send #ops --thread 2 --file - --name ../.profile --json",
+			`"seq":3,.*"thread":2,"files":\[{"id":\d+,"name":".profile","size":4,`},
 		{"bob", 0, "files #ops", `\A   3 .* ada +4 B +\.profile\n   2 .* 6 B +a\.txt\n   2 .* 7 B +b\.txt\n\z`},
 		{"bob", 0, "download #ops 2 -o $D/out", `out/a\.txt\n.*out/b\.txt\n\z`},
-		{"bob", 0, "download #ops 2 a.txt -o $D/out --json", `\A{"v":1,"t":"file","conv":"#ops","seq":2,"from":"ada",.*"path":".*/a \(1\)\.txt"}\n\z`},
+		{"bob", 0, "download #ops 2 a.txt -o $D/out --json",
+			`\A{"v":1,"t":"file","conv":"#ops","seq":2,"from":"ada",.*"path":".*/a \(1\)\.txt"}\n\z`},
 		{"bob", 0, "download #ops last -o $D/out", `out/_\.profile$`},
 		{"bob", exit.Taken, "download #ops 2 2 -o $D/out/a.txt", "exists, and is not replaced"},
 		{"bob", exit.Usage, "download #ops 2 -o -", `1 is "a.txt", 2 is "b.txt"`},
@@ -118,9 +122,11 @@ func TestBadFiles(t *testing.T) {
 	p.stdin = strings.Repeat("x", 3000)
 	p.play([]step{
 		{"ada", exit.Data, "send bob --file $D/a.txt --file $D/empty", `"empty" is empty`},
-		{"ada", exit.Data, "send bob --file $D/large", `"large" is too large: a file may have 2 KiB \(limit max-file\)`},
+		{"ada", exit.Data, "send bob --file $D/large",
+			`"large" is too large: a file may have 2 KiB \(limit max-file\)`},
 		{"ada", exit.Data, "send bob --file - --name n --json", `"code":"E_TOO_LARGE"`},
-		{"ada", exit.Refused, "send bob --file $D/a.txt --file $D/half", `no room for "half": your files may have 2KiB in all`},
+		{"ada", exit.Refused, "send bob --file $D/a.txt --file $D/half",
+			`no room for "half": your files may have 2KiB in all`},
 		{"ada", exit.NoInput, "send bob --file $D/out", "it is a folder"},
 		{"ada", exit.NoInput, "send bob --file $D/none", "no such file or directory"},
 		{"ada", exit.NoSuch, "send nobody --file $D/a.txt", `no such user "nobody"`},
@@ -189,7 +195,8 @@ func TestFilesUnderKeyAtOnce(t *testing.T) {
 	p := newWithFolder(t)
 	results := make(chan string)
 	for range 4 {
-		cmd := parley(t, filepath.Join(p.dir, "ada"), p.servers.addresses(), "send", "bob", "--id", "k", "--file", p.path("a.txt"), "--json", "--timeout", "5m")
+		cmd := parley(t, filepath.Join(p.dir, "ada"), p.servers.addresses(), "send", "bob", "--id", "k", "--file",
+			p.path("a.txt"), "--json", "--timeout", "5m")
 		go func() { out, _ := cmd.CombinedOutput(); results <- string(out) }()
 	}
 	for range 4 {
@@ -205,7 +212,8 @@ func TestLostFile(t *testing.T) {
 	tier.Slow(t)
 	p := newWithFolder(t)
 	p.play([]step{{"ada", 0, "send bob --file $D/a.txt --file $D/b.txt", ""}})
-	copies, _ := filepath.Glob(filepath.Join(p.servers.nodes[0].home, "files", "*", fmt.Sprintf("*-%x", sha256.Sum256([]byte("first\n")))))
+	copies, _ := filepath.Glob(filepath.Join(p.servers.nodes[0].home, "files", "*",
+		fmt.Sprintf("*-%x", sha256.Sum256([]byte("first\n")))))
 	if len(copies) != 1 {
 		t.Fatalf("the copies of a.txt are %q", copies)
 	}
@@ -223,7 +231,8 @@ func TestLostFile(t *testing.T) {
 func TestPhoto(t *testing.T) {
 	tier.Slow(t)
 	p := newWithFolder(t)
-	p.write("me.gif", "GIF89a\x01\x00\x01\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff,\x00\x00\x00\x00\x01\x00\x01\x00\x00\x02\x02D\x01\x00!\xfe\x07my home\x00;")
+	p.write("me.gif",
+		"GIF89a\x01\x00\x01\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff,\x00\x00\x00\x00\x01\x00\x01\x00\x00\x02\x02D\x01\x00!\xfe\x07my home\x00;")
 	p.play([]step{{"ada", 0, "me --photo $D/me.gif --title Ops", `^title: +Ops\n.*\nphoto: +yes$`}})
 	copies, _ := filepath.Glob(filepath.Join(p.servers.nodes[0].home, "files", "??", "*"))
 	if len(copies) != 1 {
@@ -294,10 +303,14 @@ func TestFileChangesDuringUpload(t *testing.T) {
 		flags, text string
 		modified    time.Time
 	}{{"", "second\nand more\n", long}, {"", "SECOND\n", long.Add(time.Second)}, {"--id k", "SECOND\n", long}} {
-		rewrite := func(text string, at time.Time) { p.write("b.txt", text); ok(t, os.Chtimes(p.path("b.txt"), at, at)) }
+		rewrite := func(text string, at time.Time) {
+			p.write("b.txt", text)
+			ok(t, os.Chtimes(p.path("b.txt"), at, at))
+		}
 		rewrite("second\n", long)
 		p.wrap = func(link app.Link) app.Link { return killer{link, func(int64) { rewrite(c.text, c.modified) }} }
-		p.play([]step{{"ada", exit.NoInput, "send bob --file $D/a.txt --file $D/b.txt " + c.flags, `"b.txt" changed while it was read`}})
+		p.play([]step{{"ada", exit.NoInput, "send bob --file $D/a.txt --file $D/b.txt " + c.flags,
+			`"b.txt" changed while it was read`}})
 		p.stores(0)
 	}
 }

@@ -23,7 +23,8 @@ import (
 func runWith(t *testing.T, env map[string]string, code int, args []string) string {
 	t.Helper()
 	var out, errs strings.Builder
-	a := &app.App{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs, Getenv: func(key string) string { return env[key] }, Dial: app.Dial}
+	a := &app.App{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs,
+		Getenv: func(key string) string { return env[key] }, Dial: app.Dial}
 	if got := verbs.Run(t.Context(), a, args); got != code {
 		t.Fatalf("parley %q: exit %d, want %d\n%s%s", args, got, code, &out, &errs)
 	}
@@ -41,9 +42,13 @@ func TestHintsWork(t *testing.T) {
 	env := map[string]string{"PARLEY_HOME": filepath.Join(dir, "home")}
 	as := func(name string, code int, line string) string {
 		t.Helper()
-		return runWith(t, env, code, append([]string{"--profile", name, "--server", joinServers(cluster.addresses()), "--timeout", "5m"}, strings.Fields(line)...))
+		return runWith(t, env, code,
+			append([]string{"--profile", name, "--server", joinServers(cluster.addresses()), "--timeout", "5m"},
+				strings.Fields(line)...))
 	}
-	for _, step := range [][2]string{{"bob", "signup bob"}, {"bob", "room create ops"}, {"bob", "send #ops hello"}, {"eve", "signup eve"}} {
+	for _, step := range [][2]string{
+		{"bob", "signup bob"}, {"bob", "room create ops"}, {"bob", "send #ops hello"}, {"eve", "signup eve"},
+	} {
 		as(step[0], 0, step[1])
 	}
 	for _, c := range []struct {
@@ -82,7 +87,8 @@ func TestHintsWork(t *testing.T) {
 			as(c.profile, 0, c.trouble)
 		}
 	}
-	if got := as("bob", 0, "history #ops"); !strings.Contains(got, "$HOME `is` it's -\n") || !strings.Contains(got, " -h\n") {
+	if got := as("bob", 0, "history #ops"); !strings.Contains(got, "$HOME `is` it's -\n") ||
+		!strings.Contains(got, " -h\n") {
 		t.Errorf("the hints have sent other texts:\n%s", got)
 	}
 	cluster.stop()
@@ -108,7 +114,8 @@ func TestReadGoesOnBehindAShortQueue(t *testing.T) {
 	p.as("bob", 0, "read")
 	p.as("ada", 0, "send bob new")
 	p.wrap = func(l app.Link) app.Link { return shortQueue{l} }
-	if got, said := p.as("bob", 0, "read"); !strings.Contains(got, "R[ada] new") || !strings.Contains(said, "went back in time") {
+	if got, said := p.as("bob", 0, "read"); !strings.Contains(got, "R[ada] new") ||
+		!strings.Contains(said, "went back in time") {
 		t.Errorf("read printed:\n%s%s", got, said)
 	}
 }
@@ -119,7 +126,8 @@ func TestChmodHintWorks(t *testing.T) {
 	home := filepath.Join(t.TempDir(), "ada's home")
 	ok(t, errors.Join(os.Mkdir(home, 0o700), os.Chmod(home, 0o755)))
 	env := map[string]string{"PARLEY_HOME": home}
-	ok(t, exec.Command("chmod", hinttest.Command(t, runWith(t, env, exit.Config, []string{"list"}), "chmod", nil)...).Run())
+	ok(t, exec.Command("chmod",
+		hinttest.Command(t, runWith(t, env, exit.Config, []string{"list"}), "chmod", nil)...).Run())
 	runWith(t, env, exit.Refused, []string{"list"}) // not logged in
 }
 

@@ -41,7 +41,8 @@ func (r *remote) says(exit int, want, who, input string, args ...string) string 
 	cmd.Stdin = strings.NewReader(input)
 	cmd.Stderr = &notes
 	out, _ := cmd.Output()
-	if all := string(out) + notes.String(); cmd.ProcessState.ExitCode() != exit || !strings.Contains(all, want) || strings.Contains(all, "majority") {
+	if all := string(out) + notes.String(); cmd.ProcessState.ExitCode() != exit || !strings.Contains(all, want) ||
+		strings.Contains(all, "majority") {
 		r.Fatalf("parley %s: %v, want %d and %q:\n%s", strings.Join(args, " "), cmd.ProcessState, exit, want, all)
 	}
 	return string(out)
@@ -74,7 +75,9 @@ func TestJoinAndInvite(t *testing.T) {
 		return first.Code != nil
 	})
 	ada := sit(t, filepath.Join(r.dir, "ada"), nil, "join")
-	for _, step := range [][2]string{{"Invite: ", first.String()}, {"Name: ", "ada"}, {"Password: ", "secret"}, {"Password: ", "secret"}} {
+	for _, step := range [][2]string{
+		{"Invite: ", first.String()}, {"Name: ", "ada"}, {"Password: ", "secret"}, {"Password: ", "secret"},
+	} {
 		ada.see(step[0])
 		ada.press(step[1] + "\r")
 	}
@@ -96,7 +99,8 @@ func TestFirstContact(t *testing.T) {
 	r := newRemote(t, 1, true)
 	address := r.addresses()[0]
 	in := r.invitation()
-	r.says(exit.NotApplied, "parley join '"+in.String()+"' --name bob", "bob", "y\n", "signup", "bob", "--server", address)
+	r.says(exit.NotApplied, "parley join '"+in.String()+"' --name bob", "bob", "y\n", "signup",
+		"bob", "--server", address)
 	r.says(0, "Signup successful!", "bob", "", "join", in.String(), "--name", "bob")
 	r.says(0, "Signup successful!", "cy", "", "signup", "cy", "--server", address, "--insecure")
 	for _, c := range []struct {
@@ -111,7 +115,8 @@ func TestFirstContact(t *testing.T) {
 	r.says(0, "ada", "ada", "", "whoami")
 }
 
-// A changed key is refused with both keys, --insecure or not. An invite without a code brings the new one, and the login stays.
+// A changed key is refused with both keys, --insecure or not. An invite without a code brings the new
+// one, and the login stays.
 func TestChangedKey(t *testing.T) {
 	tier.Slow(t)
 	r := newRemote(t, 1, true)
@@ -120,11 +125,14 @@ func TestChangedKey(t *testing.T) {
 	home := r.nodes[0].home
 	r.stop()
 	r.says(exit.NotApplied, "first run parley join", "ada", "", "audit", "--timeout", "300ms")
-	if err := errors.Join(os.Remove(filepath.Join(home, "key.pem")), os.Remove(filepath.Join(home, "keys.json")), r.start()); err != nil {
+	if err := errors.Join(
+		os.Remove(filepath.Join(home, "key.pem")), os.Remove(filepath.Join(home, "keys.json")), r.start(),
+	); err != nil {
 		t.Fatal(err)
 	}
 	after := r.invitation()
-	r.says(exit.Protocol, "from "+before.Keys[0].String()+" to "+after.Keys[0].String(), "ada", "", "send", "ada", "hello", "--timeout", "3s")
+	r.says(exit.Protocol, "from "+before.Keys[0].String()+" to "+after.Keys[0].String(), "ada", "", "send", "ada",
+		"hello", "--timeout", "3s")
 	r.says(exit.NotApplied, "parley join", "ada", "", "audit", "--timeout", "1s")
 	r.says(exit.Protocol, "its key has changed", "ada", before.String(), "join")
 	r.says(exit.Refused, "already logged in", "ada", after.String(), "join", "--name", "ada")

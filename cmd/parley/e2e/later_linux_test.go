@@ -7,7 +7,8 @@ import (
 	"parley/internal/tier"
 )
 
-// The full screen schedules a draft and sends it from the list. A reminder rings, counts in the title, and is marked as done.
+// The full screen schedules a draft and sends it from the list. A reminder rings, counts in the title,
+// and is marked as done.
 func TestTUISendsLaterAndReminds(t *testing.T) {
 	tier.Nightly(t, "tui")
 	cluster, err := startServers(t, t.TempDir(), 1, true, nil)

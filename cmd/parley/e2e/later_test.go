@@ -47,15 +47,18 @@ func TestSendLater(t *testing.T) {
 	ok(t, os.WriteFile(file, []byte("a plan"), 0o600))
 	p.as("bob", 0, "send #ops root")
 	p.as("bob", 0, "send #ops --thread 2 reply")
-	first := p.schedules("send bob --at tomorrow --zone Asia/Kolkata hello", `.* 09:00 \(Asia/Kolkata\)  message to bob: hello`)
+	first := p.schedules("send bob --at tomorrow --zone Asia/Kolkata hello",
+		`.* 09:00 \(Asia/Kolkata\)  message to bob: hello`)
 	p.stdin = "two\nlines\n"
-	second := p.schedules("send #ops --thread 3 --at 2h --file "+file+" -", anyTime+`  reply to #ops in thread 2: two\n    lines`)
+	second := p.schedules("send #ops --thread 3 --at 2h --file "+file+" -",
+		anyTime+`  reply to #ops in thread 2: two\n    lines`)
 	p.play([]step{
 		{"bob", 0, "later", "nothing is scheduled"},
 		{"bob", exit.NoSuch, "later cancel " + first, "nothing waits under that ID"},
 		{"bob", 0, "history ada", "!hello"},
-		{"ada", 0, "later --json", `\A{"v":1,"t":"scheduled","id":` + second + `,"kind":"message","state":"scheduled","due":"[^"]+",` +
-			`"conv":"#ops","reply":2,"thread":2,"body":.*"files":.*\n.*"due":"[^"]+T03:30:00.000Z","conv":"@bob","body":"hello"}\n\z`},
+		{"ada", 0, "later --json",
+			`\A{"v":1,"t":"scheduled","id":` + second + `,"kind":"message","state":"scheduled","due":"[^"]+",` +
+				`"conv":"#ops","reply":2,"thread":2,"body":.*"files":.*\n.*"due":"[^"]+T03:30:00.000Z","conv":"@bob","body":"hello"}\n\z`},
 		{"ada", 0, "later edit " + second + " one line", `one line\n.*plan.txt`},
 		{"ada", 0, "later move " + second + " mon 2pm --zone UTC", `Mon .* 14:00 \(UTC\)`},
 		{"ada", exit.Data, "later move " + second + " every day", "only a reminder can repeat"},
@@ -144,7 +147,8 @@ func TestWrongTimes(t *testing.T) {
 	})
 }
 
-// A reminder comes as a message from parley, and can be put off or marked as done. The list quotes only what its reader may read.
+// A reminder comes as a message from parley, and can be put off or marked as done. The list quotes only
+// what its reader may read.
 func TestReminders(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -238,7 +242,8 @@ func TestScheduleWithKey(t *testing.T) {
 	}
 }
 
-// A time can pass while its command waits in the outbox. Then nothing is sent, and whichever command comes next shows the text.
+// A time can pass while its command waits in the outbox. Then nothing is sent, and whichever command
+// comes next shows the text.
 func TestTimePassesInTheOutbox(t *testing.T) {
 	tier.Slow(t)
 	p := startProfiles(t)
@@ -254,12 +259,14 @@ func TestTimePassesInTheOutbox(t *testing.T) {
 	p.run("ada outbox retry", 0, "  scheduled  ", "message to ada: my text")
 }
 
-// What was to be scheduled when a session ended is kept, and scheduled once if its writer says so. If its time has passed, it stays.
+// What was to be scheduled when a session ended is kept, and scheduled once if its writer says so. If its time has
+// passed, it stays.
 func TestResendScheduleOfEndedSession(t *testing.T) {
 	tier.Slow(t)
 	p := startProfiles(t)
 	p.run("ada signup ada", 0)
-	c := chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(), To: "ada", Body: "in time"}
+	c := chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(),
+		To: "ada", Body: "in time"}
 	p.leaveInOutbox("ada", chat.Schedule{Kind: chat.Reminder, Due: 1, Body: "too late"}, c)
 	_, err := realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.EndDevices{Name: "ada", All: true})
 	ok(t, err)
@@ -292,12 +299,15 @@ remind me in 5 minutes tea
 `
 	p.as("ada", 0, "")
 	p.play([]step{
-		{"ada", 0, "later", `\A.*message to #ops: the  first\n.*message to bob: 3 eggs\n.*reminder: tea\n.*reminder for #ops: lunch\n` +
-			`.*message 2 in #ops \(bob: "root"\): answer\n.*end of your status: busy\n.*in thread 2: a reply\n\z`},
+		{"ada", 0, "later",
+			`\A.*message to #ops: the  first\n.*message to bob: 3 eggs\n.*reminder: tea\n.*reminder for #ops: lunch\n` +
+				`.*message 2 in #ops \(bob: "root"\): answer\n.*end of your status: busy\n.*in thread 2: a reply\n\z`},
 		{"bob", 0, "read", `R\[ada\] --at noon hello\n(.*\n)*.*remind me in 5 minutes tea`},
 	})
 	id := p.schedules("remind 1h old", "")
-	p.stdin = fmt.Sprintf("\\later edit %[1]s new\n\\later send %[1]s\n\\later put-off last 20m\n\\later cancel %[1]s\n", id)
+	p.stdin = fmt.Sprintf(
+		"\\later edit %[1]s new\n\\later send %[1]s\n\\later put-off last 20m\n\\later cancel %[1]s\n", id,
+	)
 	p.play([]step{{"ada", 0, "", id + `  cancelled .*reminder: new`}})
 	p.stdin = "@bob\n\\schedule 1h --file /etc/hostname\n"
 	p.play([]step{{"ada", exit.Usage, "", "only at a terminal"}})

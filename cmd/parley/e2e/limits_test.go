@@ -18,7 +18,8 @@ func (p *inProcess) says(name string, code int, line, want string) {
 	}
 }
 
-// A refusal names its limit. A member leaves the rooms of one inviter, and an administrator archives those of one creator.
+// A refusal names its limit. A member leaves the rooms of one inviter, and an administrator archives
+// those of one creator.
 func TestLimitsAndCleaning(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)

@@ -24,7 +24,8 @@ func administered(t *testing.T, others ...string) *remote {
 	return r
 }
 
-// A person is asked before a namesake gets a message, a room or a role, and no means that it gets nothing. A script is warned, and goes on.
+// A person is asked before a namesake gets a message, a room or a role, and no means that it gets nothing. A script is
+// warned, and goes on.
 func TestNamesakeIsAskedAbout(t *testing.T) {
 	tier.Slow(t)
 	r := administered(t, "kim")
@@ -40,7 +41,9 @@ func TestNamesakeIsAskedAbout(t *testing.T) {
 	replace("stranger")
 	r.says(exit.OK, "", "stranger", "", "send", "ada", "it is me")
 
-	for _, line := range []string{"send kim secret", "room invite board kim", "room role board kim owner", "user role kim admin"} {
+	for _, line := range []string{
+		"send kim secret", "room invite board kim", "room role board kim owner", "user role kim admin",
+	} {
 		s := ada(strings.Fields(line)...)
 		s.see(warning)
 		s.see("(y/n)")
@@ -58,7 +61,8 @@ func TestNamesakeIsAskedAbout(t *testing.T) {
 	s.press("\x04")
 	r.ends(s, exit.OK)
 	if got := r.says(exit.OK, "", holder, "", "history", "ada") + r.says(exit.OK, "", holder, "", "room", "list") +
-		r.says(exit.OK, "", holder, "", "whoami"); strings.Contains(got, "secret") || strings.Contains(got, "board") || strings.Contains(got, "admin") {
+		r.says(exit.OK, "", holder, "", "whoami"); strings.Contains(got, "secret") || strings.Contains(got, "board") ||
+		strings.Contains(got, "admin") {
 		t.Fatalf("the stranger sees:\n%s", got)
 	}
 
@@ -96,7 +100,9 @@ func TestAdministratorListsAndRevokesInvites(t *testing.T) {
 		t.Fatal(err)
 	}
 	var made struct{ ID, Invite string }
-	if err := json.Unmarshal([]byte(r.says(exit.OK, "", "ada", "", "invite", "--uses", "2", "--json")), &made); err != nil || made.ID == "" {
+	if err := json.Unmarshal(
+		[]byte(r.says(exit.OK, "", "ada", "", "invite", "--uses", "2", "--json")), &made,
+	); err != nil || made.ID == "" {
 		t.Fatalf("%+v, %v", made, err)
 	}
 	r.says(exit.OK, made.ID+"  uses left 2      ends in 7d         member        by ada", "ada", "", "invite", "list")

@@ -14,7 +14,8 @@ func TestLineModeFollowsNotificationSettings(t *testing.T) {
 	tier.Slow(t)
 	const osc = "\x1b]777;notify;"
 	p := newInProcess(t)
-	p.play([]step{{"cy", 0, "signup cy", ""}, {"cy", 0, "room join ops", ""}, {"ada", 0, "block cy", ""}, {"bob", 0, "send ada ready", ""}})
+	p.play([]step{{"cy", 0, "signup cy", ""}, {"cy", 0, "room join ops", ""}, {"ada", 0, "block cy", ""},
+		{"bob", 0, "send ada ready", ""}})
 	cmd := parley(t, filepath.Join(p.dir, "ada"), p.servers.addresses(), "--notify", "desktop", "--timeout", "5m")
 	cmd.Env = append(cmd.Env, "TMUX=", "STY=", "LC_TERMINAL=", "TERM_PROGRAM=")
 	ada := sitAt(t, cmd)

@@ -19,7 +19,8 @@ type withoutNotify struct{ app.Link }
 
 func (l withoutNotify) Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error) {
 	if _, ok := q.(replica.ShowNotify); ok {
-		return replica.Reply{}, &client.NotAppliedError{Code: string(replica.OlderServer), Cause: errors.New("this needs feature level 7")}
+		return replica.Reply{},
+			&client.NotAppliedError{Code: string(replica.OlderServer), Cause: errors.New("this needs feature level 7")}
 	}
 	return l.Link.Ask(ctx, q, stale)
 }
@@ -36,7 +37,8 @@ func TestNotificationSettings(t *testing.T) {
 		{"ada", exit.Data, "mute bob", `no conversation with "bob" yet`},
 		{"bob", 0, "send ada hi", ""},
 		{"ada", 0, "mute @bob", `^@bob is muted\.$`},
-		{"ada", 0, "notifications --room ops everything --json", `"t":"notify_level","conv":"#ops","level":"everything","notifies":"everything","pos":\d+}`},
+		{"ada", 0, "notifications --room ops everything --json",
+			`"t":"notify_level","conv":"#ops","level":"everything","notifies":"everything","pos":\d+}`},
 		{"ada", 0, "unmute #ops", `^#ops notifies you of every message\.$`},
 		{"ada", 0, "quiet 22-7:30 Asia/Tokyo", `^Quiet hours are 22:00-07:30 Asia/Tokyo\.$`},
 		{"ada", 0, "pause 2h --json", `"paused":true,"paused_until":"2.*Z",.*"silent":true,`},
@@ -44,9 +46,11 @@ func TestNotificationSettings(t *testing.T) {
 		{"ada", exit.Usage, "notifications nothing", "the conversation is missing"},
 		{"ada", exit.Usage, "quiet 22-7 Tokyo", "there is no time zone"},
 		{"ada", exit.NoSuch, "mute #nowhere", "no such room"},
-		{"ada", exit.Refused, "set push-hosts push.example.com", `only whoever runs the servers may change push-hosts\nhint: .*parleyd set push-hosts VALUE`},
+		{"ada", exit.Refused, "set push-hosts push.example.com",
+			`only whoever runs the servers may change push-hosts\nhint: .*parleyd set push-hosts VALUE`},
 		{"ada", exit.Refused, "set push on", "only whoever runs the servers may change push"},
-		{"ada", 0, "notifications", `\Apaused: +until .*\d\d:\d\d\nquiet hours: +22:00-07:30 Asia/Tokyo\npreviews: +on\n.*\n.*\n#ops  everything\n@bob  nothing\n.*sends no pushes`},
+		{"ada", 0, "notifications",
+			`\Apaused: +until .*\d\d:\d\d\nquiet hours: +22:00-07:30 Asia/Tokyo\npreviews: +on\n.*\n.*\n#ops  everything\n@bob  nothing\n.*sends no pushes`},
 	})
 	p.stdin = "\\resume\n\\quiet off\n\\previews off\n\\unmute bob\n#ops\n\\notifications mentions\n\\notifications\n"
 	p.play([]step{{"ada", 0, "--json", `"conv":"@bob","level":"default","notifies":"everything",.*\n.*\n` +

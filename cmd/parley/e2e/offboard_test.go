@@ -26,7 +26,9 @@ func TestAdministratorOffboards(t *testing.T) {
 	})
 	p.prints("bob", exit.Refused, "user offboard ada --dry-run", "only an administrator")
 	p.operator(chat.SetRole{Name: "ada", Admin: true})
-	for _, line := range []string{"room invite ops bob", "hook create ops alerts", "hook create ops builds", "bot create digest"} {
+	for _, line := range []string{
+		"room invite ops bob", "hook create ops alerts", "hook create ops builds", "bot create digest",
+	} {
 		p.as("ada", 0, line)
 	}
 	p.prints("ada", exit.Usage, "delete-account", "there is no administrator but ada")
@@ -62,7 +64,8 @@ func TestOffboardingClosesWaysBack(t *testing.T) {
 	p.prints("bob", exit.Usage, "user offboard ada", `(?s)#plans +goes to bob\n.*ab000000.*--end-invites`)
 	p.prints("bob", 0, "user suspend ada", `(?s)ab000000.*registration is open`)
 	p.prints("bob", exit.Usage, "user offboard ada --yes --refuse-address ada", "not an address")
-	p.prints("bob", 0, "user offboard ada --yes --end-invites --refuse-address a@example.com", "this ends 1 open invite")
+	p.prints("bob", 0, "user offboard ada --yes --end-invites --refuse-address a@example.com",
+		"this ends 1 open invite")
 	p.prints("bob", 0, "user offboard ada --dry-run --json", `"other_invites":\[\]`)
 	p.prints("bob", 0, "actions", "refusing their addresses")
 }
@@ -77,7 +80,9 @@ func TestDeletedPartnerStaysReadable(t *testing.T) {
 	p.as("bob", 0, "send ada oops")
 	p.as("bob", 0, "pin ada 1")
 	p.as("ada", 0, "delete-account --yes")
-	for _, line := range []string{"history ada", "history ada --thread 1", "files ada", "pins ada", "search contract --in ada"} {
+	for _, line := range []string{
+		"history ada", "history ada --thread 1", "files ada", "pins ada", "search contract --in ada",
+	} {
 		p.prints("bob", 0, line, "contract")
 	}
 	p.prints("bob", 0, "download ada 1 --output -", "^signed")

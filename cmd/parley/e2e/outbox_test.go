@@ -29,7 +29,8 @@ func (p profiles) leaveInOutbox(name string, commands ...chat.Command) {
 	ok(p.T, box.Close())
 }
 
-// A rollback or a command that was given up may leave Voids in the outbox. They hold up no command, and are no reason for exit code 75.
+// A rollback or a command that was given up may leave Voids in the outbox. They hold up no command, and are no reason
+// for exit code 75.
 func TestVoidsLeftInTheOutbox(t *testing.T) {
 	tier.Slow(t)
 	p := startProfiles(t)

@@ -13,7 +13,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// An invite that mail has wrapped and quoted works at the prompt, through a pipe and as an argument, also with --record.
+// An invite that mail has wrapped and quoted works at the prompt, through a pipe and as an argument, also
+// with --record.
 func TestJoinWithAWrappedInvite(t *testing.T) {
 	tier.Slow(t)
 	r := newRemote(t, 1, false)
@@ -27,14 +28,17 @@ func TestJoinWithAWrappedInvite(t *testing.T) {
 	mail := "> <" + text[:20] + "\n> " + text[20:beforeCode] + "\n> " + text[beforeCode:] + ">.\n>\n> Ada"
 
 	ada := sit(t, filepath.Join(r.dir, "ada"), nil, "join")
-	for _, step := range [][2]string{{"Invite: ", mail}, {"Name: ", "ada\r"}, {"Password: ", "café\r"}, {"Password: ", "café\r"}} {
+	for _, step := range [][2]string{
+		{"Invite: ", mail}, {"Name: ", "ada\r"}, {"Password: ", "café\r"}, {"Password: ", "café\r"},
+	} {
 		ada.see(step[0])
 		ada.press(step[1])
 	}
 	r.ends(ada, exit.OK)
 	r.says(0, "Signup successful!", "bob", mail+"\nword\n", "join", "--name", "bob", "--password-stdin")
 	history := filepath.Join(r.dir, "history")
-	r.says(0, "Signup successful!", "cy", "word\n", "join", mail, "--name", "cy", "--password-stdin", "--record", history, "--server", realnettest.FreeAddresses(t, 1)[0])
+	r.says(0, "Signup successful!", "cy", "word\n", "join", mail, "--name", "cy", "--password-stdin", "--record",
+		history, "--server", realnettest.FreeAddresses(t, 1)[0])
 	if recorded, err := os.ReadFile(history); !bytes.Contains(recorded, []byte("signup")) {
 		t.Errorf("the history is %q, %v", recorded, err)
 	}

@@ -34,17 +34,20 @@ func TestProfileAndDirectory(t *testing.T) {
 	p := newTeam(t)
 	p.typesLines("ada", 0, "\\me name Zoë Müller\n\\me title Chief\n\\me status at lunch\n\\me title ''\n",
 		"account: ada\nname:    Zoë Müller\ntitle:\nstatus:  at lunch\nrole:    admin\n")
-	p.says("bob", 0, "me --name 山田太郎 --title Ops --json", `"display_name":"山田太郎","title":"Ops","status":"","role":"member"`)
+	p.says("bob", 0, "me --name 山田太郎 --title Ops --json",
+		`"display_name":"山田太郎","title":"Ops","status":"","role":"member"`)
 	p.says("bob", exit.Data, "me --title Boss --status "+strings.Repeat("é", 141), "a status may have 140 characters")
 	p.says("bob", exit.Data, "me --name \x1b[2J", "cannot be a display name")
 	p.typesLines("bob", exit.Usage, "\\me waves\n", "is not a command")
 
 	out, _ := p.as("bob", 0, "people")
-	out = strings.NewReplacer("online  ", "", "offline  ", "").Replace(strings.ReplaceAll(out, "online   ", "")) // a lease may end
+	// a lease may end
+	out = strings.NewReplacer("online  ", "", "offline  ", "").Replace(strings.ReplaceAll(out, "online   ", ""))
 	if want := "ada  admin   Zoë Müller       status: at lunch\nbob  member  山田太郎    Ops\n"; out != want {
 		t.Errorf("the directory is\n%swant\n%s", out, want)
 	}
-	if out, _ := p.as("bob", 0, "people MULLER lunch --json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, `"t":"person","name":"ada"`) {
+	if out, _ := p.as("bob", 0, "people MULLER lunch --json"); strings.Count(out, "\n") != 1 ||
+		!strings.Contains(out, `"t":"person","name":"ada"`) {
 		t.Errorf("found %s", out)
 	}
 	p.as("ada", 0, "logout")
@@ -70,7 +73,8 @@ func TestGuests(t *testing.T) {
 	p.says("gil", exit.Refused, "room rename ops mine", "a guest cannot change #ops")
 	p.says("ada", 0, "user role bob guest", "bob stays in the rooms")
 	p.as("ada", 0, "user role gil member")
-	if out, _ := p.as("ada", 0, "user list"); !strings.Contains(strings.Join(strings.Fields(out), " "), "bob guest") || strings.Count(out, "guest") != 1 {
+	if out, _ := p.as("ada", 0, "user list"); !strings.Contains(strings.Join(strings.Fields(out), " "), "bob guest") ||
+		strings.Count(out, "guest") != 1 {
 		t.Errorf("the accounts are\n%s", out)
 	}
 }
@@ -94,8 +98,10 @@ func TestRenamingRooms(t *testing.T) {
 	p.says("ada", exit.NoSuch, "room free 運用", "is not an old name")
 	p.says("ada", 0, "room free OPS", "is free")
 	p.as("bob", exit.NoSuch, "room info ops")
-	p.typesLines("ada", 0, "\\create #pläne\n\\rename später\nhello\n\\free #pläne\n", "S[#später] hello\n#pläne is free")
-	p.typesLines("ada", exit.Usage, "#später\n\\rename 運用 neu\n", "is not a command") // without its #, the first word is no room
+	p.typesLines("ada", 0, "\\create #pläne\n\\rename später\nhello\n\\free #pläne\n",
+		"S[#später] hello\n#pläne is free")
+	// without its #, the first word is no room
+	p.typesLines("ada", exit.Usage, "#später\n\\rename 運用 neu\n", "is not a command")
 	p.says("bob", 0, "room info 運用", "#運用: ")
 }
 
@@ -110,7 +116,8 @@ func TestUnarchivingRooms(t *testing.T) {
 	p.as("ada", 0, "room archive ops")
 	_, said := p.as("ada", exit.Usage, "room unarchive ops")
 	_, hint, _ := strings.Cut(said, "hint: parley ")
-	p.says("ada", 0, strings.ReplaceAll(strings.TrimSuffix(hint, " opens the newest\n"), "'", ""), "#ops is open again.")
+	p.says("ada", 0, strings.ReplaceAll(strings.TrimSuffix(hint, " opens the newest\n"), "'", ""),
+		"#ops is open again.")
 	p.says("ada", 0, "room info ops", "1 member,")
 
 	p.as("bob", 0, "room create left")

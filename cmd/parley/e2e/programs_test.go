@@ -77,7 +77,8 @@ func TestHookCommands(t *testing.T) {
 	p.prints("ada", exit.NoSuch, "hook revoke ops", "#ops has no webhook")
 	p.prints("ada", exit.Data, "hook create ops a/b", `"a/b" is not a name`)
 	p.prints("ada", exit.Refused, "hook list", "only an administrator may list all")
-	p.prints("ada", 0, "hook create #ops alerts --json", `"t":"hook","state":"created","id":\d+,"name":"alerts","conv":"#ops","url":"https://`)
+	p.prints("ada", 0, "hook create #ops alerts --json",
+		`"t":"hook","state":"created","id":\d+,"name":"alerts","conv":"#ops","url":"https://`)
 	p.prints("ada", 0, "room archive ops", "the webhook alerts is refused")
 	p.as("ada", 0, "room unarchive ops")
 
@@ -120,7 +121,8 @@ func TestBotCommands(t *testing.T) {
 	p.prints("bob", 0, "read echo --json", `"from":"echo".*"body":"hello","program":true`)
 	p.prints("bob", 0, "history echo", `R\[echo\] hello`)
 	p.prints("bob", 0, "people echo", `^echo +bot `)
-	p.prints("ada", 0, "bot list --json", `^\{[^\n]*"name":"echo"[^\n]*"bot":true,"has_token":true,"token_holder":"ada"\}\n$`)
+	p.prints("ada", 0, "bot list --json",
+		`^\{[^\n]*"name":"echo"[^\n]*"bot":true,"has_token":true,"token_holder":"ada"\}\n$`)
 	p.prints("ada", 0, "bot set echo edit-events on", "echo: edit-events is on")
 	p.as("ada", exit.Usage, "bot set echo edit-events 2m")
 	p.prints("ada", 0, "bot list --json", `"settings":\{"edit_events":true\}`)
@@ -160,7 +162,8 @@ func TestImportedConversation(t *testing.T) {
 	_, err = in.Messages(t.Context(), []chat.ImportMessage{
 		{Conversation: direct, Seq: 1, Author: uids["bob"], Date: date, Body: "long ago"},
 		{Conversation: ended, Seq: 1, Author: gone, Date: date, Body: "goodbye"},
-		{Conversation: room, Seq: 1, Author: label, Date: date, Body: "merged", Reactions: []chat.ImportedReaction{{Emoji: ":partyparrot:", By: []chat.UID{gone}}}},
+		{Conversation: room, Seq: 1, Author: label, Date: date, Body: "merged",
+			Reactions: []chat.ImportedReaction{{Emoji: ":partyparrot:", By: []chat.UID{gone}}}},
 	})
 	ok(t, err)
 	p.prints("ada", 0, "room list --all", `#old\S* +public +importing`)
@@ -175,7 +178,8 @@ func TestImportedConversation(t *testing.T) {
 	p.prints("ada", 0, "search goodbye", `R\[gone \(deleted\)\] goodbye`)
 	p.as("ada", 0, "react #old 1 partyparrot")
 	p.prints("ada", exit.Data, "react #old 1 :sadparrot:", "no emoji is called")
-	p.prints("ada", 0, "history #old --json", `"from":"github \(bot\)".*"emoji":":partyparrot:","count":2.*"program":true`)
+	p.prints("ada", 0, "history #old --json",
+		`"from":"github \(bot\)".*"emoji":":partyparrot:","count":2.*"program":true`)
 }
 
 // An imported account is unclaimed until its person gives the personal invite to parley join.

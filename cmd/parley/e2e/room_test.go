@@ -44,14 +44,17 @@ func newInProcess(t *testing.T) *inProcess {
 func (p *inProcess) as(name string, exit int, line string) (stdout, stderr string) {
 	p.Helper()
 	var out, errs strings.Builder
-	env := map[string]string{"PARLEY_HOME": filepath.Join(p.dir, name), "PARLEY_SERVER": joinServers(p.servers.addresses())}
-	a := &app.App{Stdin: strings.NewReader(p.stdin), Stdout: &out, Stderr: &errs, Getenv: func(key string) string { return env[key] },
+	env := map[string]string{"PARLEY_HOME": filepath.Join(p.dir, name),
+		"PARLEY_SERVER": joinServers(p.servers.addresses())}
+	a := &app.App{Stdin: strings.NewReader(p.stdin), Stdout: &out, Stderr: &errs,
+		Getenv: func(key string) string { return env[key] },
 		Dial: func(cfg client.Config) (app.Link, error) {
 			c, err := app.Dial(cfg)
 			return p.wrap(c), err
 		}}
 	got := verbs.Run(p.Context(), a, strings.Fields(line+" --timeout 5m"))
-	if said := errs.String(); strings.Contains(said, "index is being opened") || strings.Contains(said, "search took too long") {
+	if said := errs.String(); strings.Contains(said, "index is being opened") ||
+		strings.Contains(said, "search took too long") {
 		return p.as(name, exit, line) // the machine is busy
 	}
 	if got != exit {
@@ -83,7 +86,9 @@ func TestReceiptsFollowEdits(t *testing.T) {
 	for _, line := range []string{"send #ops secret", "unsend #ops last", "send bob wrong", "edit bob last right"} {
 		p.as("ada", 0, line)
 	}
-	dirs, err := profile.FindDirs(func(key string) string { return map[string]string{"PARLEY_HOME": filepath.Join(p.dir, "ada")}[key] })
+	dirs, err := profile.FindDirs(func(key string) string {
+		return map[string]string{"PARLEY_HOME": filepath.Join(p.dir, "ada")}[key]
+	})
 	ok(t, err)
 	ada, err := profile.Open(dirs, "default")
 	ok(t, err)
@@ -101,17 +106,20 @@ func TestSearchPrintsNewestFirst(t *testing.T) {
 	p.as("ada", 0, "send bob deploy")
 	for found := ""; !strings.Contains(found, "R[ada] deploy"); { // until the index has the last one
 		var said string
-		if found, said = p.as("bob", 0, "search deploy --in ada"); found == "" && !strings.Contains(said, "newer messages may be missing") {
+		if found, said = p.as("bob", 0, "search deploy --in ada"); found == "" &&
+			!strings.Contains(said, "newer messages may be missing") {
 			t.Fatalf("nothing is found, and parley says %q", said)
 		}
 	}
 	found, _ := p.as("bob", 0, "search deploy --room ops --limit 0 --json")
 	lines := strings.Split(strings.TrimSpace(found), "\n")
-	if len(lines) != 102 || !strings.Contains(lines[0], `"conv":"#ops","seq":102,`) || !strings.Contains(lines[101], `"hits":101,"more":false`) {
+	if len(lines) != 102 || !strings.Contains(lines[0], `"conv":"#ops","seq":102,`) ||
+		!strings.Contains(lines[101], `"hits":101,"more":false`) {
 		t.Errorf("found\n%s", found)
 	}
 	for typed, want := range map[string]string{
-		"from:@ada in:#ops after:2020-01-01": `"hits":101,"more":false`, "deploy in:@ada": `"hits":1,`, "from:me": `"hits":0,`, "deploy before:2020": `"hits":0,`,
+		"from:@ada in:#ops after:2020-01-01": `"hits":101,"more":false`, "deploy in:@ada": `"hits":1,`,
+		"from:me": `"hits":0,`, "deploy before:2020": `"hits":0,`,
 	} {
 		if found, _ := p.as("bob", 0, "search --limit 0 --json "+typed); !strings.Contains(found, want) {
 			t.Errorf("%s finds\n%s", typed, found)
@@ -164,7 +172,8 @@ func (c refusedFeeds) Events() <-chan client.Note { return c.notes }
 
 func (c refusedFeeds) Watch(context.Context, client.WatchFrom) (app.Feed, error) {
 	for range 3 {
-		c.notes <- client.Note{Kind: client.FeedRefused, Cause: &client.LimitError{Server: "n1", Reason: "too many feeds"}}
+		c.notes <- client.Note{Kind: client.FeedRefused,
+			Cause: &client.LimitError{Server: "n1", Reason: "too many feeds"}}
 	}
 	return nil, context.DeadlineExceeded
 }

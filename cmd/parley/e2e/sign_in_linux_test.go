@@ -81,7 +81,8 @@ func (s *sitter) scan() (seed string) {
 	return seed
 }
 
-// Single commands add an app and ask for codes. A script is told what is missing, and an administrator helps after a loss.
+// Single commands add an app and ask for codes. A script is told what is missing, and an administrator
+// helps after a loss.
 func TestTerminalSecondFactor(t *testing.T) {
 	tier.Slow(t)
 	r := newSignInRoom(t)
@@ -158,7 +159,8 @@ func TestLineModeSecondFactor(t *testing.T) {
 	ok(t, err)
 	code, reset := trust.NewReset("bob", time.Hour)
 	r.operate(chat.CreateRescue(reset))
-	link := strings.Replace(trust.ResetLink{Invitation: keys.Invitation(code), Name: "bob"}.String(), "/reset#", "/rescue#", 1)
+	link := strings.Replace(trust.ResetLink{Invitation: keys.Invitation(code), Name: "bob"}.String(),
+		"/reset#", "/rescue#", 1)
 	r.script("other", exit.OK, "reset "+link, render.LoginDone)
 	id := strings.Fields(r.script("other", exit.OK, "factor list", ""))[0]
 	r.script("other", exit.Refused, "factor remove "+id, "your last one")
@@ -176,7 +178,8 @@ func TestTerminalApprovedInABrowser(t *testing.T) {
 	defer browser.Close()
 	approve := func(s *sitter) {
 		code, _ := chat.ParseApproval(codeText.FindString(s.see("Waiting")))
-		for _, cmd := range []chat.Command{chat.Login{Name: "ada", Token: sha256.Sum256(cfg.Secret[:]), Takeover: true}, chat.Prove{}, chat.ApproveDevice{Code: code}} {
+		for _, cmd := range []chat.Command{chat.Login{Name: "ada", Token: sha256.Sum256(cfg.Secret[:]), Takeover: true},
+			chat.Prove{}, chat.ApproveDevice{Code: code}} {
 			if reply, err := browser.Do(t.Context(), cmd, "secret"); err != nil || reply.Code != "" {
 				t.Fatalf("%T: %s, %v", cmd, reply.Code, err)
 			}
@@ -194,7 +197,8 @@ func TestTerminalApprovedInABrowser(t *testing.T) {
 	r.script("laptop", exit.NoSuch, "login ada --password-stdin", "no such user")
 }
 
-// Somebody with company sign-in is led to the browser by parley login and by 2|NAME, and deletes the account without a password.
+// Somebody with company sign-in is led to the browser by parley login and by 2|NAME, and deletes the
+// account without a password.
 func TestTerminalOfALinkedAccount(t *testing.T) {
 	tier.Nightly(t, "signin")
 	r := newSignInRoom(t)
@@ -205,7 +209,8 @@ func TestTerminalOfALinkedAccount(t *testing.T) {
 	options := openid.Options{Page: "http://localhost", SecretMark: openid.MarkOf(oidctest.ClientSecret)}
 	ok(t, os.WriteFile(filepath.Join(home, openid.SecretFile), []byte(oidctest.ClientSecret), 0o600))
 	r.operate(chat.Set{Name: "login-policy", Value: "multi"})
-	r.operate(chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: "parley", Everybody: true, Options: options.String(), Epoch: 1}})
+	r.operate(chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: "parley", Everybody: true,
+		Options: options.String(), Epoch: 1}})
 	proof := openid.NewProof()
 	redirect, err := realnet.AskProvider(t.Context(), home, &wire.ProviderRequest{Challenge: proof.Challenge()})
 	ok(t, err)
@@ -242,7 +247,8 @@ func TestTerminalOfALinkedAccount(t *testing.T) {
 	approve(s, render.AccountDeleted)
 }
 
-// A message that waits in the outbox when its session ends is kept for the account, and sent once when its author says so.
+// A message that waits in the outbox when its session ends is kept for the account, and sent once when
+// its author says so.
 func TestUnsentMessageSurvivesItsSession(t *testing.T) {
 	tier.Slow(t)
 	r := newSignInRoom(t)

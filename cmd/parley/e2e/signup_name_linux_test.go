@@ -9,7 +9,8 @@ import (
 	"parley/realnet"
 )
 
-// At a terminal, a signup takes a person's own name, proposes names for the account until one is free, and sets the display name.
+// At a terminal, a signup takes a person's own name, proposes names for the account until one is free, and sets the
+// display name.
 func TestSignupProposesAName(t *testing.T) {
 	r := newRoom(t, true)
 	_, err := realnet.UpgradeCluster(t.Context(), r.servers.nodes[0].home)
@@ -25,10 +26,13 @@ func TestSignupProposesAName(t *testing.T) {
 			t.Fatalf("%s: %v", who, err)
 		}
 	}
-	talk("zoe", []string{"signup", "Zoë Müller"}, [2]string{"Account name [zoe.muller]: ", "\r"}, [2]string{"Account name [zoe.muller2]: ", "\r"})
+	talk("zoe", []string{"signup", "Zoë Müller"}, [2]string{"Account name [zoe.muller]: ", "\r"},
+		[2]string{"Account name [zoe.muller2]: ", "\r"})
 	talk("taro", []string{"signup", "山田太郎"}, [2]string{"Account name: ", "\r"}, [2]string{"Account name: ", "taro\r"})
-	talk("third", nil, [2]string{askDoor, "1|Zoe Muller\r"}, [2]string{"Enter signs up as zoe.muller;", ""}, [2]string{askDoor, "\r"},
-		[2]string{"Enter signs up as zoe.muller2;", ""}, [2]string{askDoor, "1|zm\r"}, [2]string{"leave for now", "\\quit\r"})
+	talk("third", nil, [2]string{askDoor, "1|Zoe Muller\r"}, [2]string{"Enter signs up as zoe.muller;", ""},
+		[2]string{askDoor, "\r"},
+		[2]string{"Enter signs up as zoe.muller2;", ""}, [2]string{askDoor, "1|zm\r"},
+		[2]string{"leave for now", "\\quit\r"})
 	people := r.bob("people", "--json")
 	for name, display := range map[string]string{"zoe.muller2": "Zoë Müller", "taro": "山田太郎", "zm": "Zoe Muller"} {
 		_, line, _ := strings.Cut(people, `"name":"`+name+`"`)

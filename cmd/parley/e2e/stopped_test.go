@@ -101,21 +101,26 @@ func TestStoppedBySignal(t *testing.T) {
 	nowhere := realnettest.FreeAddresses(t, 1)
 	for command, want := range map[string]int{"list": 128 + 15, "read": 128 + 15, "watch --text": exit.OK} {
 		code, text := stop(syscall.SIGTERM, stderr, nowhere, strings.Fields(command)...)
-		if command == "list" && !strings.HasPrefix(text, "parley: no server can be reached; "+nowhere[0]+": nobody listens there; trying for 10s\n") {
+		if command == "list" && !strings.HasPrefix(
+			text, "parley: no server can be reached; "+nowhere[0]+": nobody listens there; trying for 10s\n",
+		) {
 			t.Errorf("list says while it waits:\n%s", text)
 		}
 		if code != want {
 			t.Errorf("%s, stopped while no server is there: exit code %d, want %d", command, code, want)
 		}
 	}
-	for by, want := range map[syscall.Signal]int{syscall.SIGTERM: exit.Unknown, syscall.SIGHUP: exit.Unknown, syscall.SIGINT: exit.Interrupted} {
+	for by, want := range map[syscall.Signal]int{
+		syscall.SIGTERM: exit.Unknown, syscall.SIGHUP: exit.Unknown, syscall.SIGINT: exit.Interrupted,
+	} {
 		code, text := stop(by, stderr, nowhere, "send", "ada", "done")
 		if code != want || !strings.Contains(text, "kept") || !strings.Contains(text, "parley outbox void") {
 			t.Errorf("%v: exit code %d, want %d\n%s", by, code, want, text)
 		}
 	}
 	void := parley(t, home, nowhere, "outbox", "void", "--timeout", "10ms")
-	if out, _ := void.CombinedOutput(); void.ProcessState.ExitCode() != exit.Unknown || !strings.Contains(string(out), "not given up yet") {
+	if out, _ := void.CombinedOutput(); void.ProcessState.ExitCode() != exit.Unknown ||
+		!strings.Contains(string(out), "not given up yet") {
 		t.Errorf("outbox void while no server is there: %v\n%s", void.ProcessState, out)
 	}
 	out, err := parley(t, home, s.addresses(), "outbox", "retry").CombinedOutput()
@@ -131,7 +136,8 @@ func TestStoppedBySignal(t *testing.T) {
 	}
 	stop(syscall.SIGTERM, stderr, nowhere, "send", "ada", "late")
 	out, err = parley(t, home, s.addresses(), "send", "ada", "last").CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "an earlier message was acknowledged: number ") || !strings.Contains(string(out), " in @ada\n") {
+	if err != nil || !strings.Contains(string(out), "an earlier message was acknowledged: number ") ||
+		!strings.Contains(string(out), " in @ada\n") {
 		t.Errorf("the conversation of an earlier message is not named: %v\n%s", err, out)
 	}
 }

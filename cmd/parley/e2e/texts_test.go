@@ -15,13 +15,15 @@ import (
 	"parley/internal/tier"
 )
 
-// Every way to show what has waited in the inbox has the texts that may be shown now, though a long queue brought no edit.
+// Every way to show what has waited in the inbox has the texts that may be shown now, though a long queue
+// brought no edit.
 func TestInboxShowsPresentTexts(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
 	p.as("eve", 0, "signup eve")
 	for _, step := range [][2]string{
-		{"ada", "send #ops secret"}, {"ada", "send #ops --reply 2 reply"}, {"ada", "send #ops typo"}, {"ada", "send bob private"},
+		{"ada", "send #ops secret"}, {"ada", "send #ops --reply 2 reply"}, {"ada", "send #ops typo"},
+		{"ada", "send bob private"},
 		{"eve", "send bob polite"}, {"eve", "send bob regret"}, {"bob", "read --peek"}, {"bob", "block eve"},
 	} {
 		p.as(step[0], 0, step[1])
@@ -30,7 +32,8 @@ func TestInboxShowsPresentTexts(t *testing.T) {
 	p.as("ada", 0, "send #general --lines")
 	p.stdin = ""
 	for _, step := range [][2]string{
-		{"ada", "unsend #ops 2"}, {"ada", "edit #ops 4 right"}, {"ada", "unsend bob 1"}, {"eve", "edit bob 1 rude"}, {"eve", "unsend bob 2"},
+		{"ada", "unsend #ops 2"}, {"ada", "edit #ops 4 right"}, {"ada", "unsend bob 1"}, {"eve", "edit bob 1 rude"},
+		{"eve", "unsend bob 2"},
 	} {
 		p.as(step[0], 0, step[1])
 	}
@@ -43,7 +46,9 @@ func TestInboxShowsPresentTexts(t *testing.T) {
 	if got, _ := p.as("bob", 0, "read eve --limit 1 --peek"); got != replaced {
 		t.Errorf("read eve printed %q", got)
 	}
-	if got := p.watchUntil("bob", "R[eve] (taken back)\n", "watch eve --text"); got != replaced+"R[eve] (taken back)\n" {
+	if got := p.watchUntil(
+		"bob", "R[eve] (taken back)\n", "watch eve --text",
+	); got != replaced+"R[eve] (taken back)\n" {
 		t.Errorf("watch printed %q", got)
 	}
 	want, _, _ = strings.Cut(want, "R[eve]")
@@ -57,7 +62,8 @@ func TestBlockHoldsForEditsAndMentions(t *testing.T) {
 	p := newInProcess(t)
 	p.as("bob", 0, "read")
 	for _, step := range [][2]string{
-		{"ada", "send bob first"}, {"ada", "edit bob 1 second"}, {"bob", "block ada"}, {"ada", "edit bob 1 rude"}, {"ada", "send #ops @bob"},
+		{"ada", "send bob first"}, {"ada", "edit bob 1 second"}, {"bob", "block ada"}, {"ada", "edit bob 1 rude"},
+		{"ada", "send #ops @bob"},
 	} {
 		p.as(step[0], 0, step[1])
 	}
@@ -74,7 +80,9 @@ func TestReceiptsFollowEditsOfOtherDevices(t *testing.T) {
 	p := newInProcess(t)
 	p.as("ada", 0, "send #ops secret")
 	p.as("ada", 0, "send bob wrong")
-	dirs, err := profile.FindDirs(func(key string) string { return map[string]string{"PARLEY_HOME": filepath.Join(p.dir, "ada")}[key] })
+	dirs, err := profile.FindDirs(func(key string) string {
+		return map[string]string{"PARLEY_HOME": filepath.Join(p.dir, "ada")}[key]
+	})
 	ok(t, err)
 	ada, err := profile.Open(dirs, "default")
 	ok(t, err)
@@ -94,9 +102,11 @@ func (p *inProcess) watchUntil(name, last, line string) string {
 	ctx, cancel := context.WithCancel(p.Context())
 	defer cancel()
 	out := &untilWriter{last: last, done: cancel}
-	env := map[string]string{"PARLEY_HOME": filepath.Join(p.dir, name), "PARLEY_SERVER": joinServers(p.servers.addresses())}
-	verbs.Run(ctx, &app.App{Stdin: strings.NewReader(""), Stdout: out, Stderr: io.Discard, Getenv: func(key string) string { return env[key] },
-		Dial: app.Dial}, strings.Fields(line+" --timeout 5m"))
+	env := map[string]string{"PARLEY_HOME": filepath.Join(p.dir, name),
+		"PARLEY_SERVER": joinServers(p.servers.addresses())}
+	verbs.Run(ctx, &app.App{Stdin: strings.NewReader(""), Stdout: out, Stderr: io.Discard,
+		Getenv: func(key string) string { return env[key] },
+		Dial:   app.Dial}, strings.Fields(line+" --timeout 5m"))
 	return out.text
 }
 

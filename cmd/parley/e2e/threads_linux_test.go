@@ -14,8 +14,8 @@ func (p *inProcess) sit(name string, args ...string) *sitter {
 	return sit(p.T, filepath.Join(p.dir, name), p.servers.addresses(), args...)
 }
 
-// At a terminal, replies stay in their threads, and authors have their display names. What happens to a message is told as it
-// happens, and so is who types; the line being typed stays.
+// At a terminal, replies stay in their threads, and authors have their display names. What happens to a message is told
+// as it happens, and so is who types; the line being typed stays.
 func TestThreadAtTerminal(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -85,7 +85,8 @@ func TestUnreadRepliesAtTerminal(t *testing.T) {
 		{"ada", 0, "mark read #ops 5", ""},
 	})
 	ada := p.sit("ada", "--timeout", "5m")
-	if seen := ada.see(") last\r\n"); !strings.Contains(seen, ") early\r\n") || strings.Contains(seen, "known") || strings.Contains(seen, "later") {
+	if seen := ada.see(") last\r\n"); !strings.Contains(seen, ") early\r\n") || strings.Contains(seen, "known") ||
+		strings.Contains(seen, "later") {
 		t.Errorf("line mode shows %q", seen)
 	}
 	ada.press("hi @mul\t")
@@ -133,7 +134,8 @@ func TestChangesOfOldMessages(t *testing.T) {
 	seen := ada.see("fresh\r\n")
 	p.as("bob", 0, "pin #ops 6")
 	seen += ada.see("-- #ops: bob pinned message 6")
-	if !strings.Contains(seen, `message 3 (bob: "two") now has no pin and no reactions`) || !strings.Contains(seen, "bob reacted 👀") ||
+	if !strings.Contains(seen, `message 3 (bob: "two") now has no pin and no reactions`) ||
+		!strings.Contains(seen, "bob reacted 👀") ||
 		strings.Contains(seen, "🎉") || strings.Contains(seen, "pinned message 2") {
 		t.Errorf("line mode shows %q", seen)
 	}

@@ -18,7 +18,8 @@ import (
 	"parley/realnet/client"
 )
 
-// step is a command, its exit code, and a regular expression for all that it prints. With ! before it, that must not match.
+// step is a command, its exit code, and a regular expression for all that it prints. With ! before it,
+// that must not match.
 type step struct {
 	who  string
 	exit int
@@ -65,14 +66,16 @@ func TestReactionsAndPins(t *testing.T) {
 		{"bob", exit.Data, "react #ops 9 tada", "there is no message 9"},
 		{"bob", 0, "pin #ops 2", `^Message 2 in #ops is pinned\.$`},
 		{"bob", 0, "history #ops --limit 1", `\A   2 .* R\[#ops ada\] shipped\n\z`},
-		{"bob", 0, "pins #ops --json", `"body":"shipped","reactions":\[{"emoji":"🎉","count":2,"names":\["bob","ada"\],"mine":true},` +
-			`{"emoji":"👍🏽","count":1,"names":\["ada"\]}\],"pinned_by":"bob"}\n\z`},
+		{"bob", 0, "pins #ops --json",
+			`"body":"shipped","reactions":\[{"emoji":"🎉","count":2,"names":\["bob","ada"\],"mine":true},` +
+				`{"emoji":"👍🏽","count":1,"names":\["ada"\]}\],"pinned_by":"bob"}\n\z`},
 		{"ada", 0, "unpin #ops 2 --json", `"state":"unpinned"`},
 		{"ada", 0, "pins #ops", `\Aparley: nothing is pinned`},
 	})
 }
 
-// A number that is a reply leads into its thread, also under a key. Scripts get replies as messages unless they ask otherwise.
+// A number that is a reply leads into its thread, also under a key. Scripts get replies as messages
+// unless they ask otherwise.
 func TestThreads(t *testing.T) {
 	p := newInProcess(t)
 	p.stdin = "late\n"
@@ -88,8 +91,9 @@ func TestThreads(t *testing.T) {
 		{"bob", exit.Data, "history #ops --thread 9", "there is no message 9"},
 		{"ada", 0, "history #ops --limit 1", `\A   5 .* R\[#ops bob\] \(re ada: "deploy\?"\) late\n\z`},
 		{"ada", 0, "history #ops --no-replies --limit 2", `\A   2 .*\n   4 .*\n\z`},
-		{"ada", 0, "history #ops --thread 3 --limit 1 --json", `\A.*"seq":2,.*"replies":3,"last_reply":5,.*"repliers":\["bob"\],"following":true,` +
-			`"unread_replies":3}\n.*"seq":5,.*"reply":2,.*"thread":2}\n\z`},
+		{"ada", 0, "history #ops --thread 3 --limit 1 --json",
+			`\A.*"seq":2,.*"replies":3,"last_reply":5,.*"repliers":\["bob"\],"following":true,` +
+				`"unread_replies":3}\n.*"seq":5,.*"reply":2,.*"thread":2}\n\z`},
 		{"ada", 0, "unread #ops --json", `"unread":3,"mentions":0,.*"unread_replies":2}`},
 		{"ada", 0, "mark read #ops 4 --thread 3", `^Thread 2 in #ops is read up to message 4\.$`},
 		{"ada", 0, "threads", `\A   2 .* deploy\?  \[thread 2: 3 replies \(1 new\) from bob, last .*\]\n\z`},
@@ -108,7 +112,8 @@ func TestThreads(t *testing.T) {
 func TestLastMessageInThread(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
-	p.play([]step{{"ada", 0, "send #ops deploy?", ""}, {"ada", 0, "send #ops --thread 2 nwo", ""}, {"ada", 0, "send #ops lunch", ""}})
+	p.play([]step{{"ada", 0, "send #ops deploy?", ""}, {"ada", 0, "send #ops --thread 2 nwo", ""},
+		{"ada", 0, "send #ops lunch", ""}})
 	p.stdin = "\\thread #ops 2\n\\edit now\n\\unsend .\n"
 	p.play([]step{{"ada", 0, "", `Message 3 to #ops is now: now\n(.*\n)*Message 3 to #ops is taken back`}})
 }
@@ -143,7 +148,8 @@ func (belowTeams) Status(context.Context) []client.ServerStatus {
 	return []client.ServerStatus{{Level: chat.Rooms}}
 }
 
-// @channel and a quote of one's message are mentions, from feature level 7 on. A script is not asked, and code mentions nobody.
+// @channel and a quote of one's message are mentions, from feature level 7 on. A script is not asked, and
+// code mentions nobody.
 func TestMentions(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -223,7 +229,8 @@ func TestClosedGroup(t *testing.T) {
 	})
 }
 
-// A room's name may be long and in any script. Messages that waited in the inbox are found, and shown, under its new name.
+// A room's name may be long and in any script. Messages that waited in the inbox are found, and shown,
+// under its new name.
 func TestRenamedRoom(t *testing.T) {
 	tier.Slow(t)
 	name := "#" + strings.Repeat("ä", 80)
@@ -239,9 +246,11 @@ func TestRenamedRoom(t *testing.T) {
 	p.completes("bob", "history #Ä", "#Ä"+strings.Repeat("ä", 79))
 }
 
-// watch starts parley watch. What it returns skips to the next line that contains a text, and gives that and the lines before it.
+// watch starts parley watch. What it returns skips to the next line that contains a text, and gives that
+// and the lines before it.
 func (p *inProcess) watch(who string, args ...string) (until func(text string) []string) {
-	watch := parley(p, filepath.Join(p.dir, who), p.servers.addresses(), append([]string{"watch", "--timeout", "2m"}, args...)...)
+	watch := parley(p, filepath.Join(p.dir, who), p.servers.addresses(),
+		append([]string{"watch", "--timeout", "2m"}, args...)...)
 	pipe, _ := watch.StdoutPipe()
 	ok(p.T, watch.Start())
 	late := time.AfterFunc(2*time.Minute, func() { _ = watch.Process.Signal(os.Kill) })
@@ -263,7 +272,8 @@ func (p *inProcess) watch(who string, args ...string) (until func(text string) [
 	}
 }
 
-// watch --live also prints changes of messages, of the conversations that it watches. It follows a room that is renamed.
+// watch --live also prints changes of messages, of the conversations that it watches. It follows a room
+// that is renamed.
 func TestWatchLive(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -281,8 +291,8 @@ func TestWatchLive(t *testing.T) {
 	until(`"conv":"#run","seq":2,"reactions"`)
 }
 
-// A reply that a restore has lost goes into its thread again, also under the root's new number. It never goes into the thread of
-// a message that has taken the root's number. A group that was lost is made again.
+// A reply that a restore has lost goes into its thread again, also under the root's new number. It never goes into the
+// thread of a message that has taken the root's number. A group that was lost is made again.
 func TestLostRepliesKeepTheirThreads(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -302,6 +312,7 @@ func TestLostRepliesKeepTheirThreads(t *testing.T) {
 		{"bob", 0, "send #ops other", ""},
 		{"bob", 0, "send #ops more", ""},
 		{"ada", exit.No, "audit", "to #ops in thread 2: to-kept"},
-		{"ada", 0, "audit --resend --json", `\A.*"seq":5,.*"}\n.*"thread":2,"also":true}\n.*"seq":7,.*"}\n.*"thread":5}\n.*"conv":"ada,bob,cy","seq":1,`},
+		{"ada", 0, "audit --resend --json",
+			`\A.*"seq":5,.*"}\n.*"thread":2,"also":true}\n.*"seq":7,.*"}\n.*"thread":5}\n.*"conv":"ada,bob,cy","seq":1,`},
 	})
 }

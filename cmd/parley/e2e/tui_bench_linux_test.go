@@ -92,9 +92,11 @@ func fillRooms(b *testing.B, servers []string) {
 
 func fillRoom(b *testing.B, p *realnettest.Person, n int) {
 	room := chat.Where{Name: fmt.Sprint("#r", n)}
-	list := []chat.Command{chat.ChangeRoom{Op: chat.CreateRoom, Room: room}, chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: "ada"}}
+	list := []chat.Command{chat.ChangeRoom{Op: chat.CreateRoom, Room: room},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: "ada"}}
 	for i := range benchMessages / benchRooms {
-		list = append(list, chat.Send{To: room.Name, Body: fmt.Sprintf("%c Build %d is *ready*, and `make test` passes.", markOf(n), i)})
+		list = append(list, chat.Send{To: room.Name,
+			Body: fmt.Sprintf("%c Build %d is *ready*, and `make test` passes.", markOf(n), i)})
 	}
 	for _, c := range list {
 		if r, err := p.Command(b.Context(), c); err != nil || r.Code != "" {

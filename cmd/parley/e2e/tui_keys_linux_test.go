@@ -50,7 +50,9 @@ func TestTUIKeysInTmux(t *testing.T) {
 	w.see("a long account")
 	w.see("Rooms")
 	w.press("Enter")
-	w.until("it is sent", func(string) bool { return strings.Contains(w.as("bob", "history", "ada"), "a long account") })
+	w.until("it is sent", func(string) bool {
+		return strings.Contains(w.as("bob", "history", "ada"), "a long account")
+	})
 	w.press("C-q")
 	w.isRestored()
 	for _, pattern := range []string{"editor-*", "opened.*"} {
@@ -64,7 +66,9 @@ func (w window) asksBeforeEndingAccess() {
 	w.line("/create #ops --private")
 	w.see("Message #ops")
 	w.as("ada", "room", "invite", "ops", "bob")
-	for _, c := range [][2]string{{"/kick bob", "/remove bob"}, {"/part", "Leave it?"}, {"/remove bob", "Take bob out of #ops?"}} {
+	for _, c := range [][2]string{
+		{"/kick bob", "/remove bob"}, {"/part", "Leave it?"}, {"/remove bob", "Take bob out of #ops?"},
+	} {
 		w.line(c[0])
 		w.see(c[1])
 		w.line("n")
@@ -113,7 +117,8 @@ func TestTUIWithdrawsThroughAKill(t *testing.T) {
 	w.see(fmt.Sprint("ended-", exit.Unknown))
 	ok(t, first.Node.Start())
 	w.as("ada", "send", "bob", "last")
-	if history := w.as("bob", "history", "ada"); strings.Contains(history, "mistake") || !strings.Contains(history, "kept") {
+	if history := w.as("bob", "history", "ada"); strings.Contains(history, "mistake") ||
+		!strings.Contains(history, "kept") {
 		t.Errorf("the history is:\n%s", history)
 	}
 }

@@ -87,7 +87,8 @@ func (w window) read(name string) string {
 
 func (w window) as(name string, args ...string) string {
 	w.Helper()
-	return proctest.Output(w, parley(w, filepath.Join(w.dir, name), w.servers, append([]string{"--timeout=1m"}, args...)...))
+	return proctest.Output(w,
+		parley(w, filepath.Join(w.dir, name), w.servers, append([]string{"--timeout=1m"}, args...)...))
 }
 
 func (w window) tmux(args ...string) string {

@@ -11,7 +11,8 @@ import (
 	"parley/realnet"
 )
 
-// An imported person is marked in lists, and for whoever writes to them, until the account is claimed. Scripts see no mark.
+// An imported person is marked in lists, and for whoever writes to them, until the account is claimed.
+// Scripts see no mark.
 func TestUnclaimedPeopleAreMarked(t *testing.T) {
 	tier.Slow(t)
 	r := newRemote(t, 1, false)

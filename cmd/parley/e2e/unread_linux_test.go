@@ -7,7 +7,8 @@ import (
 	"parley/internal/tier"
 )
 
-// A terminal counts what waits, and a pipe every message. Line mode keeps a message unread that was marked so, in a thread too.
+// A terminal counts what waits, and a pipe every message. Line mode keeps a message unread that was
+// marked so, in a thread too.
 func TestUnreadAtTerminal(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)

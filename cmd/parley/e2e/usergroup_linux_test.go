@@ -22,7 +22,8 @@ func (s *sitter) tabsUntil(word, text string) {
 	})
 }
 
-// At a terminal, a user group completes and tells who is not reached. Line mode follows its changes, and asks about a doubtful name.
+// At a terminal, a user group completes and tells who is not reached. Line mode follows its changes, and asks about a
+// doubtful name.
 func TestUserGroupAtTerminal(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)

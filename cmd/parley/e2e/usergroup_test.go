@@ -13,7 +13,8 @@ import (
 	"parley/internal/tier"
 )
 
-// An administrator makes a user group, and lets a bot rotate its members. Each refusal names its cause, and changes nothing.
+// An administrator makes a user group, and lets a bot rotate its members. Each refusal names its cause,
+// and changes nothing.
 func TestUserGroupCommands(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -26,9 +27,11 @@ func TestUserGroupCommands(t *testing.T) {
 		{"ada", exit.Taken, "usergroup create Bob", `an account or a user group has the name "Bob"`},
 		{"ada", exit.Data, "usergroup create here", "reserved"},
 		{"ada", exit.Data, "usergroup create a/b", "cannot be the name of a user group"},
-		{"ada", exit.Data, "usergroup create oncall --description " + strings.Repeat("é", 141), "may have 140 characters"},
+		{"ada", exit.Data, "usergroup create oncall --description " + strings.Repeat("é", 141),
+			"may have 140 characters"},
 		{"ada", exit.NoSuch, "usergroup create oncall ada nobody", `no such user "nobody"`},
-		{"ada", 0, "usergroup create @oncall @ada --description Pager --json", `_change","state":"created","id":\d+,"name":"oncall"`},
+		{"ada", 0, "usergroup create @oncall @ada --description Pager --json",
+			`_change","state":"created","id":\d+,"name":"oncall"`},
 		{"ada", exit.NoSuch, "usergroup add other bob", "no such user group @other"},
 		{"rota", exit.Refused, "usergroup set oncall bob", "you may not change the members of @oncall"},
 		{"ada", exit.Usage, "usergroup managers oncall", "--nobody"},
@@ -51,7 +54,8 @@ func TestUserGroupCommands(t *testing.T) {
 	})
 	p.completes("bob", "usergroup add @d", "@duty\tAnswers first; 2 members: ada, bob")
 	p.completes("bob", "usergroup add duty ada ro", "rota")
-	p.types("ada", "\\usergroup set duty --nobody\n\\usergroup describe duty ''\n\\usergroup @duty\n", 0, "@duty\n0 members\n")
+	p.types("ada", "\\usergroup set duty --nobody\n\\usergroup describe duty ''\n\\usergroup @duty\n",
+		0, "@duty\n0 members\n")
 	p.types("ada", "\\usergroup create sre bob --description 'Keeps it up'\n\\usergroup\n", 0, "Keeps it up\n")
 	p.does("ada usergroup delete duty", 0, "@duty is deleted")
 }
@@ -75,11 +79,13 @@ func TestMentionOfUserGroup(t *testing.T) {
 		{"bob", 0, "read --json", `four","mentions_me":true,.*\n.*five"}\n\z`}, // from the inbox
 		{"bob", 0, "mentions", `\A.* three\n.* two\n.* one\n\z`},
 		{"cy", 0, "room join ops", ""},
-		{"cy", 0, "history #ops --json", `two"}\n.*three","mention":true}\n`}, // the older field goes by the text, as scripts expect
+		// the older field goes by the text, as scripts expect
+		{"cy", 0, "history #ops --json", `two"}\n.*three","mention":true}\n`},
 	})
 }
 
-// A guest sees only the user groups and members that she shares a room with. She is told of nobody else, and changes nothing.
+// A guest sees only the user groups and members that she shares a room with. She is told of nobody else,
+// and changes nothing.
 func TestGuestSeesPartOfUserGroups(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -108,7 +114,8 @@ type withoutUserGroups struct{ app.Link }
 
 func (l withoutUserGroups) Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error) {
 	if _, isNew := q.(replica.ListUserGroups); isNew {
-		return replica.Reply{Class: session.NotApplied, Code: string(replica.OlderServer), Why: "n1 runs an older version"}, nil
+		return replica.Reply{Class: session.NotApplied, Code: string(replica.OlderServer),
+			Why: "n1 runs an older version"}, nil
 	}
 	return l.Link.Ask(ctx, q, stale)
 }

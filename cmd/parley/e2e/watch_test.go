@@ -24,7 +24,9 @@ func TestWatchOwnMessages(t *testing.T) {
 	r := newRoom(t, true)
 	as := func(name string, args ...string) {
 		t.Helper()
-		if out, err := parley(t, filepath.Join(r.dir, name), r.servers.addresses(), args...).CombinedOutput(); err != nil {
+		if out, err := parley(
+			t, filepath.Join(r.dir, name), r.servers.addresses(), args...,
+		).CombinedOutput(); err != nil {
 			t.Fatalf("%s: parley %q: %v\n%s", name, args, err, out)
 		}
 	}
@@ -47,7 +49,8 @@ func TestWatchOwnMessages(t *testing.T) {
 		as("ada", "send", "bob", "one\ntwo")
 		as("bob", "send", "ada", "three")
 		as("bob", "send", "bob", "note")
-		cmd := parley(t, filepath.Join(r.dir, "bob"), r.servers.addresses(), append([]string{"watch"}, strings.Fields(c.flags)...)...)
+		cmd := parley(t, filepath.Join(r.dir, "bob"), r.servers.addresses(),
+			append([]string{"watch"}, strings.Fields(c.flags)...)...)
 		cmd.Stderr = io.Discard
 		out, err := cmd.StdoutPipe()
 		if err == nil {

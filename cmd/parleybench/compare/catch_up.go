@@ -152,6 +152,7 @@ func (d *natsDay) killLeader(ctx context.Context) (seconds float64, err error) {
 func (d *natsDay) tellFirstWrite(ctx context.Context, killedAt time.Duration) {
 	d.people[d.leader+1].post(ctx, 0, "no stamp")
 	if ctx.Err() == nil {
-		fmt.Fprintf(os.Stderr, "nats-consumers: the stream takes writes after %.2f s\n", (day.Clock() - killedAt).Seconds())
+		fmt.Fprintf(os.Stderr, "nats-consumers: the stream takes writes after %.2f s\n",
+			(day.Clock() - killedAt).Seconds())
 	}
 }

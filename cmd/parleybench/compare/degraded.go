@@ -104,7 +104,9 @@ func (r degradedResult) cells(cond condition) string {
 	return fmt.Sprintf("%s | %d | %s | %g s | %d", first, len(later), middle, cond.minimum().Seconds(), r.elections)
 }
 
-func (o *options) measureDegraded(ctx context.Context, peer string, cond condition, dir string) (r degradedResult, err error) {
+func (o *options) measureDegraded(
+	ctx context.Context, peer string, cond condition, dir string,
+) (r degradedResult, err error) {
 	defer os.RemoveAll(dir)
 	c, err := startPeer(ctx, o, peer, dir)
 	if err != nil {
@@ -149,7 +151,8 @@ func (c *cluster) allRespond(ctx context.Context) error {
 func (c *cluster) degrade(cond condition) error {
 	for i := range cond.slowDisks {
 		node := c.nodes[(c.leader+1+i)%len(c.nodes)]
-		t, err := trace(node.Process.Pid, "-e", fmt.Sprintf("inject=fsync,fdatasync:delay_enter=%d", cond.sync.Microseconds()))
+		t, err := trace(node.Process.Pid, "-e", fmt.Sprintf("inject=fsync,fdatasync:delay_enter=%d",
+			cond.sync.Microseconds()))
 		if err != nil {
 			return err
 		}

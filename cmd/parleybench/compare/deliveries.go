@@ -20,8 +20,9 @@ import (
 	"parley/cmd/parleybench/internal/day"
 )
 
-// -deliveries finds how many deliveries a second each system makes at a p99 below 100 ms. Package day has the people, the rooms
-// and the steps. The others' clients speak their protocols directly, with one goroutine a person, because the load shares the cores.
+// -deliveries finds how many deliveries a second each system makes at a p99 below 100 ms. Package day has the people,
+// the rooms and the steps. The others' clients speak their protocols directly, with one goroutine a person, because the
+// load shares the cores.
 
 // chatSystem is a row of the table.
 type chatSystem struct {
@@ -40,7 +41,8 @@ var chatSystems = map[string]chatSystem{
 		"nothing is sent again: the client must find and fetch what it missed"},
 	"nats-consumers": {"NATS JetStream %s, a consumer each", "nats", prepareConsumers, "on 2 of 3 servers",
 		"the client keeps its place, and makes a new consumer"},
-	"ejabberd": {"ejabberd %s", "ejabberd", prepareRooms, "on its only server", "the client joins again, and asks each room's archive"},
+	"ejabberd": {"ejabberd %s", "ejabberd", prepareRooms, "on its only server",
+		"the client joins again, and asks each room's archive"},
 }
 
 // member is one person's connection to another system.
@@ -73,8 +75,10 @@ func (o *options) deliveries(ctx context.Context, dir string) (string, error) {
 	for _, name := range o.systems {
 		report := func(s day.Step) {
 			steps[name] = append(steps[name], s)
-			fmt.Fprintf(os.Stderr, "%3.0f s  %-14s %6.0f messages/s %7.0f deliveries/s  p50 %.1f ms  p99 %.1f ms  cores %.2f + %.2f  %s\n",
-				time.Since(began).Seconds(), name, s.Rate, s.Deliveries, s.Latency.P50, s.Latency.P99, s.ServerCores, s.LoadCores, verdict(s))
+			fmt.Fprintf(os.Stderr,
+				"%3.0f s  %-14s %6.0f messages/s %7.0f deliveries/s  p50 %.1f ms  p99 %.1f ms  cores %.2f + %.2f  %s\n",
+				time.Since(began).Seconds(), name, s.Rate, s.Deliveries, s.Latency.P50, s.Latency.P99, s.ServerCores,
+				s.LoadCores, verdict(s))
 		}
 		var err error
 		if system := chatSystems[name]; system.program == "" {
@@ -90,7 +94,8 @@ func (o *options) deliveries(ctx context.Context, dir string) (string, error) {
 }
 
 func (o *options) rampParley(ctx context.Context, report func(day.Step)) error {
-	cmd := o.parleybench(ctx, "people", "--ramp", "--messages-only", "--people", strconv.Itoa(o.people), "--size", strconv.Itoa(o.size),
+	cmd := o.parleybench(ctx, "people", "--ramp", "--messages-only", "--people", strconv.Itoa(o.people), "--size",
+		strconv.Itoa(o.size),
 		"--warmup", o.warmup.String(), "--duration", o.duration.String(), "--timeout", stepPatience.String())
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -230,10 +235,12 @@ func verdict(s day.Step) string {
 // deliveriesTable has a row for each system before the one that broke, if one did.
 func (o *options) deliveriesTable(steps map[string][]day.Step, broken string) string {
 	var figures, promises strings.Builder
-	fmt.Fprintf(&figures, "%s. %s people, %d-byte bodies, steps of %v. The best step with a p99 below %d ms and nothing missing:\n\n",
+	fmt.Fprintf(&figures,
+		"%s. %s people, %d-byte bodies, steps of %v. The best step with a p99 below %d ms and nothing missing:\n\n",
 		machine(), gauge.Thousands(float64(o.people)), o.size, o.duration, day.LimitMs)
-	fmt.Fprintf(&figures, "| | deliveries a second | messages a second | p50 | p99 | servers' cores | load's cores | servers' memory | "+
-		"the next rate | p99 at %d messages a second |\n| --- |%s\n", day.FirstRate, strings.Repeat(" ---: |", 9))
+	fmt.Fprintf(&figures,
+		"| | deliveries a second | messages a second | p50 | p99 | servers' cores | load's cores | servers' memory | "+
+			"the next rate | p99 at %d messages a second |\n| --- |%s\n", day.FirstRate, strings.Repeat(" ---: |", 9))
 	promises.WriteString("\n| | a delivered message is synced | after a lost connection |\n| --- | --- | --- |\n")
 	for _, name := range o.systems {
 		if name == broken {
@@ -254,8 +261,10 @@ func deliveriesRow(steps []day.Step) string {
 	next := "–"
 	first := "–"
 	if ok {
-		row = fmt.Sprintf("%s | %s | %s ms | %s ms | %.2f | %.2f | %s MB", gauge.Thousands(best.Deliveries), gauge.Thousands(best.Rate),
-			gauge.Digits(best.Latency.P50), gauge.Digits(best.Latency.P99), best.ServerCores, best.LoadCores, gauge.Thousands(best.ServerMB))
+		row = fmt.Sprintf("%s | %s | %s ms | %s ms | %.2f | %.2f | %s MB",
+			gauge.Thousands(best.Deliveries), gauge.Thousands(best.Rate),
+			gauge.Digits(best.Latency.P50), gauge.Digits(best.Latency.P99), best.ServerCores, best.LoadCores,
+			gauge.Thousands(best.ServerMB))
 	}
 	lowest := 0.0
 	for _, s := range steps {

@@ -17,7 +17,8 @@ import (
 )
 
 // ejabberdConfig has no shapers, no modules but rooms and their archive, and no presence of ordinary members.
-// The archive is in SQLite: ejabberd warns against Mnesia for it. ACME and other servers are off, so nothing leaves loopback.
+// The archive is in SQLite: ejabberd warns against Mnesia for it. ACME and other servers are off, so
+// nothing leaves loopback.
 const ejabberdConfig = `hosts: [localhost]
 loglevel: warning
 certfiles: [%q, %q]
@@ -46,14 +47,17 @@ const ejabberdWAL = `{selected, _, [[<<"wal">>]]} = ejabberd_sql:sql_query(<<"lo
 func findEjabberd() (dir, version string, err error) {
 	found, _ := filepath.Glob("/usr/lib/*/ejabberd-*/ebin") // the pattern is valid
 	if len(found) == 0 {
-		return "", "", errors.New("ejabberd is not installed: install Debian's ejabberd and erlang-p1-sqlite3, or leave it out of -systems")
+		return "", "", errors.New(
+			"ejabberd is not installed: install Debian's ejabberd and erlang-p1-sqlite3, or leave it out of -systems",
+		)
 	}
 	dir = filepath.Dir(found[0])
 	return dir, strings.Split(filepath.Base(dir), "-")[1], nil
 }
 
 // startEjabberd starts one node: a cluster would not replicate the archive, and would only add work to the same cores.
-// The node has no name, so Erlang starts neither its distribution nor epmd. A write is a message to a room with one member.
+// The node has no name, so Erlang starts neither its distribution nor epmd. A write is a message to a
+// room with one member.
 func startEjabberd(ctx context.Context, _ *options, c *cluster) error {
 	installed, _, err := findEjabberd()
 	if err != nil {
@@ -64,13 +68,17 @@ func startEjabberd(ctx context.Context, _ *options, c *cluster) error {
 	}
 	_, port, _ := net.SplitHostPort(c.addresses[0])
 	config := filepath.Join(c.dir, "ejabberd.yml")
-	if err := os.WriteFile(config, fmt.Appendf(nil, ejabberdConfig, c.cert, c.key, port, filepath.Join(c.dir, "archive.db")), 0o600); err != nil {
+	if err := os.WriteFile(
+		config, fmt.Appendf(nil, ejabberdConfig, c.cert, c.key, port, filepath.Join(c.dir, "archive.db")), 0o600,
+	); err != nil {
 		return err
 	}
-	if err := c.run("env", "--chdir", c.dir, "HOME="+c.dir, "ERL_LIBS="+filepath.Dir(installed), "ERL_CRASH_DUMP_BYTES=0",
+	if err := c.run("env", "--chdir", c.dir, "HOME="+c.dir, "ERL_LIBS="+filepath.Dir(installed),
+		"ERL_CRASH_DUMP_BYTES=0",
 		"EJABBERD_CONFIG_PATH="+config, "EJABBERD_LOG_PATH="+filepath.Join(c.dir, "ejabberd.log"),
 		"erl", "-noinput", "+K", "true", "+P", "250000", "+Q", "32000", // as ejabberdctl has them
-		"+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none", // idle schedulers must not spin on the cores that the load needs
+		// idle schedulers must not spin on the cores that the load needs
+		"+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none",
 		"-mnesia", "dir", `"mnesia"`, "-s", "ejabberd", "-eval", ejabberdWAL); err != nil {
 		return err
 	}
@@ -118,7 +126,10 @@ func (c *cluster) joinXMPP(person int, rooms []string) (member, error) {
 	}
 	for _, room := range rooms {
 		script = append(script, [2]string{
-			fmt.Sprintf(`<presence to='%s@conference.localhost/p%d'><x xmlns='http://jabber.org/protocol/muc'/></presence>`, room, person), "<subject",
+			fmt.Sprintf(
+				`<presence to='%s@conference.localhost/p%d'><x xmlns='http://jabber.org/protocol/muc'/></presence>`,
+				room, person,
+			), "<subject",
 		})
 	}
 	m := &xmppMember{}
@@ -147,7 +158,8 @@ func (m *xmppMember) skipPast(tag string) error {
 		switch text = text[max(0, bytes.LastIndexByte(text, '<')):]; {
 		case bytes.HasPrefix(text, []byte(tag)):
 			return nil
-		case bytes.HasPrefix(text, []byte("<error")), bytes.HasPrefix(text, []byte("<stream:error")), bytes.HasPrefix(text, []byte("<failure")):
+		case bytes.HasPrefix(text, []byte("<error")), bytes.HasPrefix(text, []byte("<stream:error")),
+			bytes.HasPrefix(text, []byte("<failure")):
 			rest, _ := m.in.Peek(m.in.Buffered())
 			return fmt.Errorf("ejabberd refuses: %s%s", text, rest)
 		}
@@ -155,7 +167,8 @@ func (m *xmppMember) skipPast(tag string) error {
 }
 
 func (m *xmppMember) post(room, body string) error {
-	_, err := fmt.Fprintf(m, `<message to='%s@conference.localhost' type='groupchat'><body>%s</body></message>`, room, body)
+	_, err := fmt.Fprintf(m, `<message to='%s@conference.localhost' type='groupchat'><body>%s</body></message>`,
+		room, body)
 	return err
 }
 

@@ -14,8 +14,8 @@ import (
 	"parley/cmd/parleybench/internal/day"
 )
 
-// A natsPerson does what nats.go's ordered consumer does, with short pauses. A consumer has one replica, and may live on
-// another node than the person's connection. So the person makes a new one after a gap, or when that node has died.
+// A natsPerson does what nats.go's ordered consumer does, with short pauses. A consumer has one replica, and may live
+// on another node than the person's connection. So the person makes a new one after a gap, or when that node has died.
 //
 // Two things favour NATS. People learn of the death at once, where real ones would wait for heartbeats. And they take
 // turns to make consumers, because with short timeouts their attempts would overload the nodes.
@@ -67,7 +67,8 @@ func (d *natsDay) join(ctx context.Context, person int) (err error) {
 		slices.Reverse(order[1:])
 	}
 	p.conn, err = nats.Connect(strings.Join(order, ","), nats.DontRandomize(), nats.Secure(d.cluster.tls),
-		nats.MaxReconnects(-1), nats.ReconnectWait(reconnectPause), nats.ReconnectJitter(reconnectPause, reconnectPause),
+		nats.MaxReconnects(-1), nats.ReconnectWait(reconnectPause),
+		nats.ReconnectJitter(reconnectPause, reconnectPause),
 		nats.Timeout(stepPatience), nats.SyncQueueLen(1024),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // the default prints each lost connection
 	if err != nil {

@@ -14,12 +14,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A room is a subject of one stream with three replicas. Both ways to read it deliver a message only after a majority has synced it.
+// A room is a subject of one stream with three replicas. Both ways to read it deliver a message only after a majority
+// has synced it.
 
 // prepareRepublished has the stream republish what it has stored to plain subscribers.
 // NATS's manual advises that where consumers cost too much. It delivers at most once.
 func prepareRepublished(ctx context.Context, c *cluster, people int) (func(int) (member, error), error) {
-	err := c.withRoomStream(ctx, &jetstream.RePublish{Source: "post.>", Destination: "room.>"}, func(jetstream.Stream) error { return nil })
+	err := c.withRoomStream(ctx, &jetstream.RePublish{Source: "post.>", Destination: "room.>"},
+		func(jetstream.Stream) error { return nil })
 	return func(person int) (member, error) {
 		return c.joinNATS(person, prefixed("room.", roomsOf(people, person)))
 	}, err
@@ -33,8 +35,9 @@ func prepareConsumers(ctx context.Context, c *cluster, people int) (func(int) (m
 			ctx, cancel := context.WithTimeout(ctx, joinPatience)
 			defer cancel()
 			_, err := stream.CreatePushConsumer(ctx, jetstream.ConsumerConfig{
-				Name: fmt.Sprint("p", person), DeliverSubject: fmt.Sprint("feed.", person), FilterSubjects: prefixed("post.", roomsOf(people, person)),
-				AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: time.Hour,
+				Name: fmt.Sprint("p", person), DeliverSubject: fmt.Sprint("feed.", person),
+				FilterSubjects: prefixed("post.", roomsOf(people, person)),
+				AckPolicy:      jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: time.Hour,
 			})
 			return err
 		})
@@ -42,7 +45,9 @@ func prepareConsumers(ctx context.Context, c *cluster, people int) (func(int) (m
 	return func(person int) (member, error) { return c.joinNATS(person, []string{fmt.Sprint("feed.", person)}) }, err
 }
 
-func (c *cluster) withRoomStream(ctx context.Context, republish *jetstream.RePublish, do func(jetstream.Stream) error) error {
+func (c *cluster) withRoomStream(
+	ctx context.Context, republish *jetstream.RePublish, do func(jetstream.Stream) error,
+) error {
 	conn, err := c.dialNATS(c.addresses)
 	if err != nil {
 		return err
@@ -55,7 +60,8 @@ func (c *cluster) withRoomStream(ctx context.Context, republish *jetstream.RePub
 	var stream jetstream.Stream
 	if err := until(ctx, func(ctx context.Context) (err error) {
 		stream, err = js.CreateOrUpdateStream(ctx, jetstream.StreamConfig{
-			Name: "rooms", Subjects: []string{"post.>"}, Replicas: 3, Storage: jetstream.FileStorage, RePublish: republish, MaxConsumers: mostPeople,
+			Name: "rooms", Subjects: []string{"post.>"}, Replicas: 3, Storage: jetstream.FileStorage,
+			RePublish: republish, MaxConsumers: mostPeople,
 		})
 		return err
 	}); err != nil {
@@ -116,7 +122,8 @@ func (m *natsMember) line() ([]byte, error) {
 	return line, err
 }
 
-// next reads "MSG subject … size" and "HMSG subject … headerSize size". A post that the stream refuses shows as missing deliveries.
+// next reads "MSG subject … size" and "HMSG subject … headerSize size". A post that the stream refuses
+// shows as missing deliveries.
 func (m *natsMember) next() (due time.Duration, err error) {
 	for {
 		line, err := m.line()

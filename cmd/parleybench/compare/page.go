@@ -29,7 +29,8 @@ func startPage(ctx context.Context, o *options, c *cluster) error {
 		"--peers", fmt.Sprintf("n1=%s,n2=%s,n3=%s", members[0], members[1], members[2])}
 	for i, name := range names {
 		dir := filepath.Join(c.dir, name)
-		token, err := exec.CommandContext(ctx, parleyd, append([]string{"init", "--data", dir, "--name", name}, founding...)...).Output()
+		token, err := exec.CommandContext(ctx, parleyd,
+			append([]string{"init", "--data", dir, "--name", name}, founding...)...).Output()
 		if err != nil {
 			return fmt.Errorf("parleyd init: %w", err)
 		}
@@ -72,7 +73,8 @@ func startPage(ctx context.Context, o *options, c *cluster) error {
 
 // signUp creates an account that writes to the account before it, or to itself.
 func (c *cluster) signUp(ctx context.Context, site string, account int) (*page, error) {
-	signup, err := http.NewRequestWithContext(ctx, "POST", site+"/api/session", strings.NewReader(fmt.Sprintf(`{"signup":{"name":"u%d"}}`, account)))
+	signup, err := http.NewRequestWithContext(ctx, "POST", site+"/api/session",
+		strings.NewReader(fmt.Sprintf(`{"signup":{"name":"u%d"}}`, account)))
 	if err != nil {
 		return nil, err
 	}

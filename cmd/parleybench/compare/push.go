@@ -18,7 +18,8 @@ import (
 	"parley/cmd/parleybench/internal/pushmock"
 )
 
-// The baseline of parleybench --push channel: a program that only sends the same notifications with webpush-go, to the same mock.
+// The baseline of parleybench --push channel: a program that only sends the same notifications with
+// webpush-go, to the same mock.
 
 const (
 	pushesAtOnce = 128 // as Parley has for one service
@@ -34,7 +35,8 @@ func (o *options) pushes(ctx context.Context) (string, error) {
 			return "", err
 		}
 		slices.Sort(took)
-		text += fmt.Sprintf("| %s | %d ms | %d ms | %d ms |\n", gauge.Thousands(float64(o.devices)), latency.Milliseconds(),
+		text += fmt.Sprintf("| %s | %d ms | %d ms | %d ms |\n",
+			gauge.Thousands(float64(o.devices)), latency.Milliseconds(),
 			took[len(took)/2].Milliseconds(), took[len(took)-1].Milliseconds())
 	}
 	return text, nil
@@ -51,17 +53,20 @@ func (o *options) pushRounds(ctx context.Context, latency time.Duration) (took [
 	for range o.devices {
 		d := s.Subscribe()
 		encode := base64.RawURLEncoding.EncodeToString
-		all = append(all, webpush.Subscription{Endpoint: d.Endpoint, Keys: webpush.Keys{Auth: encode(d.Auth), P256dh: encode(d.PublicKey)}})
+		all = append(all, webpush.Subscription{Endpoint: d.Endpoint,
+			Keys: webpush.Keys{Auth: encode(d.Auth), P256dh: encode(d.PublicKey)}})
 	}
 	for i := range o.rounds {
 		body := fmt.Sprintf("number %d. %s", i, strings.Repeat("m", o.size))[:o.size]
-		payload := `{"web_push":8030,"notification":{"title":"author in #all-0","body":"` + body + `","navigate":"https://chat.example.com/#/c/12/2",` +
+		payload := `{"web_push":8030,"notification":{"title":"author in #all-0","body":"` + body +
+			`","navigate":"https://chat.example.com/#/c/12/2",` +
 			`"tag":"c12","timestamp":1790000000000,"app_badge":1,"data":{"account":1234,"conversation":12,"seq":2}}}`
 		round := s.Expect()
 		begin := time.Now()
 		err := pushAll(ctx, payload, all, &webpush.Options{
-			HTTPClient: s.Client(), Subscriber: "https://chat.example.com", VAPIDPublicKey: public, VAPIDPrivateKey: private,
-			Topic: "c12", TTL: 86400, Urgency: webpush.UrgencyHigh,
+			HTTPClient: s.Client(), Subscriber: "https://chat.example.com", VAPIDPublicKey: public,
+			VAPIDPrivateKey: private,
+			Topic:           "c12", TTL: 86400, Urgency: webpush.UrgencyHigh,
 			RecordSize: uint32(len(payload) + pushOverhead), // without padding, which is its fastest
 		})
 		if err == nil {
@@ -94,7 +99,8 @@ func pushAll(ctx context.Context, payload string, all []webpush.Subscription, op
 }
 
 func pushOne(ctx context.Context, payload string, to *webpush.Subscription, options *webpush.Options) error {
-	r, err := webpush.SendNotificationWithContext(ctx, []byte(payload), to, options) // a copy: the library appends to it
+	// a copy: the library appends to it
+	r, err := webpush.SendNotificationWithContext(ctx, []byte(payload), to, options)
 	if err != nil {
 		return err
 	}

@@ -14,14 +14,20 @@ type ratioRow struct {
 }
 
 var ratioRows = []ratioRow{
-	{"sends a second, against NATS JetStream", cell{system: "parley", what: write}, cell{system: "nats", what: write}, perSecond},
+	{"sends a second, against NATS JetStream", cell{system: "parley", what: write},
+		cell{system: "nats", what: write}, perSecond},
 	{"p99, against NATS JetStream", cell{system: "parley", what: write}, cell{system: "nats", what: write}, p99},
-	{"sends a second, against etcd's puts", cell{system: "parley", what: write}, cell{system: "etcd", what: write}, perSecond},
+	{"sends a second, against etcd's puts", cell{system: "parley", what: write},
+		cell{system: "etcd", what: write}, perSecond},
 	{"p50, against etcd", cell{system: "parley", what: write}, cell{system: "etcd", what: write}, p50},
-	{"the page's sends a second, against gRPC", cell{system: "page", what: write}, cell{system: "parley", what: write}, perSecond},
-	{"sends that are also pushed, against plain ones", cell{system: "parley", what: watched}, cell{system: "parley", what: write}, perSecond},
-	{"lists a second, against etcd's gets", cell{system: "parley", what: list}, cell{system: "etcd", what: read}, perSecond},
-	{"histories a second, against etcd's gets", cell{system: "parley", what: history}, cell{system: "etcd", what: read}, perSecond},
+	{"the page's sends a second, against gRPC", cell{system: "page", what: write},
+		cell{system: "parley", what: write}, perSecond},
+	{"sends that are also pushed, against plain ones", cell{system: "parley", what: watched},
+		cell{system: "parley", what: write}, perSecond},
+	{"lists a second, against etcd's gets", cell{system: "parley", what: list},
+		cell{system: "etcd", what: read}, perSecond},
+	{"histories a second, against etcd's gets", cell{system: "parley", what: history},
+		cell{system: "etcd", what: read}, perSecond},
 }
 
 // ratios leaves out the rows that were not measured.

@@ -25,6 +25,7 @@ func TestAdvertisedAddressIsNotOurs(t *testing.T) {
 	if code := s.Wait(0); code != cli.ExitOK {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
-	s.Launch(0, parleyd(append(serve, "--advertise", outside, "--listen", s.Addresses[0])...)) // as the hint says, but on loopback
+	// as the hint says, but on loopback
+	s.Launch(0, parleyd(append(serve, "--advertise", outside, "--listen", s.Addresses[0])...))
 	s.AwaitText(0, "server started")
 }

@@ -1,6 +1,7 @@
 package e2e
 
-// Slack's own libraries use the Web API of real servers. Their default address is Slack's, so they run only under .ci/isolate --loopback.
+// Slack's own libraries use the Web API of real servers. Their default address is Slack's, so they run only under
+// .ci/isolate --loopback.
 
 import (
 	"fmt"
@@ -37,7 +38,9 @@ func startAPI(t *testing.T, program string) *apiCluster {
 		tier.Lacks(t, "a network of its own: run .ci/nightly api")
 	}
 	interfaces, err := net.Interfaces()
-	if err != nil || slices.ContainsFunc(interfaces, func(i net.Interface) bool { return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp }) {
+	if err != nil || slices.ContainsFunc(interfaces, func(i net.Interface) bool {
+		return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp
+	}) {
 		tier.Lacks(t, "a network with only loopback: run .ci/nightly api")
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -147,8 +150,8 @@ func TestAPIUploadWithBolt(t *testing.T) {
 	c.arrives(chat.WithFiles("the graph", "a.txt"))
 }
 
-// The manual's bot answers each of 200 mentions once, while its server and the leader are killed in turn. Without its key it misses none,
-// and a repeat window makes up for the key.
+// The manual's bot answers each of 200 mentions once, while its server and the leader are killed in turn. Without its
+// key it misses none, and a repeat window makes up for the key.
 func TestAPIWithBolt(t *testing.T) {
 	tier.Nightly(t, "api")
 	const (
@@ -159,16 +162,19 @@ func TestAPIWithBolt(t *testing.T) {
 	source := apiExample(t, "js")
 	proctest.Start(t, c.asBot("keyed", "bolt-js", "-e", source))
 	for _, bot := range []string{"keyless", "windowed"} {
-		proctest.Start(t, c.asBot(bot, "bolt-js", "-e", regexp.MustCompile(`client_msg_id.*`).ReplaceAllString(source, "")))
+		proctest.Start(t,
+			c.asBot(bot, "bolt-js", "-e", regexp.MustCompile(`client_msg_id.*`).ReplaceAllString(source, "")))
 	}
-	_, err := realnet.Operate(patient(t), c.Dirs[c.leader()], chat.SetBotOption{Name: "windowed", Option: chat.BotRepeatWindow, Value: 120})
+	_, err := realnet.Operate(patient(t), c.Dirs[c.leader()],
+		chat.SetBotOption{Name: "windowed", Option: chat.BotRepeatWindow, Value: 120})
 	wantNil(t, err)
 	answered := map[string]map[uint64]bool{"keyed": {}, "keyless": {}, "windowed": {}}
 	repeated := map[string]int{}
 	read := uint64(0)
 	fewest := func() int { return min(len(answered["keyed"]), len(answered["keyless"]), len(answered["windowed"])) }
 	await := func(mentions int) {
-		for end := time.Now().Add(2 * time.Minute); fewest() < mentions && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		for end := time.Now().Add(2 * time.Minute); fewest() < mentions &&
+			time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 			r, err := c.ada.Query(patient(t), replica.History{With: "#ops", After: read, Limit: 500})
 			wantNil(t, err)
 			for i, m := range r.Thread.Messages {
@@ -199,15 +205,16 @@ func TestAPIWithBolt(t *testing.T) {
 	}
 	await(rounds * each)
 	for bot, got := range answered {
-		t.Logf("%s: %d mentions, %d kills, %d answers missing, %d repeated", bot, rounds*each, rounds, rounds*each-len(got), repeated[bot])
+		t.Logf("%s: %d mentions, %d kills, %d answers missing, %d repeated",
+			bot, rounds*each, rounds, rounds*each-len(got), repeated[bot])
 		if len(got) != rounds*each || (bot != "keyless" && repeated[bot] > 0) {
 			t.Fail()
 		}
 	}
 }
 
-// A bot that acknowledges as Bolt for Python does obeys each command once, in five minutes of a noisy room. Halfway, the leader
-// is killed, which has its socket. Another server then shows what was given up.
+// A bot that acknowledges as Bolt for Python does obeys each command once, in five minutes of a noisy room. Halfway,
+// the leader is killed, which has its socket. Another server then shows what was given up.
 func TestAPIInANoisyRoom(t *testing.T) {
 	tier.Nightly(t, "api")
 	const (
@@ -248,7 +255,8 @@ func TestAPIInANoisyRoom(t *testing.T) {
 		break
 	}
 	repeats := printed(" timeout")
-	t.Logf("it left %d envelopes unanswered, of which %d were repeats; given up: %+v", printed("ignored"), repeats, givenUp)
+	t.Logf("it left %d envelopes unanswered, of which %d were repeats; given up: %+v",
+		printed("ignored"), repeats, givenUp)
 	if slices.Min(counts) != 1 || slices.Max(counts) != 1 || repeats == 0 || givenUp.Channel != "#ops" {
 		t.Error("want each command once, and envelopes that were repeated and given up")
 	}

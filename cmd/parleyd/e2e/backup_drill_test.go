@@ -9,7 +9,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A restored cluster that shares the live one's folder deletes none of its backups until confirm-restore, even if nothing else waits.
+// A restored cluster that shares the live one's folder deletes none of its backups until confirm-restore, even if
+// nothing else waits.
 func TestDrillDoesNotDeleteLiveBackups(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

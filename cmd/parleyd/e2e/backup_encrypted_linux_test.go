@@ -18,7 +18,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A real service takes an encrypted backup with a file of several parts. Once it keeps versions, commands and status say so.
+// A real service takes an encrypted backup with a file of several parts. Once it keeps versions, commands
+// and status say so.
 func TestEncryptedBackupInVersionedBucket(t *testing.T) {
 	tier.Nightly(t, "buckets")
 	tier.Tool(t, "weed")
@@ -93,7 +94,9 @@ func filledServer(b *testing.B, messages, files int) *servers {
 		}
 		writing.Go(func() {
 			for range messages / people {
-				if r, err := p.Command(b.Context(), chat.Send{To: name, Body: strings.Repeat("word ", 20)}); err != nil || r.Code != "" {
+				if r, err := p.Command(
+					b.Context(), chat.Send{To: name, Body: strings.Repeat("word ", 20)},
+				); err != nil || r.Code != "" {
 					b.Error(r.Code, err)
 					return
 				}
@@ -104,8 +107,8 @@ func filledServer(b *testing.B, messages, files int) *servers {
 	return s
 }
 
-// BenchmarkEncryptedBackup runs each command in turn without and with encryption. "first" is a scheduled backup that copies all
-// files, and "next" one that finds them there.
+// BenchmarkEncryptedBackup runs each command in turn without and with encryption. "first" is a scheduled backup that
+// copies all files, and "next" one that finds them there.
 func BenchmarkEncryptedBackup(b *testing.B) {
 	recipient, key := newBackupKey(b)
 	for _, size := range [][2]int{{20_000, 100}, {20_000, 500}, {100_000, 100}} {
@@ -123,17 +126,20 @@ func BenchmarkEncryptedBackup(b *testing.B) {
 					costs[i][0].measure(b, append(create, filepath.Join(dir, "whole"))...)
 					costs[i][1].measure(b, append(create, "--scheduled", filepath.Join(dir, "1.backup"))...)
 					costs[i][2].measure(b, append(create, "--scheduled", filepath.Join(dir, "2.backup"))...)
-					costs[i][3].measure(b, "backup", "restore", filepath.Join(dir, "2.backup"), "--identity", key, "--name", "n1", "--data", filepath.Join(dir, "n1"))
+					costs[i][3].measure(b, "backup", "restore", filepath.Join(dir, "2.backup"), "--identity", key,
+						"--name", "n1", "--data", filepath.Join(dir, "n1"))
 					_ = os.RemoveAll(dir) // or else at the end
 				}
 			}
 			for i, name := range []string{"create", "first", "next", "restore"} {
 				compare := func(plain, encrypted time.Duration) string {
-					return fmt.Sprintf("%.2f s, encrypted %+.0f%%", plain.Seconds()/float64(b.N), 100*(encrypted.Seconds()/plain.Seconds()-1))
+					return fmt.Sprintf("%.2f s, encrypted %+.0f%%",
+						plain.Seconds()/float64(b.N), 100*(encrypted.Seconds()/plain.Seconds()-1))
 				}
 				p := costs[0][i]
 				e := costs[1][i]
-				b.Logf("%-7s time %s; CPU %s; memory %d MiB, encrypted %d MiB", name, compare(p.wall, e.wall), compare(p.cpu, e.cpu), p.peakKiB>>10, e.peakKiB>>10)
+				b.Logf("%-7s time %s; CPU %s; memory %d MiB, encrypted %d MiB",
+					name, compare(p.wall, e.wall), compare(p.cpu, e.cpu), p.peakKiB>>10, e.peakKiB>>10)
 			}
 		})
 	}

@@ -61,10 +61,13 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 	next := filepath.Join(t.TempDir(), "n1")
 	small := a.send(100)
 	_ = a.send(300_000)
-	for bad, want := range map[string]string{"": "empty", first[:61]: "mistyped", "AGE-SECRET-KEY-1X": "that is the secret key"} {
+	for bad, want := range map[string]string{
+		"": "empty", first[:61]: "mistyped", "AGE-SECRET-KEY-1X": "that is the secret key",
+	} {
 		says(t, cli.ExitUsage, want, "backup", "create", file, "--data", data, "--recipient", bad)
 	}
-	says(t, cli.ExitOK, "if you lose the secret key", "backup", "create", file, "--data", data, "--recipient", first, "--recipient", second)
+	says(t, cli.ExitOK, "if you lose the secret key",
+		"backup", "create", file, "--data", data, "--recipient", first, "--recipient", second)
 	a.mustHide(dir)
 	_, piped, _ := outcome(t, "backup", "create", "-", "--data", data, "--recipient", first)
 	a.s.Kill(0)
@@ -90,7 +93,8 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 	says(t, cli.ExitOK, "restored 1 file", append(restore, "--damaged")...)
 }
 
-// The setting encrypts the next backup at once. Status names what stays behind until it is deleted, and a bare machine restores from the bucket.
+// The setting encrypts the next backup at once. Status names what stays behind until it is deleted, and a bare machine
+// restores from the bucket.
 func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
@@ -106,7 +110,8 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	says(t, cli.ExitNo, "nothing was deleted", "backup", "delete", "--renamed", "--yes", "--data", data)
 
 	says(t, cli.ExitOK, "if you lose the secret key", "set", "backup-recipient", recipient, "--data", data)
-	says(t, cli.ExitNobody, "has just changed", "backup", "create", "--scheduled", filepath.Join(t.TempDir(), "x.backup"), "--data", data)
+	says(t, cli.ExitNobody, "has just changed", "backup", "create", "--scheduled",
+		filepath.Join(t.TempDir(), "x.backup"), "--data", data)
 	a.until(0, "unencrypted backups remain", "status")
 	a.until(0, "are gone too", "backup", "delete", "--unencrypted", "--yes")
 	a.mustHide(dir)
@@ -128,7 +133,8 @@ func (a *album) restoreFromBucket(url, key string) {
 	a.s.Kill(0)
 	data := a.t.TempDir()
 	servertest.GiveCredentials(a.t, data, servertest.BucketSecret)
-	says(a.t, cli.ExitOK, "new backups do not go to this bucket", "backup", "restore", url+"/"+latest, "--identity", key,
+	says(a.t, cli.ExitOK, "new backups do not go to this bucket",
+		"backup", "restore", url+"/"+latest, "--identity", key,
 		"--name", "n1", "--peers", "n1="+a.s.Addresses[0], "--data", data)
 	a.s.Dirs[0] = data
 	a.s.start(0)

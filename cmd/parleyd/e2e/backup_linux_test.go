@@ -16,8 +16,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Without a majority, and with a frozen server, backup create ends with a command that works as written. That backup has
-// what the server has acknowledged.
+// Without a majority, and with a frozen server, backup create ends with a command that works as written. That backup
+// has what the server has acknowledged.
 func TestBackupWithoutMajority(t *testing.T) {
 	tier.Nightly(t, "servers")
 	t.Parallel()
@@ -44,7 +44,8 @@ func TestBackupWithoutMajority(t *testing.T) {
 		_, args, _ := strings.Cut(remedy, "  parleyd ")
 		hint := exec.Command("sh", "-c", `"$0" `+args, os.Args[0])
 		hint.Env = parleyd().Env
-		if said, err := hint.CombinedOutput(); err != nil || !strings.Contains(string(said), "message 1") || !strings.Contains(string(said), "may have more") {
+		if said, err := hint.CombinedOutput(); err != nil || !strings.Contains(string(said), "message 1") ||
+			!strings.Contains(string(said), "may have more") {
 			t.Errorf("%s: %v\n%s", remedy, err, said)
 		}
 		if _, err := os.Stat(file); err != nil {

@@ -35,7 +35,8 @@ func TestListedBackupNamesAreAccepted(t *testing.T) {
 
 	t.Setenv(cli.DataVariable, s.o.dir)
 	says(t, cli.ExitOK, "verified", "backup", "verify", listed)
-	says(t, cli.ExitOK, "restored index", "backup", "restore", listed, "--name", "n1", "--data", filepath.Join(t.TempDir(), "n1"))
+	says(t, cli.ExitOK, "restored index", "backup", "restore", listed, "--name", "n1", "--data",
+		filepath.Join(t.TempDir(), "n1"))
 
 	t.Chdir(t.TempDir())
 	s.must(os.WriteFile(listed, []byte("not a backup"), 0o600))

@@ -11,7 +11,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// The schedule outlasts a restart from another working directory, a start that is refused, and recover. It ends with --backups off.
+// The schedule outlasts a restart from another working directory, a start that is refused, and recover. It ends with
+// --backups off.
 func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

@@ -18,7 +18,9 @@ func TestOperatorManagesBots(t *testing.T) {
 	o := operator{t: t, dir: c.Dir(0)}
 	newToken := func(verb string) string {
 		var out, errs strings.Builder
-		if code := run([]string{"bot", verb, "echo", "--data", o.dir}, cli.Stdio{In: nil, Out: &out, Err: &errs}); code != cli.ExitOK {
+		if code := run(
+			[]string{"bot", verb, "echo", "--data", o.dir}, cli.Stdio{In: nil, Out: &out, Err: &errs},
+		); code != cli.ExitOK {
 			t.Fatalf("bot %s: exit %d: %s", verb, code, &errs)
 		}
 		return strings.TrimSuffix(out.String(), "\n")
@@ -27,7 +29,9 @@ func TestOperatorManagesBots(t *testing.T) {
 		t.Helper()
 		p := realnettest.NewPerson("echo", token, c.Addresses())
 		defer p.Close()
-		if r, err := p.Command(t.Context(), chat.Login{Name: "echo", Token: sha256.Sum256(p.Secrets.Device[:])}); r.Code != string(want) || err != nil {
+		if r, err := p.Command(
+			t.Context(), chat.Login{Name: "echo", Token: sha256.Sum256(p.Secrets.Device[:])},
+		); r.Code != string(want) || err != nil {
 			t.Errorf("the login gives %q, %v; want %q", r.Code, err, want)
 		}
 	}

@@ -48,7 +48,9 @@ func newSeaweed(t *testing.T) *seaweed {
 	}
 	args := strings.Fields("server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=1024 " +
 		"-volume.max=100 -volume.minFreeSpace=1MiB -s3 -s3.config=s3.json -s3.port.iceberg=0 -filer.localSocket=filer.sock -s3.localSocket=s3.sock")
-	flags := strings.Fields("s3.port s3.port.grpc master.port master.port.grpc volume.port volume.port.grpc filer.port filer.port.grpc")
+	flags := strings.Fields(
+		"s3.port s3.port.grpc master.port master.port.grpc volume.port volume.port.grpc filer.port filer.port.grpc",
+	)
 	addresses := realnettest.FreeAddresses(t, len(flags))
 	var ports []string
 	for i, address := range addresses {
@@ -72,8 +74,11 @@ func newSeaweed(t *testing.T) *seaweed {
 	})
 	s.master = "127.0.0.1:" + ports[2] + "." + ports[3]
 	s.shell("s3.bucket.create -name chat")
-	for _, name := range []string{"ready", "also/in/folders"} { // version 4.18 takes 13 s for the second, nearly as long as a request may hang
-		realnettest.Until(t, "SeaweedFS to store", func() bool { return s.open("").Put(t.Context(), name, 1, strings.NewReader("x")) == nil })
+	// version 4.18 takes 13 s for the second, nearly as long as a request may hang
+	for _, name := range []string{"ready", "also/in/folders"} {
+		realnettest.Until(t, "SeaweedFS to store", func() bool {
+			return s.open("").Put(t.Context(), name, 1, strings.NewReader("x")) == nil
+		})
 	}
 	return s
 }
@@ -97,7 +102,8 @@ func (s *seaweed) open(prefix string) *bucket.Bucket {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	keys := map[string]string{"AWS_ACCESS_KEY_ID": servertest.BucketKey, "AWS_SECRET_ACCESS_KEY": servertest.BucketSecret}
+	keys := map[string]string{"AWS_ACCESS_KEY_ID": servertest.BucketKey,
+		"AWS_SECRET_ACCESS_KEY": servertest.BucketSecret}
 	return bucket.Open(at, bucket.Credentials{Getenv: func(name string) string { return keys[name] }})
 }
 
@@ -107,11 +113,15 @@ func (s *seaweed) objects(prefix string) []string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(name string) bool { return strings.Contains(name, "parley-probe-") })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(name string) bool {
+		return strings.Contains(name, "parley-probe-")
+	})
 }
 
 func (s *seaweed) has(prefix string, f sentFile) bool {
-	return slices.ContainsFunc(s.objects(prefix), func(name string) bool { return strings.HasSuffix(name, "/"+f.Key().String()) })
+	return slices.ContainsFunc(s.objects(prefix), func(name string) bool {
+		return strings.HasSuffix(name, "/"+f.Key().String())
+	})
 }
 
 // bucketUser is an operator and a person at one cluster. said has all that commands have printed.
@@ -129,14 +139,16 @@ type sentFile struct {
 const testCache = 1 << 20
 
 func (u *bucketUser) serve(i int, flags ...string) {
-	u.Launch(i, parleyd(append([]string{"serve", "--data", u.Dirs[i], "--ballast=0", "--web=off", "--file-cache=1MiB", "--file-grace=1s"}, flags...)...))
+	u.Launch(i, parleyd(append([]string{"serve", "--data", u.Dirs[i], "--ballast=0", "--web=off", "--file-cache=1MiB",
+		"--file-grace=1s"}, flags...)...))
 }
 
 // runs runs a command with the credentials in its environment, and gives what it has printed.
 func (u *bucketUser) runs(code int, want string, args ...string) string {
 	u.t.Helper()
 	cmd := parleyd(args...)
-	cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+servertest.BucketKey, "AWS_SECRET_ACCESS_KEY="+servertest.BucketSecret)
+	cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+servertest.BucketKey,
+		"AWS_SECRET_ACCESS_KEY="+servertest.BucketSecret)
 	said, _ := cmd.CombinedOutput() // the code says it
 	fmt.Fprintf(u.said, "%s", said)
 	if cmd.ProcessState.ExitCode() != code || !bytes.Contains(said, []byte(want)) {
@@ -150,14 +162,17 @@ func (u *bucketUser) until(what string, fact func(*status.View) bool) {
 	keys, _ := realnet.ReadKeys(u.Dirs[0])
 	realnettest.Until(u.t, what, func() bool {
 		v := status.AskWithKeys(u.t.Context(), u.Addresses, keys)
-		return v.Files != nil && !slices.ContainsFunc(v.Members, func(m status.MemberView) bool { return m.Files == nil || m.Files.Scanning }) && fact(v)
+		return v.Files != nil && !slices.ContainsFunc(v.Members, func(m status.MemberView) bool {
+			return m.Files == nil || m.Files.Scanning
+		}) && fact(v)
 	})
 }
 
 // connect makes the client of a new device.
 func (u *bucketUser) connect(device byte, first func(token [32]byte) chat.Command) {
 	secret := [32]byte{device}
-	c, err := realnet.NewClient(realnet.ClientConfig{Servers: u.Addresses, Device: [16]byte{device}, Secret: secret, Timeout: realnettest.Patience})
+	c, err := realnet.NewClient(realnet.ClientConfig{Servers: u.Addresses, Device: [16]byte{device}, Secret: secret,
+		Timeout: realnettest.Patience})
 	if err != nil {
 		u.t.Fatal(err)
 	}
@@ -178,7 +193,8 @@ func (u *bucketUser) do(cmd chat.Command) replica.Reply {
 func (u *bucketUser) upload(size int) (chat.File, error) {
 	content := make([]byte, size)
 	rand.Read(content)
-	return u.person.Upload(patient(u.t), client.Upload{Name: "data.bin", Size: int64(size), Content: bytes.NewReader(content)})
+	return u.person.Upload(patient(u.t),
+		client.Upload{Name: "data.bin", Size: int64(size), Content: bytes.NewReader(content)})
 }
 
 func (u *bucketUser) send(size int) sentFile {
@@ -194,7 +210,8 @@ func (u *bucketUser) downloads(files ...sentFile) {
 	u.t.Helper()
 	for _, f := range files {
 		sum := sha256.New()
-		if _, err := u.person.Download(patient(u.t), client.Download{File: f.Key(), To: sum}); err != nil || [32]byte(sum.Sum(nil)) != f.Sum {
+		if _, err := u.person.Download(patient(u.t), client.Download{File: f.Key(), To: sum}); err != nil ||
+			[32]byte(sum.Sum(nil)) != f.Sum {
 			u.t.Fatalf("download file %d: %v", f.ID, err)
 		}
 	}
@@ -202,7 +219,8 @@ func (u *bucketUser) downloads(files ...sentFile) {
 
 func (u *bucketUser) unsend(f sentFile) { u.do(chat.Unsend{In: chat.Where{Name: "bob"}, Seq: f.seq}) }
 
-// A cluster moves its files to a real S3 service while it runs, backs up there, is restored from there, and outlasts the service.
+// A cluster moves its files to a real S3 service while it runs, backs up there, is restored from there,
+// and outlasts the service.
 func TestWithSeaweedFS(t *testing.T) {
 	tier.Nightly(t, "buckets")
 	tier.Tool(t, "weed")
@@ -214,7 +232,8 @@ func TestWithSeaweedFS(t *testing.T) {
 	u.until("the newest level", func(v *status.View) bool { return v.Level == uint32(chat.NewestLevel) })
 	u.connect(2, func(token [32]byte) chat.Command { return chat.Signup{Name: "bob", Token: token} })
 	u.connect(1, func(token [32]byte) chat.Command { return chat.Signup{Name: "ann", Token: token} })
-	files := []sentFile{u.send(1), u.send(700 << 10), u.send(700 << 10), u.send(9 << 20)} // a backup sends the last in two parts
+	// a backup sends the last in two parts
+	files := []sentFile{u.send(1), u.send(700 << 10), u.send(700 << 10), u.send(9 << 20)}
 
 	t.Log("a wrong secret is refused, and servers without credentials are named")
 	choose := []string{"files", "bucket", s3.url + "/files", "--data", u.Dirs[0]}
@@ -230,13 +249,17 @@ func TestWithSeaweedFS(t *testing.T) {
 	t.Log("files move, the caches stay bounded, and evicted files can be downloaded")
 	files = append(files, u.send(700<<10))
 	small := func(v *status.View) bool {
-		return v.Files.InBucket == int64(len(files)) && !slices.ContainsFunc(v.Members, func(m status.MemberView) bool { return m.Files.HeldBytes > testCache })
+		return v.Files.InBucket == int64(len(files)) && !slices.ContainsFunc(v.Members, func(m status.MemberView) bool {
+			return m.Files.HeldBytes > testCache
+		})
 	}
 	u.until("all files in the bucket, and small caches", small)
 	u.downloads(files...)
 	u.until("small caches again", small)
 	for _, dir := range u.Dirs {
-		realnettest.Until(t, "a small folder of files", func() bool { return storage.DirSize(filepath.Join(dir, "files")) <= testCache })
+		realnettest.Until(t, "a small folder of files", func() bool {
+			return storage.DirSize(filepath.Join(dir, "files")) <= testCache
+		})
 	}
 	u.until("no server to complain", func(v *status.View) bool { return v.PrintBucket(u.said) })
 
@@ -252,9 +275,12 @@ func TestWithSeaweedFS(t *testing.T) {
 	t.Log("a scheduled backup goes to the bucket, with its files")
 	u.Kill(2)
 	u.serve(2, "--backups", s3.url+"/backups")
-	u.until("a backup", func(v *status.View) bool { return v.Members[2].Backups != nil && v.Members[2].Backups.AgeMs >= 0 })
+	u.until("a backup", func(v *status.View) bool {
+		return v.Members[2].Backups != nil && v.Members[2].Backups.AgeMs >= 0
+	})
 	u.runs(cli.ExitOK, "good", "backup", "schedule", "--data", u.Dirs[2])
-	url := regexp.MustCompile(`http\S+\.backup`).FindString(u.runs(cli.ExitUsage, "name one", "backup", "verify", s3.url+"/backups"))
+	url := regexp.MustCompile(`http\S+\.backup`).FindString(u.runs(cli.ExitUsage, "name one", "backup",
+		"verify", s3.url+"/backups"))
 	u.runs(cli.ExitOK, "files: 4 files", "backup", "verify", url)
 	later := u.send(100)
 
@@ -262,7 +288,8 @@ func TestWithSeaweedFS(t *testing.T) {
 	r := &bucketUser{servers: serversIn(t, proctest.ServerDirs(t, 1)...), said: u.said}
 	filesBefore := s3.objects("files")
 	backupsBefore := s3.objects("backups")
-	r.runs(cli.ExitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.Dirs[0], "--peers", "n1="+r.Addresses[0])
+	r.runs(cli.ExitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.Dirs[0], "--peers",
+		"n1="+r.Addresses[0])
 	servertest.GiveCredentials(t, r.Dirs[0], servertest.BucketSecret)
 	r.serve(0)
 	r.connect(3, func(token [32]byte) chat.Command { return chat.Login{Name: "ann", Token: token, Takeover: true} })
@@ -270,7 +297,9 @@ func TestWithSeaweedFS(t *testing.T) {
 	own := r.send(100)
 	unsent := files[0]
 	r.unsend(unsent)
-	r.until("its own copy of an unsent file to go", func(v *status.View) bool { return v.Members[0].Files.Held == int64(len(files)) })
+	r.until("its own copy of an unsent file to go", func(v *status.View) bool {
+		return v.Members[0].Files.Held == int64(len(files))
+	})
 	r.runs(cli.ExitUsage, "DELETES", "confirm-restore", "--data", r.Dirs[0])
 	if now := s3.objects("files"); !slices.Equal(now, filesBefore) {
 		t.Errorf("the bucket had %v, and has %v", filesBefore, now)
@@ -280,7 +309,9 @@ func TestWithSeaweedFS(t *testing.T) {
 	t.Log("once confirmed it takes the files over, but leaves its ancestor's backups")
 	u.KillAll()
 	r.runs(cli.ExitOK, "confirmed", "confirm-restore", "--yes", "--data", r.Dirs[0])
-	realnettest.Until(t, "the bucket to follow", func() bool { return s3.has("files", own) && !s3.has("files", unsent) && !s3.has("files", later) })
+	realnettest.Until(t, "the bucket to follow", func() bool {
+		return s3.has("files", own) && !s3.has("files", unsent) && !s3.has("files", later)
+	})
 	r.Kill(0)
 	r.serve(0, "--backups", s3.url+"/backups", "--backup-keep=1")
 	r.AwaitText(0, "backup made and verified")
@@ -293,7 +324,8 @@ func TestWithSeaweedFS(t *testing.T) {
 	cached := r.send(100)
 	s3.Kill()
 	_, err := r.upload(100)
-	if refused, _ := errors.AsType[*client.FileError](err); refused == nil || refused.Code != "E_BUCKET" || !strings.Contains(refused.Why, "connection refused") {
+	if refused, _ := errors.AsType[*client.FileError](err); refused == nil || refused.Code != "E_BUCKET" ||
+		!strings.Contains(refused.Why, "connection refused") {
 		t.Errorf("an upload ends with %v", err)
 	}
 	fmt.Fprintln(u.said, err)
@@ -309,7 +341,8 @@ func TestWithSeaweedFS(t *testing.T) {
 	for _, server := range append(u.Servers, r.Servers...) {
 		all = append(all, server.Log.String()...)
 	}
-	if all = append(all, u.said.String()...); err != nil || bytes.Contains(all, []byte(servertest.BucketSecret)) || bytes.Contains(all, []byte(servertest.BucketKey)) {
+	if all = append(all, u.said.String()...); err != nil || bytes.Contains(all, []byte(servertest.BucketSecret)) ||
+		bytes.Contains(all, []byte(servertest.BucketKey)) {
 		t.Errorf("the credentials were shown, or there is no backup: %v", err)
 	}
 }

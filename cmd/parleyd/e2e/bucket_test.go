@@ -20,13 +20,16 @@ func TestCredentialsInURLAreNotRepeated(t *testing.T) {
 	t.Parallel()
 	data := found(t, 1).Dirs[0]
 	for _, command := range []string{
-		"files bucket URL --data DIR", "serve --data DIR --backups URL", "backup create URL --data DIR", "backup verify URL",
+		"files bucket URL --data DIR", "serve --data DIR --backups URL", "backup create URL --data DIR",
+		"backup verify URL",
 		"backup restore URL --name n1 --data DIR/new",
 	} {
 		var said bytes.Buffer
-		args := strings.Fields(strings.NewReplacer("URL", "http://key:"+servertest.BucketSecret+"@127.0.0.1:1/chat/x.backup", "DIR", data).Replace(command))
+		args := strings.Fields(strings.NewReplacer("URL",
+			"http://key:"+servertest.BucketSecret+"@127.0.0.1:1/chat/x.backup", "DIR", data).Replace(command))
 		code := run(args, cli.Stdio{In: strings.NewReader(""), Out: &said, Err: &said})
-		if code != cli.ExitUsage || strings.Contains(said.String(), servertest.BucketSecret[:5]) || !strings.Contains(said.String(), "must not hold credentials") {
+		if code != cli.ExitUsage || strings.Contains(said.String(), servertest.BucketSecret[:5]) ||
+			!strings.Contains(said.String(), "must not hold credentials") {
 			t.Errorf("%s: exit %d: %s", command, code, &said)
 		}
 	}
@@ -54,7 +57,9 @@ func TestFilesBucketCommand(t *testing.T) {
 	o.sees("confirm-restore", cli.ExitOK, "nothing waits")
 
 	inherit := func() {
-		if _, err := realnet.Operate(patient(t), o.dir, chat.SetBucket{URL: s3.URL + "?region=test", Epoch: c.Birth.Epoch + 1}); err != nil {
+		if _, err := realnet.Operate(
+			patient(t), o.dir, chat.SetBucket{URL: s3.URL + "?region=test", Epoch: c.Birth.Epoch + 1},
+		); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -72,7 +77,8 @@ func TestFilesBucketCommand(t *testing.T) {
 	o.sees("files bucket "+s3.URL+"/other?region=test --replaces-old-cluster", cli.ExitOK, "until all have moved")
 }
 
-// A bucket that can be read but not written fails uploads with the reason, and status has it. Later uploads work, and clear it.
+// A bucket that can be read but not written fails uploads with the reason, and status has it. Later
+// uploads work, and clear it.
 func TestRefusedUploadShowsInStatus(t *testing.T) {
 	t.Parallel()
 	s3 := servertest.NewFakeS3(t)
@@ -81,20 +87,25 @@ func TestRefusedUploadShowsInStatus(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
 	operator{t: t, dir: c.Dir(0)}.sees("files bucket "+s3.URL+"?region=test", cli.ExitOK, "")
-	ann, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
+	ann, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1},
+		Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer ann.Close()
 	s3.Refuses.Store("PUT")
-	if r, err := ann.Do(patient(t), chat.Signup{Name: "ann", Token: sha256.Sum256([]byte{0: 1, 31: 0})}, "a long password"); err != nil || r.Code != "" {
+	if r, err := ann.Do(
+		patient(t), chat.Signup{Name: "ann", Token: sha256.Sum256([]byte{0: 1, 31: 0})}, "a long password",
+	); err != nil || r.Code != "" {
 		t.Fatal(r.Code, err)
 	}
 	upload := client.Upload{Name: "x", Size: 1, Content: strings.NewReader("x")}
 	if _, err := ann.Upload(patient(t), upload); err == nil || !strings.Contains(err.Error(), "access is denied") {
 		t.Fatalf("the upload ends with %v", err)
 	}
-	c.Until("status to have the reason", func() bool { return strings.Contains(c.Status(0).GetFiles().GetBucketError(), "access is denied") })
+	c.Until("status to have the reason", func() bool {
+		return strings.Contains(c.Status(0).GetFiles().GetBucketError(), "access is denied")
+	})
 	s3.Refuses.Store("")
 	if _, err := ann.Upload(patient(t), upload); err != nil {
 		t.Fatal(err)

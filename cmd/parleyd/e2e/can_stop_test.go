@@ -38,7 +38,8 @@ func TestCanStop(t *testing.T) {
 	wantCanStop(t, 0, "n1 may stop", "--data", s.Dirs[0], "--wait", "1m", "--for", "500ms")
 }
 
-// An idle cluster saves nothing, so the question itself tests the disks. A server whose test hangs is not counted on, and may stop.
+// An idle cluster saves nothing, so the question itself tests the disks. A server whose test hangs is not counted on,
+// and may stop.
 func TestCanStopSeesAStalledDiskInAnIdleCluster(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

@@ -19,9 +19,9 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// The only server that is left is damaged: one byte of a message has changed, in its row and in the log. It refuses to start and
-// to be backed up, and names the command that has everything else. In the place of the message people see that it was lost; if
-// it was in the log only, nothing but the list says so.
+// The only server that is left is damaged: one byte of a message has changed, in its row and in the log. It refuses to
+// start and to be backed up, and names the command that has everything else. In the place of the message people see
+// that it was lost; if it was in the log only, nothing but the list says so.
 func TestADamagedLastCopyGivesWhatIsSound(t *testing.T) {
 	tier.Nightly(t, "servers")
 	t.Parallel()
@@ -66,17 +66,20 @@ func damagedLastCopy(t *testing.T, stored bool) {
 	before := contents(t, s.Dirs[0])
 	file := filepath.Join(t.TempDir(), "b")
 	says(t, cli.ExitDisk, "--damaged", "backup", "create", file, "--data", s.Dirs[0])
-	says(t, cli.ExitDisk, fmt.Sprintf("store %q", filepath.Join(s.Dirs[0], "store")), "backup", "create", file, "--data", s.Dirs[0])
+	says(t, cli.ExitDisk, fmt.Sprintf("store %q", filepath.Join(s.Dirs[0], "store")), "backup", "create",
+		file, "--data", s.Dirs[0])
 	code, out, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0], "--damaged")
 	if code != 0 {
 		t.Fatalf("%d\n%s%s", code, out, stderr)
 	}
 	list, err := os.ReadFile(file + ".missing.txt")
 	want := "message 17 of conversation"
-	if !stored && !strings.Contains(string(list), want) { // on a busy machine its row may have been stored before the end
+	// on a busy machine its row may have been stored before the end
+	if !stored && !strings.Contains(string(list), want) {
 		want = fmt.Sprintf("entry %d of the log", entries[16])
 	}
-	if err != nil || !strings.Contains(string(list), want) || !strings.Contains(stderr, want) || !strings.Contains(stderr, "a second factor") {
+	if err != nil || !strings.Contains(string(list), want) || !strings.Contains(stderr, want) ||
+		!strings.Contains(stderr, "a second factor") {
 		t.Errorf("the list of what is missing: %v\n%s\nsaid was:\n%s", err, list, stderr)
 	}
 	if after := contents(t, s.Dirs[0]); !maps.Equal(before, after) {

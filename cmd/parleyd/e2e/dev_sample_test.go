@@ -13,7 +13,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// The sample has its people and rooms, and a morning's messages wait for ada. It is made once, and only in a new cluster.
+// The sample has its people and rooms, and a morning's messages wait for ada. It is made once, and only
+// in a new cluster.
 func TestDevSample(t *testing.T) {
 	tier.Nightly(t, "servers")
 	tier.Again(t, "race")
@@ -38,7 +39,8 @@ func TestDevSample(t *testing.T) {
 	}
 	must(ada.Command(t.Context(), chat.Login{Name: "ada"}))
 	lastName := must(ada.Query(t.Context(), replica.List{})).Page.Names[49]
-	last := realnettest.NewPerson(lastName, "passwordpassword", addresses) // everybody has the password, so nobody is "not here yet"
+	// everybody has the password, so nobody is "not here yet"
+	last := realnettest.NewPerson(lastName, "passwordpassword", addresses)
 	defer last.Close()
 	must(last.Command(t.Context(), chat.Login{Name: lastName}))
 	var unread, mentions uint64
@@ -50,7 +52,8 @@ func TestDevSample(t *testing.T) {
 	rooms := len(must(ada.Query(t.Context(), replica.ListRooms{})).Listing.Conversations)
 	hasAbout200Unread := 180 <= unread && unread <= 220
 	if people != 50 || rooms != 40 || !hasAbout200Unread || mentions != 4 {
-		t.Errorf("%d people, %d rooms, %d unread, %d mentions; want 50, 40, about 200, and 4", people, rooms, unread, mentions)
+		t.Errorf("%d people, %d rooms, %d unread, %d mentions; want 50, 40, about 200, and 4",
+			people, rooms, unread, mentions)
 	}
 	d.end(syscall.SIGINT)
 	if err := os.Remove(filepath.Join(data, "sample.txt")); err != nil {

@@ -20,7 +20,9 @@ func TestRenamedDrillDoesNotRevoke(t *testing.T) {
 	s := found(t, 1, "--domain", "chat.example.test", "--acme-directory", ca.URL)
 	serve := func(i int) { s.Launch(i, parleyd("serve", "--data", s.Dirs[i], "--web", "off", "--ballast", "0")) }
 	serve(0)
-	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.Dirs[0], "domain-request.json") })
+	realnettest.Until(t, "the cluster to take the domain", func() bool {
+		return !cli.Exists(s.Dirs[0], "domain-request.json")
+	})
 	o := operator{t: t, dir: s.Dirs[0]}
 	for _, name := range []string{"first.test", "second.test"} {
 		file := filepath.Join(t.TempDir(), "backup")

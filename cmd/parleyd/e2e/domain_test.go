@@ -71,7 +71,9 @@ func TestDomainWaitsForUpgrade(t *testing.T) {
 	s := found(t, 1, "--domain", "chat.example.test")
 	home := filepath.Join(s.Dirs[0], "node.json")
 	text, _ := os.ReadFile(home)
-	if err := os.WriteFile(home, regexp.MustCompile(`"level": \d+`).ReplaceAll(text, []byte(`"level": 6`)), 0o600); err != nil {
+	if err := os.WriteFile(
+		home, regexp.MustCompile(`"level": \d+`).ReplaceAll(text, []byte(`"level": 6`)), 0o600,
+	); err != nil {
 		t.Fatal(err)
 	}
 	serve := func() {
@@ -87,20 +89,23 @@ func TestDomainWaitsForUpgrade(t *testing.T) {
 	s.AwaitText(0, "set the domain to chat.example.test")
 }
 
-// Status names a server that cannot serve the domain for want of a page. A drill on a copy stays away from the domain, and restore
-// says how one does.
+// Status names a server that cannot serve the domain for want of a page. A drill on a copy stays away from the domain,
+// and restore says how one does.
 func TestDomainInADrill(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1, "--domain", "chat.example.test", "--acme-directory", "https://127.0.0.1:1/dir")
 	file := filepath.Join(t.TempDir(), "backup")
 	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--web", "off", "--ballast", "0"))
-	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.Dirs[0], "domain-request.json") })
+	realnettest.Until(t, "the cluster to take the domain", func() bool {
+		return !cli.Exists(s.Dirs[0], "domain-request.json")
+	})
 	o := operator{t: t, dir: s.Dirs[0]}
 	o.sees("domain", cli.ExitOK, "n1 does not serve the domain")
 	s.Kill(0)
 	o.sees("backup create "+file, cli.ExitOK, "")
-	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", cli.ExitOK, "For a drill, start it with --web off")
+	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", cli.ExitOK,
+		"For a drill, start it with --web off")
 
 	if err := setup.Remember(o.dir, setup.Remembered{"web": "127.0.0.1:7", "metrics": "127.0.0.1:8"}); err != nil {
 		t.Fatal(err)

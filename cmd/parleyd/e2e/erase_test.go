@@ -64,12 +64,14 @@ func (m member) finds(with, text string, want bool) {
 	}
 }
 
-// An operator sets retentions, deletes rooms and erases accounts. Bad input changes nothing, and neither log has what people wrote.
+// An operator sets retentions, deletes rooms and erases accounts. Bad input changes nothing, and neither log has what
+// people wrote.
 func TestErasingThroughAnOperator(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	log := &proctest.Log{}
-	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(log, nil))})
+	c := realnettest.Start(t,
+		realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	c.Upgraded()
 	o := operator{t: t, dir: c.Dir(0), stdin: "yes\nops\n"}
 	ada := signUp(t, "ada", c.Addresses())
@@ -107,7 +109,8 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("room delete ops --confirm #Ops", cli.ExitOK, "#ops is deleted, with 2 messages")
 	ada.finds("#ops", "private plan", false)
 	o.sees("room delete ops --confirm ops", cli.ExitNo, "#ops is archived")
-	o.sees(fmt.Sprintf("room delete ops:%d --confirm ops --json", old), cli.ExitOK, fmt.Sprintf(`"id":%d,"room":"#ops"`, old))
+	o.sees(fmt.Sprintf("room delete ops:%d --confirm ops --json", old), cli.ExitOK,
+		fmt.Sprintf(`"id":%d,"room":"#ops"`, old))
 
 	begun, err := cli.OperateFor(patient(t), o.dir, chat.BeginImport{Source: "C1", Name: "#plans"})
 	if err != nil {
@@ -130,7 +133,8 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	signUp(t, "eve", c.Addresses()).Say(t, chat.General, "a namesake")
 	o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "what it wrote is erased")
 	ada.finds(chat.General, "a namesake", false)
-	o.sees("user delete eve --erase --confirm eve", cli.ExitNo, "erased already") // a repeated command spares the first eve
+	// a repeated command spares the first eve
+	o.sees("user delete eve --erase --confirm eve", cli.ExitNo, "erased already")
 	ada.finds(chat.General, "private insult", true)
 	o.sees("user delete eve --erase --deleted --confirm eve", cli.ExitUsage, "--confirm "+firstEve)
 	o.sees("user delete eve --erase --deleted --confirm "+firstEve, cli.ExitOK, "is deleted already")
@@ -141,13 +145,17 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	o.sees("backup create "+file, cli.ExitOK, "verified")
 	next := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
-	next.sees("backup restore --name n1 "+file, cli.ExitOK, "Erase them again; see docs/operating/erasure.md warning: the backup's retention takes effect")
+	next.sees("backup restore --name n1 "+file, cli.ExitOK,
+		"Erase them again; see docs/operating/erasure.md warning: the backup's retention takes effect")
 	c.Stop(0)
-	o.sees("backup create --damaged "+file+"2", cli.ExitOK, "the retention of some rooms: the cluster's own is turned off")
+	o.sees("backup create --damaged "+file+"2", cli.ExitOK,
+		"the retention of some rooms: the cluster's own is turned off")
 	var listed strings.Builder
-	code := run([]string{"log", "inspect", "--limit", "0", "--data", o.dir}, cli.Stdio{In: nil, Out: &listed, Err: &listed})
+	code := run([]string{"log", "inspect", "--limit", "0", "--data", o.dir},
+		cli.Stdio{In: nil, Out: &listed, Err: &listed})
 	if both := listed.String() + log.String(); code != cli.ExitOK || strings.Contains(both, "private ") ||
-		!strings.Contains(listed.String(), "reportmessage") || !strings.Contains(log.String(), "erased the account eve") {
+		!strings.Contains(listed.String(), "reportmessage") ||
+		!strings.Contains(log.String(), "erased the account eve") {
 		t.Errorf("exit %d:\n%s", code, both)
 	}
 }
@@ -158,7 +166,8 @@ func TestErasingWaitsForUpgrade(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Older: func(int) bool { return false }})
 	o := operator{t: t, dir: c.Dir(0)}
 	signUp(t, "eve", c.Addresses())
-	for _, command := range []string{"retention 30 --yes", "room delete ops --confirm ops", "user delete eve --erase --confirm eve", "set take-back always"} {
+	for _, command := range []string{"retention 30 --yes", "room delete ops --confirm ops",
+		"user delete eve --erase --confirm eve", "set take-back always"} {
 		o.sees(command, cli.ExitNo, "parleyd upgrade")
 	}
 	o.sees("user list", cli.ExitOK, "eve member")

@@ -46,13 +46,17 @@ func (g *gatedStore) Rows(ranges []row.Range) (replica.Rows, error) {
 	return g.Store.Rows(ranges)
 }
 
-// The tools for a server's data work before, between and after the steps of sweeps, on conversations that begin above number 1 and
-// on messages of an erased author. A cluster that is recovered from such a store finishes the sweeps, and has all that was not erased.
+// The tools for a server's data work before, between and after the steps of sweeps, on conversations that begin above
+// number 1 and on messages of an erased author. A cluster that is recovered from such a store finishes the sweeps, and
+// has all that was not erased.
 func TestToolsDuringSweeps(t *testing.T) {
 	tier.Nightly(t, "servers")
 	gate := &gatedStore{reads: make(chan chan struct{}), over: t.Context().Done()}
-	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, OpenStore: func(dir string, h *realnet.Home) (_ replica.Store, err error) {
-		id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID), Chain: h.Chain()}
+	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, OpenStore: func(
+		dir string, h *realnet.Home,
+	) (_ replica.Store, err error) {
+		id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID),
+			Chain: h.Chain()}
 		gate.Store, err = sqlite.Open(dir, id, replica.Catalogue())
 		return gate, err
 	}})
@@ -96,7 +100,9 @@ func writeForSweeps(t *testing.T, c *realnettest.Cluster) (ada member) {
 	eve := signUp(t, "eve", c.Addresses())
 	aged := ada.changes(chat.CreateRoom, "#aged").Result.Conversation
 	retain := func(seconds int64) {
-		if _, err := realnet.Operate(patient(t), c.Dir(0), chat.SetRetention{Room: aged, Seconds: seconds}); err != nil {
+		if _, err := realnet.Operate(
+			patient(t), c.Dir(0), chat.SetRetention{Room: aged, Seconds: seconds},
+		); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -106,7 +112,9 @@ func writeForSweeps(t *testing.T, c *realnettest.Cluster) (ada member) {
 	for i := range 300 { // more than one step deletes
 		ada.Say(t, "#doomed", fmt.Sprint("doomed ", i))
 	}
-	c.Until("the expiry", func() bool { return ada.reads("#aged") == "" && c.Status(0).GetErasure().GetToDelete() == 0 })
+	c.Until("the expiry", func() bool {
+		return ada.reads("#aged") == "" && c.Status(0).GetErasure().GetToDelete() == 0
+	})
 	retain(chat.MaxRetentionSec)
 	eve.changes(chat.JoinRoom, "#aged")
 	for key, to := range []string{"#doomed", "#aged", chat.General} {
@@ -123,7 +131,8 @@ func writeForSweeps(t *testing.T, c *realnettest.Cluster) (ada member) {
 	return ada
 }
 
-// useTools runs the tools on a server whose sweep stands still, and on copies of its directory as a crash would leave it.
+// useTools runs the tools on a server whose sweep stands still, and on copies of its directory as a crash
+// would leave it.
 func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 	c.Level()
 	live := operator{t: t, dir: c.Dir(0)}
@@ -131,7 +140,8 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 	live.sees("files", cli.ExitOK, "no file is lost")
 	live.sees("verify", cli.ExitOK, "each with the right SHA-256")
 	live.sees("backup create "+filepath.Join(scratch, "live"), cli.ExitOK, "verified")
-	operator{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch, "live"), cli.ExitOK, "brings back")
+	operator{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch,
+		"live"), cli.ExitOK, "brings back")
 	for i, how := range []string{"", "--damaged"} {
 		o := operator{t: t, dir: filepath.Join(scratch, fmt.Sprint("copy", i))}
 		address := realnettest.FreeAddresses(t, 1)
@@ -141,16 +151,19 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 			o.sees("verify --deep", cli.ExitOK, "the rows match the log")
 			o.sees("log inspect", cli.ExitOK, "eraseuser")
 		}
-		o.sees("backup create "+o.dir+".backup "+how, cli.ExitOK, cli.Either(how == "", "verified", "nothing is known to be missing"))
+		o.sees("backup create "+o.dir+".backup "+how, cli.ExitOK,
+			cli.Either(how == "", "verified", "nothing is known to be missing"))
 		o.sees("recover --trial --advertise "+address[0]+" "+how, cli.ExitOK, "recovered: n1")
 		s := serversAt(t, []string{o.dir}, address)
-		s.Launch(0, parleyd("serve", "--data", o.dir, "--purge-after", "100ms", "--metrics", setup.Off, "--web", setup.Off))
+		s.Launch(0, parleyd("serve", "--data", o.dir, "--purge-after", "100ms", "--metrics",
+			setup.Off, "--web", setup.Off))
 		realnettest.Until(t, "the purge", func() bool {
 			keys, _ := realnet.ReadKeys(o.dir)
 			v := status.AskWithKeys(t.Context(), address, keys)
-			return v.Leader != "" && v.Erasure != nil && !slices.ContainsFunc(v.Erasure.MayHold, func(h status.Holding) bool {
-				return h.Reason != "before_recover" && h.Reason != "files"
-			})
+			return v.Leader != "" && v.Erasure != nil &&
+				!slices.ContainsFunc(v.Erasure.MayHold, func(h status.Holding) bool {
+					return h.Reason != "before_recover" && h.Reason != "files"
+				})
 		})
 		again := member{realnettest.NewPerson("ada", ada.Secrets.Password, address), t}
 		again.does(chat.Login{Name: "ada", Takeover: true})
@@ -173,7 +186,8 @@ func copyRunning(t *testing.T, from, to string) {
 		if err != nil || e.IsDir() {
 			return cmp.Or(err, os.MkdirAll(filepath.Join(to, path), 0o700))
 		}
-		if content, err := os.ReadFile(filepath.Join(from, path)); err == nil { // else it is the socket, or was a temporary file
+		// else it is the socket, or was a temporary file
+		if content, err := os.ReadFile(filepath.Join(from, path)); err == nil {
 			return os.WriteFile(filepath.Join(to, path), content, 0o600)
 		}
 		return nil

@@ -14,7 +14,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// everydayTeam starts three servers, waits for feature level chat.Everyday, and signs people up. The judge sees what they do.
+// everydayTeam starts three servers, waits for feature level chat.Everyday, and signs people up. The
+// judge sees what they do.
 func everydayTeam(t *testing.T, names ...string) (*servers, []*realnettest.Person) {
 	s := cluster(t, 3)
 	saw := witness(t)
@@ -66,7 +67,8 @@ func TestScheduledMessageSurvivesItsLeader(t *testing.T) {
 	leader := s.leader()
 	var due time.Time
 	var scheduled replica.Reply
-	for ahead := time.Second; scheduled.Result.Seq == 0; ahead *= 2 { // on a slow machine the time may have passed already
+	// on a slow machine the time may have passed already
+	for ahead := time.Second; scheduled.Result.Seq == 0; ahead *= 2 {
 		due = time.Now().Add(ahead).Truncate(time.Millisecond)
 		cmd := chat.Schedule{Kind: chat.ScheduledMessage, To: chat.General, Body: "standup", Due: due.UnixMilli()}
 		var err error
@@ -99,14 +101,17 @@ func TestScheduledMessageSurvivesItsLeader(t *testing.T) {
 
 	s.start(leader)
 	s.level()
-	cancel, err := ada.Command(patient(t), chat.ManageScheduled{ID: chat.ScheduledID(scheduled.Result.Seq), Op: chat.CancelScheduled})
-	if messages := generalOf(t, bob); len(messages) != 1 || messages[0].Body != "standup" || cancel.Code != string(chat.Gone) {
+	cancel, err := ada.Command(patient(t),
+		chat.ManageScheduled{ID: chat.ScheduledID(scheduled.Result.Seq), Op: chat.CancelScheduled})
+	if messages := generalOf(t, bob); len(messages) != 1 || messages[0].Body != "standup" ||
+		cancel.Code != string(chat.Gone) {
 		t.Fatalf("bob has %+v, and a cancellation gets %q %v", messages, cancel.Code, err)
 	}
 	say("%s is back, and all three agree: bob has it once. To cancel it now gives %s", name(leader), cancel.Code)
 }
 
-// A mention of a user group reaches the members of its moment in the log, also if they change while the leader is killed.
+// A mention of a user group reaches the members of its moment in the log, also if they change while the
+// leader is killed.
 //
 //	go test -tags slow ./cmd/parleyd/e2e -v -run TestGroupMentionSurvivesItsLeader
 func TestGroupMentionSurvivesItsLeader(t *testing.T) {
@@ -142,7 +147,8 @@ func TestGroupMentionSurvivesItsLeader(t *testing.T) {
 	mention("after the kill")
 	s.start(leader)
 	s.level()
-	t.Logf("the leader, %s, was killed with kill -9, while ada changed @oncall and dan mentioned it. The log has:", name(leader))
+	t.Logf("the leader, %s, was killed with kill -9, while ada changed @oncall and dan mentioned it. The log has:",
+		name(leader))
 
 	reached := map[uint64][]string{}
 	for i, p := range people {

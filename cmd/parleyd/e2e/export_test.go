@@ -31,8 +31,10 @@ import (
 )
 
 var (
-	keepExport  = flag.String("keep-export", "", "`DIR` that gets the round trip's export and its summary, for .ci/export")
-	slackSample = flag.String("slack-sample", "", "an export of Slack for TestExportOfAnImport, instead of the generated one")
+	keepExport = flag.String("keep-export", "",
+		"`DIR` that gets the round trip's export and its summary, for .ci/export")
+	slackSample = flag.String("slack-sample", "",
+		"an export of Slack for TestExportOfAnImport, instead of the generated one")
 )
 
 // exportSite is a cluster that is exported, or that an export is imported into.
@@ -93,7 +95,8 @@ func (s *exportSite) post(hash chat.InviteHash, text string) {
 	conn, err := g.Limit(listener, func(netip.Addr) bool { return false }).Accept()
 	s.must(err)
 	defer conn.Close()
-	r, err := g.Post(patient(s.t), conn.(*realnet.GatewayConn), netip.MustParseAddr("127.0.0.1"), replica.Post{Hash: hash, Key: [16]byte{1}, Body: text})
+	r, err := g.Post(patient(s.t), conn.(*realnet.GatewayConn), netip.MustParseAddr("127.0.0.1"),
+		replica.Post{Hash: hash, Key: [16]byte{1}, Body: text})
 	if err != nil || r.Code != "" {
 		s.t.Fatalf("post: %q, %v", r.Code, err)
 	}
@@ -104,18 +107,23 @@ func (s *exportSite) export(flags ...string) (file string, result slackexport.Su
 	s.t.Helper()
 	file = filepath.Join(s.t.TempDir(), "export.zip")
 	var out, errs bytes.Buffer
-	if code := run(append([]string{"export", file, "--json", "--data", s.o.dir}, flags...), cli.Stdio{In: nil, Out: &out, Err: &errs}); code != cli.ExitOK {
+	if code := run(
+		append([]string{"export", file, "--json", "--data", s.o.dir}, flags...),
+		cli.Stdio{In: nil, Out: &out, Err: &errs},
+	); code != cli.ExitOK {
 		s.t.Fatalf("export: exit %d:\n%s%s", code, &out, &errs)
 	}
 	s.must(json.Unmarshal(out.Bytes(), &result))
 	left, _ := os.ReadDir(filepath.Dir(file))
-	if info, err := os.Stat(file); err != nil || len(left) != 1 || (runtime.GOOS != "windows" && info.Mode().Perm() != 0o600) {
+	if info, err := os.Stat(file); err != nil || len(left) != 1 ||
+		(runtime.GOOS != "windows" && info.Mode().Perm() != 0o600) {
 		s.t.Fatalf("the folder has %v, and the export is %v; error %v", left, info, err)
 	}
 	return file, result
 }
 
-// rewriteZip gives all names and contents of a zip as one text, and a copy of the zip in which change has edited each entry.
+// rewriteZip gives all names and contents of a zip as one text, and a copy of the zip in which change has
+// edited each entry.
 func rewriteZip(t *testing.T, file string, change func(string) string) (text, changed string) {
 	t.Helper()
 	r, err := zip.OpenReader(file)
@@ -157,7 +165,8 @@ func zipHas(t *testing.T, file string, texts ...string) {
 	}
 }
 
-// An export has private conversations only with the flag, and nothing that was taken back. It is recorded, and replaces no file.
+// An export has private conversations only with the flag, and nothing that was taken back. It is
+// recorded, and replaces no file.
 func TestExport(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -170,17 +179,21 @@ func TestExport(t *testing.T) {
 	ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#private"}, Private: true})
 
 	file, _ := s.export()
-	zipHas(t, file, "public words", "public bytes", "!regretted", "!private.", "!private ", "!#private", "!private/", "!dms.json")
+	zipHas(t, file, "public words", "public bytes", "!regretted", "!private.", "!private ", "!#private",
+		"!private/", "!dms.json")
 	s.o.sees("export "+file, cli.ExitConfig, "never written over")
 	s.o.sees("export "+filepath.Join(file, "a.zip"), cli.ExitConfig, "is a file, not a directory")
 	s.o.sees("export - --json", cli.ExitUsage, "give one")
-	s.o.sees("export "+file+".2 --private", cli.ExitOK, "1 account, 1 public room, 1 private room, 1 direct conversation, 3 messages, 2 files (25 B)")
+	s.o.sees("export "+file+".2 --private", cli.ExitOK,
+		"1 account, 1 public room, 1 private room, 1 direct conversation, 3 messages, 2 files (25 B)")
 	zipHas(t, file+".2", "private words", "private bytes", "#private", "!regretted")
 
 	s.o.sees("user role ada admin", cli.ExitOK, "")
 	r, err := ada.Query(patient(t), replica.ListActions{})
 	s.must(err)
-	if got := fmt.Sprint(r.Actions); strings.Count(got, "exported") != 2 || !strings.Contains(got, "exported 1 public room") || !strings.Contains(got, "3 conversations, with all private") {
+	if got := fmt.Sprint(r.Actions); strings.Count(got, "exported") != 2 ||
+		!strings.Contains(got, "exported 1 public room") ||
+		!strings.Contains(got, "3 conversations, with all private") {
 		t.Errorf("the record of actions has %s", got)
 	}
 }
@@ -206,7 +219,8 @@ func TestExportWithoutAFile(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := newExportSite(t, 1)
-	_, files := s.attach(signUp(t, "ada", s.Addresses()), chat.Send{To: chat.General}, "damaged.txt", "first bytes", "sound.txt", "second bytes")
+	_, files := s.attach(signUp(t, "ada", s.Addresses()), chat.Send{To: chat.General}, "damaged.txt", "first bytes",
+		"sound.txt", "second bytes")
 	s.must(filepath.WalkDir(filepath.Join(s.Dir(0), "files"), func(path string, _ os.DirEntry, err error) error {
 		if content, _ := os.ReadFile(path); err == nil && sha256.Sum256(content) == files[0].Sum {
 			return os.Remove(path)
@@ -217,7 +231,8 @@ func TestExportWithoutAFile(t *testing.T) {
 	var out bytes.Buffer
 	code := run([]string{"export", file, "--data", s.o.dir}, cli.Stdio{In: nil, Out: &out, Err: &out})
 	// The server gives the file up as lost before or during the export.
-	if said := out.String(); !strings.Contains(said, `not exported: file "damaged.txt" of message 1 in "general"`) || (code == cli.ExitOK) != strings.Contains(said, "it is lost") {
+	if said := out.String(); !strings.Contains(said, `not exported: file "damaged.txt" of message 1 in "general"`) ||
+		(code == cli.ExitOK) != strings.Contains(said, "it is lost") {
 		t.Errorf("exit %d:\n%s", code, said)
 	}
 	zipHas(t, file, "damaged.txt", "second bytes", "!first bytes")
@@ -238,7 +253,8 @@ func (s *exportSite) fillForExport() {
 	eve := people["eve"]
 	in := func(name string) chat.Where { return chat.Where{Name: name} }
 	create := func(name, topic string, private bool, members ...string) chat.ConversationID {
-		id := ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: in(name), Topic: topic, Private: private}).Result.Conversation
+		id := ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: in(name), Topic: topic,
+			Private: private}).Result.Conversation
 		if private { // an import shares the history of every private room
 			ada.does(chat.ConfigureRoom{Op: chat.ShareHistory, Room: in(name)})
 		}
@@ -249,7 +265,8 @@ func (s *exportSite) fillForExport() {
 	}
 	say := func(by member, to, text string) uint64 { return by.Say(t, to, text).Result.Seq }
 	s.o.sees("user role gil guest", cli.ExitOK, "")
-	ada.does(chat.SetProfile{Parts: chat.ProfileName | chat.ProfileTitle, DisplayName: "Ada Lovelace", Title: "Countess & <analyst>"})
+	ada.does(chat.SetProfile{Parts: chat.ProfileName | chat.ProfileTitle, DisplayName: "Ada Lovelace",
+		Title: "Countess & <analyst>"})
 	say(cy, chat.General, "hello all")
 
 	for _, text := range []string{"first life", "second life"} {
@@ -261,8 +278,10 @@ func (s *exportSite) fillForExport() {
 	ada.does(chat.ConfigureRoom{Op: chat.RenameRoom, Room: in("#operations"), Name: "#Ops"})
 	ada.does(chat.ChangeRoom{Op: chat.SetMemberRole, Room: in("#ops"), User: "cy", Owner: true})
 	for _, text := range []string{
-		"@bob, @Bob and @nobody: **bold** _it_ ~~no~~ in #ops, @here", "a < b && c > d, &amp; <@U1> <!channel>", "```go\nif a < b {\n}\n```\n> quote\n- list",
-		"[plan](https://example.com/a?b=1&c=2) www.example.com https://example.com/x|y", "  spaces \t around  ", "日本語 🎉 :tada:", "[file: none.txt]",
+		"@bob, @Bob and @nobody: **bold** _it_ ~~no~~ in #ops, @here", "a < b && c > d, &amp; <@U1> <!channel>",
+		"```go\nif a < b {\n}\n```\n> quote\n- list",
+		"[plan](https://example.com/a?b=1&c=2) www.example.com https://example.com/x|y", "  spaces \t around  ",
+		"日本語 🎉 :tada:", "[file: none.txt]",
 		strings.Repeat("long ", chat.DefaultSettings().MaxBody/5),
 	} {
 		say(ada, "#ops", text)
@@ -271,7 +290,8 @@ func (s *exportSite) fillForExport() {
 	cy.does(chat.Send{To: "#ops", Body: "in the thread", ReplyTo: root, Placement: chat.InThread})
 	gil.does(chat.Send{To: "#ops", Body: "a quote", ReplyTo: root})
 	both := dan.does(chat.Send{To: "#ops", Body: "in both", ReplyTo: root, Placement: chat.InBoth}).Result.Seq
-	s.attach(cy, chat.Send{To: "#ops", ReplyTo: root, Placement: chat.InThread}, "Bericht März.txt", "report", "con.json", "\x00\xff"+strings.Repeat("\x00", 300_000))
+	s.attach(cy, chat.Send{To: "#ops", ReplyTo: root, Placement: chat.InThread}, "Bericht März.txt", "report",
+		"con.json", "\x00\xff"+strings.Repeat("\x00", 300_000))
 	s.attach(bob, chat.Send{To: "#ops", ReplyTo: both}, "only.txt", "a quote without text")
 	for _, by := range []member{cy, dan, eve, ada} {
 		by.does(chat.React{In: in("#ops"), Seq: root, Emoji: "👍🏽"})
@@ -318,7 +338,8 @@ func (s *exportSite) fillForExport() {
 	say(newDan, "ada", "another dan")
 }
 
-// readBy is all that people's clients can read, in sorted lines, without the ids and positions that each cluster has of its own.
+// readBy is all that people's clients can read, in sorted lines, without the ids and positions that each
+// cluster has of its own.
 func (s *exportSite) readBy(names ...string) (lines []string) {
 	for _, name := range names {
 		m := s.logIn(name, "")
@@ -330,11 +351,14 @@ func (s *exportSite) readBy(names ...string) (lines []string) {
 			return r
 		}
 		for _, p := range ask(replica.ListPeople{}).People.List {
-			lines = append(lines, fmt.Sprintf("%s sees %s %q %q guest=%v bot=%v", name, p.Name, p.DisplayName, p.Title, p.Guest, p.Bot))
+			lines = append(lines, fmt.Sprintf("%s sees %s %q %q guest=%v bot=%v",
+				name, p.Name, p.DisplayName, p.Title, p.Guest, p.Bot))
 		}
-		for _, c := range slices.Concat(ask(replica.ListConversations{Groups: true}).Listing.Conversations, ask(replica.ListRooms{}).Listing.Conversations) {
+		for _, c := range slices.Concat(ask(replica.ListConversations{Groups: true}).Listing.Conversations,
+			ask(replica.ListRooms{}).Listing.Conversations) {
 			head := fmt.Sprintf("%s reads %s archived=%v", name, c.Name, c.Archived)
-			about := fmt.Sprintf("%s: %q private=%v group=%v messages %d-%d", head, c.Topic, c.Private, c.Group, c.First, c.Last)
+			about := fmt.Sprintf("%s: %q private=%v group=%v messages %d-%d",
+				head, c.Topic, c.Private, c.Group, c.First, c.Last)
 			if c.Partner == 0 {
 				for _, member := range ask(replica.ListMembers{Room: chat.Where{ID: c.ID}}).Listing.Members {
 					about += fmt.Sprintf(" %s(owner=%v)", member.Name, member.Owner)
@@ -355,9 +379,11 @@ func (s *exportSite) readBy(names ...string) (lines []string) {
 }
 
 func (s *exportSite) describe(reader member, author string, m *chat.Message) string {
-	text := fmt.Sprintf("%5d %d %s program=%v notice=%v edited=%v to=%d/%d %q", m.Seq, m.Date, author, m.Program, m.Notice, m.Edited != 0 && !m.Unsent(), m.ReplyTo, m.Placement, m.Body)
+	text := fmt.Sprintf("%5d %d %s program=%v notice=%v edited=%v to=%d/%d %q",
+		m.Seq, m.Date, author, m.Program, m.Notice, m.Edited != 0 && !m.Unsent(), m.ReplyTo, m.Placement, m.Body)
 	if a := m.Activity; a != nil && (len(a.Reactions) > 0 || a.PinnedBy != "" || a.Replies > 0) {
-		text += fmt.Sprintf(" %v pin=%q replies=%d last=%d at %d by %q", a.Reactions, a.PinnedBy, a.Replies, a.LastReply, a.LastReplyDate, a.Repliers)
+		text += fmt.Sprintf(" %v pin=%q replies=%d last=%d at %d by %q",
+			a.Reactions, a.PinnedBy, a.Replies, a.LastReply, a.LastReplyDate, a.Repliers)
 	}
 	for i := 0; m.Files != nil && i < len(m.Files.List); i++ {
 		f := m.Files.List[i]
@@ -393,8 +419,8 @@ func differences(before, after []string) (list []string) {
 	return list
 }
 
-// A cluster is exported through one of three servers and imported into a new one, where people read the same. The comparison
-// finds each difference that is planted in the export.
+// A cluster is exported through one of three servers and imported into a new one, where people read the same. The
+// comparison finds each difference that is planted in the export.
 func TestExportRoundTrip(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

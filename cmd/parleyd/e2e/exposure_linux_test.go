@@ -64,5 +64,7 @@ func TestServerWarnsAboutOpenRegistration(t *testing.T) {
 		}
 	}
 	proctest.Output(t, parleyd("set", "registration", "invite", "--data", dir))
-	realnettest.Until(t, "the warning to clear", func() bool { return !strings.Contains(stderrAtTerminal(t, status), openSignUp) })
+	realnettest.Until(t, "the warning to clear", func() bool {
+		return !strings.Contains(stderrAtTerminal(t, status), openSignUp)
+	})
 }

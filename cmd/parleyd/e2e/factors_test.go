@@ -16,12 +16,16 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Another domain comes with a warning that names the owners of passkeys. Its remedy ends their devices, and lets the password in.
+// Another domain comes with a warning that names the owners of passkeys. Its remedy ends their devices,
+// and lets the password in.
 func TestDomainWarnsOfPasskeys(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	gateway := make(chan *realnet.Gateway, 1) // it serves no page, and so orders no certificate
-	c := realnettest.Start(t, realnettest.Options{Size: 1, Web: func(ctx context.Context, g *realnet.Gateway) { gateway <- g; <-ctx.Done() }}).Upgraded()
+	c := realnettest.Start(t, realnettest.Options{Size: 1, Web: func(ctx context.Context, g *realnet.Gateway) {
+		gateway <- g
+		<-ctx.Done()
+	}}).Upgraded()
 	browser := passkeytest.New("https://chat.test", "chat.test")
 	challenge, err := (<-gateway).PasskeyChallenge(t.Context(), new(realnet.GatewayConn), browser.Origin, browser.Host)
 	if err != nil {
@@ -31,7 +35,8 @@ func TestDomainWarnsOfPasskeys(t *testing.T) {
 	laptop := realnettest.NewPerson("ada", "secret", c.Addresses())
 	defer phone.Close()
 	defer laptop.Close()
-	phone.Secrets.Proof = onetime.Enrolment{Passkey: browser.Create(challenge), Recovery: onetime.NewRecovery()}.Proof("")
+	phone.Secrets.Proof = onetime.Enrolment{Passkey: browser.Create(challenge),
+		Recovery: onetime.NewRecovery()}.Proof("")
 	phone.Secrets.Way = chat.ByNewFactor
 	phone.Signup(t)
 
@@ -42,7 +47,8 @@ func TestDomainWarnsOfPasskeys(t *testing.T) {
 	if code != cli.ExitOK || strings.Contains(said.String(), "warning: passkeys") {
 		t.Errorf("the passkeys' own name: exit %d\n%s", code, &said)
 	}
-	o.sees("domain set next.test"+ca, cli.ExitOK, "made at chat.test stop working under any other name. These people have one: ada")
+	o.sees("domain set next.test"+ca, cli.ExitOK,
+		"made at chat.test stop working under any other name. These people have one: ada")
 	o.sees("domain off", cli.ExitOK, "parleyd user reset-factors NAME")
 	o.sees("user list --json", cli.ExitOK, `"passkeys":1`)
 	o.sees("user reset-factors ada", cli.ExitOK, "ada has no second factor")

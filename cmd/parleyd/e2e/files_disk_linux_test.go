@@ -28,13 +28,14 @@ func (a *album) wantUploadRefused(why string) {
 	bob := realnettest.NewPerson("bob", "a long password", a.s.Addresses)
 	defer bob.Close()
 	bob.Signup(a.t)
-	if _, err := bob.Upload(patient(a.t), a.s.Addresses[0], 1, "note", []byte("text")); err == nil || !strings.Contains(err.Error(), why) {
+	if _, err := bob.Upload(patient(a.t), a.s.Addresses[0], 1, "note", []byte("text")); err == nil ||
+		!strings.Contains(err.Error(), why) {
 		a.t.Fatalf("the upload ends with %v, want %q", err, why)
 	}
 }
 
-// While the disk of the files is away, nothing is stored in its place and nothing is lost. The server goes on when the disk is back,
-// or when the operator gives the disk up.
+// While the disk of the files is away, nothing is stored in its place and nothing is lost. The server goes on when the
+// disk is back, or when the operator gives the disk up.
 func TestFilesDiskNotMounted(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)

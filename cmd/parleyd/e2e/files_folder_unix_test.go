@@ -38,8 +38,8 @@ func (a *album) copyOf(dir string) (copied string) {
 	return copied
 }
 
-// A copy of a server's directory keeps its link to the files. Neither a drill nor a server may use that, even while the original is
-// stopped. The original may be renamed, and recovered.
+// A copy of a server's directory keeps its link to the files. Neither a drill nor a server may use that, even while the
+// original is stopped. The original may be renamed, and recovered.
 func TestStoredFilesBelongToOneDirectory(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
@@ -48,15 +48,18 @@ func TestStoredFilesBelongToOneDirectory(t *testing.T) {
 	s.Kill(0)
 	folder := a.linkFiles(s.Dirs[0])
 	address := realnettest.FreeAddresses(t, 1)[0]
-	says(t, cli.ExitConfig, "files is a link", "recover", "--trial", "--advertise", address, "--data", a.copyOf(s.Dirs[0]))
+	says(t, cli.ExitConfig, "files is a link", "recover", "--trial", "--advertise", address,
+		"--data", a.copyOf(s.Dirs[0]))
 	says(t, cli.ExitConfig, "files is a link", "recover", "--data", a.copyOf(s.Dirs[0]))
 	copied := a.copyOf(s.Dirs[0])
-	if _, err := realnet.OpenServer(realnet.ServerConfig{Dir: copied}); err == nil || !strings.Contains(err.Error(), "belongs to another") {
+	if _, err := realnet.OpenServer(realnet.ServerConfig{Dir: copied}); err == nil ||
+		!strings.Contains(err.Error(), "belongs to another") {
 		t.Fatalf("the copy opens with %v", err)
 	}
 	says(t, cli.ExitConfig, filepath.Join("files", "owner.json"), "serve", "--data", copied)
 
-	a.must(errors.Join(os.Remove(filepath.Join(copied, "files")), os.CopyFS(filepath.Join(copied, "files"), os.DirFS(folder))))
+	a.must(errors.Join(os.Remove(filepath.Join(copied, "files")),
+		os.CopyFS(filepath.Join(copied, "files"), os.DirFS(folder))))
 	says(t, cli.ExitOK, "kept 1 file", "recover", "--trial", "--advertise", address, "--data", copied)
 
 	a.must(os.Rename(s.Dirs[0], s.Dirs[0]+"-renamed"))
@@ -67,8 +70,8 @@ func TestStoredFilesBelongToOneDirectory(t *testing.T) {
 	a.compare()
 }
 
-// A restore fills an empty folder that was prepared on another disk, or leaves the files out. Those are then lost, which is a problem
-// until the operator imports them or gives them up.
+// A restore fills an empty folder that was prepared on another disk, or leaves the files out. Those are then lost,
+// which is a problem until the operator imports them or gives them up.
 func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
@@ -79,7 +82,8 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	folder := t.TempDir()
 	linked := t.TempDir()
 	second := t.TempDir()
-	a.must(errors.Join(os.Symlink(folder, filepath.Join(linked, "files")), os.Symlink(folder, filepath.Join(second, "files"))))
+	a.must(errors.Join(os.Symlink(folder, filepath.Join(linked, "files")),
+		os.Symlink(folder, filepath.Join(second, "files"))))
 	says(t, cli.ExitOK, "restored 1 file", "backup", "restore", file, "--name", "n1", "--data", linked)
 	says(t, cli.ExitConfig, "there is data already", "backup", "restore", file, "--name", "n1", "--data", second)
 	if !cli.Exists(copyIn(folder, f), "") {
@@ -87,7 +91,8 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	}
 
 	next := serversIn(t, t.TempDir())
-	says(t, cli.ExitOK, "left out 1 file", "backup", "restore", file, "--name", "n1", "--data", next.Dirs[0], "--peers", "n1="+next.Addresses[0], "--without-files")
+	says(t, cli.ExitOK, "left out 1 file", "backup", "restore", file, "--name", "n1", "--data", next.Dirs[0], "--peers",
+		"n1="+next.Addresses[0], "--without-files")
 	next.startAll()
 	a.moveTo(next)
 	a.until(0, "parleyd files lost ID", "status")
@@ -101,16 +106,20 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 }
 
 // bucketAlbum is a cluster of one in this process, with a file in a bucket.
-func bucketAlbum(t *testing.T, tuning replica.Config) (a *album, c *realnettest.Cluster, s3 *servertest.FakeS3, f chat.File) {
+func bucketAlbum(
+	t *testing.T, tuning replica.Config,
+) (a *album, c *realnettest.Cluster, s3 *servertest.FakeS3, f chat.File) {
 	t.Parallel()
 	s3 = servertest.NewFakeS3(t)
 	credentials := t.TempDir()
 	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
-	c = realnettest.Start(t, realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: storage.BucketOpener(credentials)})
+	c = realnettest.Start(t,
+		realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
 	says(t, cli.ExitOK, "", "files", "bucket", s3.URL+"?region=test", "--data", c.Dir(0))
 	a = &album{t: t, content: map[chat.FileID][]byte{}}
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
+	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1},
+		Timeout: realnettest.Patience})
 	a.must(err)
 	t.Cleanup(func() { _ = ada.Close() })
 	_, err = ada.Do(patient(t), chat.Signup{Name: "ada", Token: sha256.Sum256([]byte{0: 1, 31: 0})}, "a long password")
@@ -136,7 +145,8 @@ func TestStoredFilesAreMissedAfterBucketOff(t *testing.T) {
 	says(t, cli.ExitNo, "lacks a good copy of 1 file", "verify", "--data", c.Dir(0))
 }
 
-// A copy of a server's directory deletes nothing in the bucket, and says how a directory that was only moved gets that right back.
+// A copy of a server's directory deletes nothing in the bucket, and says how a directory that was only
+// moved gets that right back.
 func TestStoredFilesInTheBucketOutlastACopy(t *testing.T) {
 	tier.Slow(t)
 	a, c, s3, f := bucketAlbum(t, replica.Config{FileGrace: 20 * time.Millisecond})
@@ -157,7 +167,8 @@ func TestStoredFilesInTheBucketOutlastACopy(t *testing.T) {
 	c.Restart(0)
 	a.do(chat.DropFile{File: f.ID})
 	c.Until("a removal", func() bool {
-		return strings.Contains(strings.Join(c.Status(0).GetWarnings(), ""), "deletes nothing in the bucket") || objects() == 0
+		return strings.Contains(strings.Join(c.Status(0).GetWarnings(), ""), "deletes nothing in the bucket") ||
+			objects() == 0
 	})
 	if objects() == 0 {
 		t.Fatalf("the copy has deleted the object in %s", s3.URL)

@@ -33,7 +33,9 @@ func newAlbum(t *testing.T, servers int) *album {
 	t.Parallel()
 	a := &album{t: t, content: map[chat.FileID][]byte{}}
 	s := cluster(t, servers)
-	realnettest.Until(t, "the level of files", func() bool { return status.Ask(t.Context(), s.Addresses).Level >= uint32(chat.Teams) })
+	realnettest.Until(t, "the level of files", func() bool {
+		return status.Ask(t.Context(), s.Addresses).Level >= uint32(chat.Teams)
+	})
 	a.use(s, chat.Signup{Name: "ada"})
 	return a
 }
@@ -76,7 +78,8 @@ func (a *album) upload(size int) chat.File {
 	a.t.Helper()
 	content := make([]byte, size)
 	_, _ = rand.Read(content)
-	f, err := a.ada.Upload(patient(a.t), client.Upload{Name: fmt.Sprint("part ", len(a.content), ".bin"), Size: int64(size), Content: bytes.NewReader(content)})
+	f, err := a.ada.Upload(patient(a.t), client.Upload{Name: fmt.Sprint("part ", len(a.content), ".bin"),
+		Size: int64(size), Content: bytes.NewReader(content)})
 	a.must(err)
 	a.content[f.ID] = content
 	return f
@@ -98,7 +101,8 @@ func (a *album) compare(except ...chat.File) {
 			continue
 		}
 		var got bytes.Buffer
-		if _, err := a.ada.Download(patient(a.t), client.Download{File: f.Key(), To: &got}); err != nil || !bytes.Equal(got.Bytes(), a.content[f.ID]) {
+		if _, err := a.ada.Download(patient(a.t), client.Download{File: f.Key(), To: &got}); err != nil ||
+			!bytes.Equal(got.Bytes(), a.content[f.ID]) {
 			a.t.Errorf("file %d: %d bytes, %v", f.ID, got.Len(), err)
 		}
 	}
@@ -143,8 +147,8 @@ func (a *album) untilEverywhere(i int) { a.t.Helper(); a.until(i, "no server lac
 
 func missingLine(f chat.File) string { return fmt.Sprintf("missing: file %d %q", f.ID, f.Name) }
 
-// A backup has all files, also if its server is stopped and has lost some. Damage to a server is found and mended. A damaged backup
-// restores the rest, the cluster declares that file lost, and an import brings it back.
+// A backup has all files, also if its server is stopped and has lost some. Damage to a server is found and mended. A
+// damaged backup restores the rest, the cluster declares that file lost, and an import brings it back.
 func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	tier.Nightly(t, "servers")
 	a := newAlbum(t, 3)
@@ -164,7 +168,8 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.must(os.Remove(a.copyOn(2, small)))
 	for _, flags := range [][]string{nil, {"--deep"}} {
 		code, out, stderr := outcome(t, append([]string{"verify", "--data", s.Dirs[2]}, flags...)...)
-		if code != cli.ExitNo || !strings.Contains(out, missingLine(small)) || !strings.Contains(out, missingLine(large)) || strings.Contains(out, missingLine(last)) {
+		if code != cli.ExitNo || !strings.Contains(out, missingLine(small)) ||
+			!strings.Contains(out, missingLine(large)) || strings.Contains(out, missingLine(last)) {
 			t.Errorf("verify %v: %d %s%s", flags, code, out, stderr)
 		}
 	}
@@ -186,12 +191,15 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 
 	s.KillAll()
 	a.must(os.Remove(a.copyOn(2, last)))
-	says(t, cli.ExitNo, "was written, but it lacks 1 file", "backup", "create", filepath.Join(dir, "partial"), "--data", s.Dirs[2])
+	says(t, cli.ExitNo, "was written, but it lacks 1 file",
+		"backup", "create", filepath.Join(dir, "partial"), "--data", s.Dirs[2])
 	says(t, cli.ExitOK, "files: 3 files", "backup", "verify", filepath.Join(dir, "partial"), "--files", s.Dirs[0])
 
 	a.must(os.WriteFile(filepath.Join(dir, "cut"), []byte(piped[:len(piped)-1000]), 0o600))
-	says(t, cli.ExitNo, "add --damaged", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data", filepath.Join(dir, "n1"))
-	says(t, cli.ExitOK, "restored 2 files", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data", filepath.Join(dir, "n1"), "--damaged")
+	says(t, cli.ExitNo, "add --damaged", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data",
+		filepath.Join(dir, "n1"))
+	says(t, cli.ExitOK, "restored 2 files", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data",
+		filepath.Join(dir, "n1"), "--damaged")
 
 	a.spoil(stopped, large)
 	says(t, cli.ExitNo, "lacks a good copy of 1 file", "backup", "verify", stopped)
@@ -200,15 +208,18 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.moveTo(next)
 	a.compare(large)
 	a.until(1, "files are lost: 1 file", "status")
-	a.until(1, fmt.Sprintf("NAME\n%-2d  3.0 MiB  lost   -        n1 n2 n3  -          %q\nto take", large.ID, large.Name), "files")
-	says(t, cli.ExitOK, fmt.Sprint("lost: file ", large.ID), "backup", "create", filepath.Join(dir, "later"), "--data", next.Dirs[0])
+	a.until(1, fmt.Sprintf("NAME\n%-2d  3.0 MiB  lost   -        n1 n2 n3  -          %q\nto take",
+		large.ID, large.Name), "files")
+	says(t, cli.ExitOK, fmt.Sprint("lost: file ", large.ID), "backup", "create", filepath.Join(dir, "later"),
+		"--data", next.Dirs[0])
 	says(t, cli.ExitNo, "still lacks 1 file", "files", "import", stopped, "--data", next.Dirs[1])
 	says(t, cli.ExitOK, "imported 1 file", "files", "import", stopped, good, "--data", next.Dirs[1])
 	a.untilEverywhere(0)
 	a.compare()
 }
 
-// Scheduled backups share their files, and delete one with the last backup that names it. They restore with that folder.
+// Scheduled backups share their files, and delete one with the last backup that names it. They restore
+// with that folder.
 func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
@@ -249,7 +260,8 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	a.until(0, "the latest backup lacks 1 file", "status")
 }
 
-// Recover keeps the server's files, takes more from another directory, lists the rest, and spares those that no row names.
+// Recover keeps the server's files, takes more from another directory, lists the rest, and spares those
+// that no row names.
 func TestStoredFilesAreKeptByRecover(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 3)
@@ -267,7 +279,8 @@ func TestStoredFilesAreKeptByRecover(t *testing.T) {
 	a.must(os.Remove(a.copyOn(1, gone)))
 	report := s.on(0, "recover", "--files", s.Dirs[1])
 	spared, _ := filepath.Glob(copyIn(filepath.Join(s.Dirs[0], "files-before-recover-*"), unnamed))
-	if !strings.Contains(report, "kept 2 files (300 B), 1 of them fetched") || !strings.Contains(report, missingLine(gone)) || len(spared) != 1 {
+	if !strings.Contains(report, "kept 2 files (300 B), 1 of them fetched") ||
+		!strings.Contains(report, missingLine(gone)) || len(spared) != 1 {
 		t.Errorf("%q are spared, and the report is\n%s", spared, report)
 	}
 	s.start(0)
@@ -296,16 +309,21 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	s.start(0)
 	s.start(1)
 	a.until(0, "n2 lacks 1 file (200 B)", "status")
-	a.until(0, fmt.Sprintf(`"id":%d,"sha256":"%x","size":200,"name":%q,"lost":false,"held_by":[],"lacking":["n1","n2"],"not_heard":["n3"]`, only.ID, only.Sum, only.Name), "files", "--json")
+	a.until(0, fmt.Sprintf(
+		`"id":%d,"sha256":"%x","size":200,"name":%q,"lost":false,"held_by":[],"lacking":["n1","n2"],"not_heard":["n3"]`,
+		only.ID, only.Sum, only.Name,
+	), "files", "--json")
 
 	remove := proctest.Start(t, parleyd("members", "remove", "n3", "--data", s.Dirs[0]))
 	remove.AwaitText("waiting: a majority of n1, n2 must have all files")
-	if members := a.until(1, "a change of members waits", "members"); !strings.Contains(members, "lacks 1 file") || !strings.Contains(members, "parleyd files lost ID --data") {
+	if members := a.until(1, "a change of members waits", "members"); !strings.Contains(members, "lacks 1 file") ||
+		!strings.Contains(members, "parleyd files lost ID --data") {
 		t.Errorf("members says:\n%s", members)
 	}
 	says(t, cli.ExitUsage, "add --yes", "files", "lost", fmt.Sprint(only.ID), "--data", s.Dirs[0])
 	says(t, cli.ExitUsage, "is no id", "files", "lost", "all", "--data", s.Dirs[0])
-	says(t, cli.ExitNo, "a majority or the bucket has it", "files", "lost", fmt.Sprint(only.ID), fmt.Sprint(safe.ID), "--yes", "--data", s.Dirs[0])
+	says(t, cli.ExitNo, "a majority or the bucket has it",
+		"files", "lost", fmt.Sprint(only.ID), fmt.Sprint(safe.ID), "--yes", "--data", s.Dirs[0])
 	says(t, cli.ExitOK, "declared 1 file lost", "files", "lost", fmt.Sprint(only.ID), "--yes", "--data", s.Dirs[0])
 	if code := remove.Wait(); code != cli.ExitOK {
 		t.Errorf("the removal ended with %d", code)

@@ -12,8 +12,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Commands find the server in ./parley-data or $PARLEYD_DATA, and status then has the details. Commands about one server's files
-// do not choose among several, and those that give data up never guess.
+// Commands find the server in ./parley-data or $PARLEYD_DATA, and status then has the details. Commands about one
+// server's files do not choose among several, and those that give data up never guess.
 func TestCommandsFindTheirDirectory(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -43,7 +43,8 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 	says(here, "", cli.ExitOK, details, "status", "--json")
 	says(elsewhere, c.Dir(0), cli.ExitOK, details, "status", "--json", "--only")
 	says(here, "", cli.ExitOK, details, "status", "--json", "--server", c.Addresses()[0])
-	says(elsewhere, "", cli.ExitOK, "versions, free disk, erasure and reasons are hidden: parleyd status --data DIR", "status", "--server", c.Addresses()[0])
+	says(elsewhere, "", cli.ExitOK, "versions, free disk, erasure and reasons are hidden: parleyd status --data DIR",
+		"status", "--server", c.Addresses()[0])
 	says(here, "", cli.ExitOK, "", "backup", "create", filepath.Join(elsewhere, "backup"))
 
 	c.Stop(0)

@@ -33,7 +33,9 @@ func newFounders(t *testing.T, n int) founders {
 // mountedSecret returns a link to a read-only file that others can read.
 func mountedSecret(t *testing.T, text string) string {
 	link := filepath.Join(t.TempDir(), "secret")
-	if err := errors.Join(os.WriteFile(link+".data", []byte(text+"\n"), 0o444), os.Symlink("secret.data", link)); err != nil {
+	if err := errors.Join(
+		os.WriteFile(link+".data", []byte(text+"\n"), 0o444), os.Symlink("secret.data", link),
+	); err != nil {
 		t.Fatal(err)
 	}
 	return link
@@ -45,13 +47,17 @@ func (f founders) restart(i int, flags ...string) {
 		f.Kill(i)
 	}
 	f.Servers[i] = nil
-	f.Launch(i, parleyd(append([]string{"found", "--founders", strings.Join(f.Addresses, ","), "--advertise", f.Addresses[i],
-		"--secret-file", f.secret, "--data", f.Dirs[i], "--ballast", "0", "--metrics", "off", "--no-search"}, flags...)...))
+	f.Launch(i,
+		parleyd(append([]string{"found", "--founders", strings.Join(f.Addresses, ","), "--advertise", f.Addresses[i],
+			"--secret-file", f.secret, "--data", f.Dirs[i], "--ballast", "0", "--metrics", "off", "--no-search"},
+			flags...)...))
 }
 
 // openToGroup does what fsGroup does to a volume.
 func openToGroup(t *testing.T, dir string) {
-	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error { return errors.Join(err, os.Chmod(path, 0o770)) })
+	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		return errors.Join(err, os.Chmod(path, 0o770))
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +86,8 @@ func TestFoundFromOneSecret(t *testing.T) {
 	f.restart(2, "--secret-file", "")
 	f.AwaitText(0, "invite server --instead-of n1")
 	f.AwaitText(1, "server started")
-	if info, err := os.Stat(f.Dirs[1]); err != nil || info.Mode().Perm() != 0o700 || cli.Exists(f.Dirs[1], "founding.json") {
+	if info, err := os.Stat(f.Dirs[1]); err != nil || info.Mode().Perm() != 0o700 ||
+		cli.Exists(f.Dirs[1], "founding.json") {
 		t.Errorf("the directory is open to others, or still has the record of the founding: %v", err)
 	}
 	token := f.on(1, "invite", "server", "--instead-of", "n1")
@@ -88,7 +95,9 @@ func TestFoundFromOneSecret(t *testing.T) {
 	operator{t: t, dir: f.Dirs[0], stdin: token}.sees("found join", cli.ExitOK, "joined as n4")
 	f.vote(1, 2, 0)
 
-	for keep, want := range map[string]string{f.Addresses[0]: "members remove n2 n3", strings.Join(f.Addresses, ","): "all voters stay"} {
+	for keep, want := range map[string]string{
+		f.Addresses[0]: "members remove n2 n3", strings.Join(f.Addresses, ","): "all voters stay",
+	} {
 		if _, out, errs := outcome(t, "found", "check", "--keep", keep); !strings.Contains(out+errs, want) {
 			t.Errorf("a check of %s says %s%s", keep, out, errs)
 		}

@@ -9,7 +9,9 @@ import (
 
 // init says which version can read its token, and knows a token of a later version for what it is.
 func TestFoundersTokenNamesItsVersion(t *testing.T) {
-	for flag, version := range map[string]string{"--team": "0.4", "--min-password=9": "0.3", "--registration=invite": "0.2"} {
+	for flag, version := range map[string]string{
+		"--team": "0.4", "--min-password=9": "0.3", "--registration=invite": "0.2",
+	} {
 		says(t, cli.ExitOK, "the other founders need parleyd "+version+" or later",
 			"init", "--name", "n1", flag, "--data", filepath.Join(t.TempDir(), "n1"))
 	}

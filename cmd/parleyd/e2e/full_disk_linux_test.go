@@ -53,7 +53,8 @@ func TestSingleServerErasesOnAFullDisk(t *testing.T) {
 func TestFullDiskWithoutBallast(t *testing.T) {
 	tier.Nightly(t, "disks")
 	a, hog := fullServer(t, "0")
-	says(t, cli.ExitNo, "the disk of "+a.s.Dirs[0], "room", "delete", "videos", "--confirm", "videos", "--data", a.s.Dirs[0])
+	says(t, cli.ExitNo, "the disk of "+a.s.Dirs[0], "room", "delete", "videos", "--confirm", "videos",
+		"--data", a.s.Dirs[0])
 	a.must(os.Remove(hog))
 	a.s.space(0, "ok")
 	a.s.on(0, "room", "delete", "videos", "--confirm", "videos")

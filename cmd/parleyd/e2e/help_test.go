@@ -56,7 +56,9 @@ func TestHelpExamplesParse(t *testing.T) {
 // The help of serve and join lists each flag once, and all but a few general flags appear under a topic.
 func TestHelpGroupsServeFlags(t *testing.T) {
 	entry := regexp.MustCompile(`(?m)^  (?:-\w,|   ) --([a-z-]+)`)
-	for name, general := range map[string]string{"serve": "data supervised", "join": "data no-serve supervised token-file"} {
+	for name, general := range map[string]string{
+		"serve": "data supervised", "join": "data no-serve supervised token-file",
+	} {
 		cmd, _, _ := program.NewRoot(cli.Stdio{}).Find([]string{name})
 		listed := map[string]int{}
 		var ungrouped []string

@@ -75,8 +75,11 @@ func TestHintsOfOneServerWork(t *testing.T) {
 	if !strings.Contains(start, cli.MovedRemedy) {
 		t.Errorf("status says nothing of new addresses:\n%s", start)
 	}
-	for line, code := range map[string]int{"status --only": cli.ExitNoQuorum, "user list": cli.ExitNobody, "upgrade": cli.ExitNobody, "lead n1": cli.ExitNobody} {
-		if got := hinttest.Command(t, f.on(code, line), "parleyd serve", nil); !slices.Equal(got, []string{"serve", "--data", f.Dirs[0]}) {
+	for line, code := range map[string]int{"status --only": cli.ExitNoQuorum, "user list": cli.ExitNobody,
+		"upgrade": cli.ExitNobody, "lead n1": cli.ExitNobody} {
+		if got := hinttest.Command(
+			t, f.on(code, line), "parleyd serve", nil,
+		); !slices.Equal(got, []string{"serve", "--data", f.Dirs[0]}) {
 			t.Errorf("%s says to run %q", line, got)
 		}
 	}

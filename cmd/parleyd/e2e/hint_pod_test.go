@@ -31,7 +31,8 @@ var (
 	// touchesFile matches what needs a shell in the volume.
 	touchesFile = regexp.MustCompile(`(?i)\b(delete|remove|rename|edit) (that|the|this) (folder|file|link|directory)\b`)
 
-	// outsidePods matches the files whose texts no pod prints: those of clients, tests, other ways to run a server, and the table itself.
+	// outsidePods matches the files whose texts no pod prints: those of clients, tests, other ways to run a server, and
+	// the table itself.
 	outsidePods = regexp.MustCompile(`^(cmd/parley/|realnet/(client|bot|released)/|core/\w+/\w+test/|.*\.md:|` +
 		`cmd/parleyd/internal/(program/|serve/(dev|init)|cli/(hint|pod|pod_hints)\.go))`)
 	// fitsAnyway matches single texts that no pod prints, or that work there.
@@ -42,7 +43,8 @@ var (
 		`chown\|sudo.*`,                      // a pattern
 		`import SOURCE\.\.\.`,                // a line of usage
 		`.*parleyd serve --help`,
-		`(if they are a majority with this one, |made directory .*\nfrom now on, )?start it( with)?: `, // ServerDir.StartCommand follows
+		// ServerDir.StartCommand follows
+		`(if they are a majority with this one, |made directory .*\nfrom now on, )?start it( with)?: `,
 	}, "|") + `)`)
 )
 
@@ -55,7 +57,8 @@ func unfitForPod(text string) string {
 	return needsMachine.FindString(text) + touchesFile.FindString(text)
 }
 
-// Each text that a pod can print asks only for what kubectl and helm can do. A new one that fails needs a row in cli/pod_hints.go.
+// Each text that a pod can print asks only for what kubectl and helm can do. A new one that fails needs a row in
+// cli/pod_hints.go.
 func TestHintsFitAPod(t *testing.T) {
 	tier.Slow(t)
 	enterPod(t)
@@ -75,7 +78,8 @@ func TestHintsFitAPod(t *testing.T) {
 		if again := cli.ForPod(inPod); again != inPod {
 			t.Errorf("%s is rewritten twice: %s", text.Place, again)
 		}
-		if strings.Count(inPod, `"`) > strings.Count(text.Text, `"`) || strings.Count(inPod, "\n") > strings.Count(text.Text, "\n") {
+		if strings.Count(inPod, `"`) > strings.Count(text.Text, `"`) ||
+			strings.Count(inPod, "\n") > strings.Count(text.Text, "\n") {
 			t.Errorf("%s would break a line of JSON: %s", text.Place, inPod)
 		}
 	}
@@ -90,7 +94,9 @@ func TestPlantedHintsDoNotFitAPod(t *testing.T) {
 		t.Errorf("outside a pod: %s", got)
 	}
 	enterPod(t)
-	for _, text := range []string{"run sudo reboot", "open the firewall", "stop the server first", "rename that folder", "mv /a /b"} {
+	for _, text := range []string{
+		"run sudo reboot", "open the firewall", "stop the server first", "rename that folder", "mv /a /b",
+	} {
 		if unfitForPod(cli.ForPod(text)) == "" {
 			t.Errorf("%q passes", text)
 		}

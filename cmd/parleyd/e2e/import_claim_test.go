@@ -11,7 +11,8 @@ import (
 	"parley/internal/tier"
 )
 
-// With --claim-by-email, also on a repeated import, a verified address that only one person has claims the account. The others get invites.
+// With --claim-by-email, also on a repeated import, a verified address that only one person has claims the account. The
+// others get invites.
 func TestImportedAccountsAreClaimedByAddress(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -30,12 +31,14 @@ func TestImportedAccountsAreClaimedByAddress(t *testing.T) {
 	c.provider.Add("eve", oidctest.Claims{"email": "ada@example.com", "email_verified": false})
 	gets := func(person, account string) {
 		t.Helper()
-		if r, err := c.signIn(c.redirect(0, person), "").Query(patient(t), replica.Whoami{}); err != nil || r.Identity.Name != account {
+		if r, err := c.signIn(c.redirect(0, person), "").Query(patient(t), replica.Whoami{}); err != nil ||
+			r.Identity.Name != account {
 			t.Errorf("%s is signed in as %+v, %v; want %s", person, r.Identity, err, account)
 		}
 	}
 	o := c.operator(0)
-	o.sees("sso set --issuer "+c.provider.Issuer+" --client-id parley --client-secret-file - --allow-everybody", cli.ExitOK, "")
+	o.sees("sso set --issuer "+c.provider.Issuer+" --client-id parley --client-secret-file - --allow-everybody",
+		cli.ExitOK, "")
 	o.sees("import slack "+export, cli.ExitOK, "Personal invites")
 	gets("bob", "bob") // no address is kept without the flag
 	o.sees("import slack --claim-by-email "+export, cli.ExitOK, "2 accounts can be claimed")

@@ -32,7 +32,8 @@ func progressOf(site chat.ImportSite) importProgress {
 	return p
 }
 
-// killImport starts an import, and kills it once it has come so far. It says false if this kill, or the one before, came too late.
+// killImport starts an import, and kills it once it has come so far. It says false if this kill, or the one before,
+// came too late.
 func (s *exportSite) killImport(export string, due func(importProgress) bool) bool {
 	watcher, err := realnet.OpenImport(patient(s.t), s.Dir(0))
 	s.must(err)
@@ -64,7 +65,9 @@ type importBalance struct{ Read, Imported, Skipped, Already int }
 
 func (s *exportSite) finishImport(export string) (b importBalance) {
 	var out, errs bytes.Buffer
-	if code := run([]string{"import", "slack", export, "--json", "--data", s.o.dir}, cli.Stdio{In: nil, Out: &out, Err: &errs}); code != cli.ExitOK {
+	if code := run(
+		[]string{"import", "slack", export, "--json", "--data", s.o.dir}, cli.Stdio{In: nil, Out: &out, Err: &errs},
+	); code != cli.ExitOK {
 		s.t.Fatalf("import: exit %d:\n%s%s", code, &out, &errs)
 	}
 	s.must(json.Unmarshal(out.Bytes(), &b))
@@ -72,7 +75,8 @@ func (s *exportSite) finishImport(export string) (b importBalance) {
 	return b
 }
 
-// An import that is killed in each of its stages ends as an undisturbed one does: with the same balance, and people read the same.
+// An import that is killed in each of its stages ends as an undisturbed one does: with the same balance, and people
+// read the same.
 func TestImportKilledFiveTimes(t *testing.T) {
 	tier.Nightly(t, "servers")
 	export := filepath.Join(t.TempDir(), "slack.zip")
@@ -92,7 +96,8 @@ func TestImportKilledFiveTimes(t *testing.T) {
 		if attempt > 10 {
 			t.Fatal("the import always ends before it is killed five times")
 		}
-		for disturbed, kills = newExportSite(t, 3), 0; kills < len(moments) && disturbed.killImport(export, moments[kills]); {
+		for disturbed, kills = newExportSite(t, 3), 0; kills < len(moments) &&
+			disturbed.killImport(export, moments[kills]); {
 			kills++
 		}
 	}
@@ -109,7 +114,8 @@ func TestImportKilledFiveTimes(t *testing.T) {
 	}
 	t.Logf("%d lines are equal", len(lines))
 	all := strings.Join(lines, "\n")
-	for _, text := range []string{"The end.", "Grüße, 世界", "TestLogin timed out", "v1.2", ":partyparrot:", "Just between us", `file "notes.txt"`, "!" + slacktest.FileToken} {
+	for _, text := range []string{"The end.", "Grüße, 世界", "TestLogin timed out", "v1.2", ":partyparrot:",
+		"Just between us", `file "notes.txt"`, "!" + slacktest.FileToken} {
 		if text, not := strings.CutPrefix(text, "!"); strings.Contains(all, text) == not {
 			t.Errorf("people read %q: %v", text, not)
 		}

@@ -23,7 +23,9 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	o := operator{t: t, dir: c.Dir(0)}
 	export := t.TempDir()
 	err := os.CopyFS(export, fstest.MapFS{
-		"users.json":    {Data: []byte(`[{"id":"U1","name":"ada","profile":{"email":"ada@example.com"}},{"id":"U2","name":"bob","deleted":true}]`)},
+		"users.json": {Data: []byte(
+			`[{"id":"U1","name":"ada","profile":{"email":"ada@example.com"}},{"id":"U2","name":"bob","deleted":true}]`,
+		)},
 		"channels.json": {Data: []byte(`[{"id":"C1","name":"ops","members":["U1","U2"]}]`)},
 		"ops/2020-09-13.json": {Data: []byte(`[{"subtype":"channel_join","user":"U1","ts":"1600000000.000100"},
 			{"user":"U1","ts":"1600000001.000100","text":"the plan","files":[{"id":"F1","name":"plan.txt"}]},
@@ -39,11 +41,13 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	if err := os.Remove(filepath.Join(export, "ops", "2020-09-14.json")); err != nil {
 		t.Fatal(err)
 	}
-	o.sees("import slack --dry-run "+export, cli.ExitOK, "Balance: 3 read = 2 imported + 1 skipped 1 skipped: notices that somebody joined")
+	o.sees("import slack --dry-run "+export, cli.ExitOK,
+		"Balance: 3 read = 2 imported + 1 skipped 1 skipped: notices that somebody joined")
 	o.sees("user suspend ada", cli.ExitNo, "no account has that name")
 
 	var out, errs bytes.Buffer
-	code := run([]string{"import", "slack", export, "--json", "--data", o.dir}, cli.Stdio{In: strings.NewReader(""), Out: &out, Err: &errs})
+	code := run([]string{"import", "slack", export, "--json", "--data", o.dir},
+		cli.Stdio{In: strings.NewReader(""), Out: &out, Err: &errs})
 	var got struct {
 		Read, Imported, Skipped, Already int
 		Files                            struct{ Imported int }

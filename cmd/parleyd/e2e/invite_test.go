@@ -13,7 +13,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// An operator lists invites at any level. Revoking waits for parleyd upgrade, and then takes an id or the invite itself.
+// An operator lists invites at any level. Revoking waits for parleyd upgrade, and then takes an id or the
+// invite itself.
 func TestOperatorListsAndRevokesInvites(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -30,7 +31,8 @@ func TestOperatorListsAndRevokesInvites(t *testing.T) {
 	text := run(cli.ExitOK, "", "invite", "--expires", "1h")
 	run(cli.ExitOK, "", "invite", "--admin", "--uses", "3")
 	var list struct{ Invites []invites.Listed }
-	if err := json.Unmarshal([]byte(run(cli.ExitOK, "", "invite", "list", "--json")), &list); err != nil || len(list.Invites) != 2 || list.Invites[1].AdminUses != 3 {
+	if err := json.Unmarshal([]byte(run(cli.ExitOK, "", "invite", "list", "--json")), &list); err != nil ||
+		len(list.Invites) != 2 || list.Invites[1].AdminUses != 3 {
 		t.Fatalf("%+v, %v", list, err)
 	}
 	id := list.Invites[1].ID

@@ -20,8 +20,10 @@ import (
 // The invite that init prints lets somebody in, and so does that of parleyd invite. Without one nobody signs up.
 func TestInitPrintsAnInvite(t *testing.T) {
 	s := serversIn(t, t.TempDir())
-	_, _, told := outcome(t, "init", "--name", "n1", "--data", s.Dirs[0], "--peers", "n1="+s.Addresses[0], "--registration", "invite", "--auth", "open")
-	_, _, toldOfTwo := outcome(t, "init", "--name", "n1", "--data", t.TempDir(), "--peers", "n1=127.0.0.1:1,n2=127.0.0.1:2")
+	_, _, told := outcome(t, "init", "--name", "n1", "--data", s.Dirs[0], "--peers", "n1="+s.Addresses[0],
+		"--registration", "invite", "--auth", "open")
+	_, _, toldOfTwo := outcome(t, "init", "--name", "n1", "--data", t.TempDir(), "--peers",
+		"n1=127.0.0.1:1,n2=127.0.0.1:2")
 	if !strings.Contains(toldOfTwo, "--cluster -  and paste") || !strings.Contains(told, "parley join  and paste") {
 		t.Errorf("init recommends a secret on a command line:\n%s%s", told, toldOfTwo)
 	}
@@ -38,13 +40,15 @@ func TestInitPrintsAnInvite(t *testing.T) {
 		if err != nil || !strings.Contains(status, in.Keys[0].String()) {
 			t.Fatalf("%q: %v; the status is\n%s", text, err, status)
 		}
-		c, err := realnet.NewClient(realnet.ClientConfig{Servers: in.Servers, Keys: realnet.NewKeyring(in.ClusterKeys(), nil), Device: [16]byte{1, byte(i)}})
+		c, err := realnet.NewClient(realnet.ClientConfig{Servers: in.Servers,
+			Keys: realnet.NewKeyring(in.ClusterKeys(), nil), Device: [16]byte{1, byte(i)}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
 		done := make(chan realnet.Outcome, 1)
-		c.Start(realnet.Request{Command: chat.Signup{Name: name(i)}, Invite: in.Code, Done: func(o realnet.Outcome) { done <- o }})
+		c.Start(realnet.Request{Command: chat.Signup{Name: name(i)}, Invite: in.Code,
+			Done: func(o realnet.Outcome) { done <- o }})
 		if o := <-done; (o.Err == nil && o.Reply.Code == "") != (text != codeless) {
 			t.Errorf("signup %d: %q, %v", i, o.Reply.Code, o.Err)
 		}

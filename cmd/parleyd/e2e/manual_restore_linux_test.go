@@ -21,7 +21,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// This file gives each command under "Restore from a backup" in docs/operating/recovery.md to a shell. This differs from the page:
+// This file gives each command under "Restore from a backup" in docs/operating/recovery.md to a shell. This differs
+// from the page:
 //
 //   - A machine is a directory and a port on loopback. There is one user, and the test does what systemctl would do.
 //   - There is no terminal, so flags answer the questions.
@@ -36,7 +37,8 @@ var (
 	errBeforeDNS      = errors.New("the page confirms before the step for the DNS records")
 )
 
-// The manual's steps bring back a cluster of three, from a folder of backups or from a bucket. Whoever was shut out stays out.
+// The manual's steps bring back a cluster of three, from a folder of backups or from a bucket. Whoever
+// was shut out stays out.
 func TestManualRestore(t *testing.T) {
 	tier.Nightly(t, "servers")
 	tier.Again(t, "race")
@@ -58,7 +60,9 @@ func TestManualRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for from, backups := range map[string]string{"a folder": t.TempDir(), "a bucket": servertest.NewFakeS3(t).URL + "/backups"} {
+	for from, backups := range map[string]string{
+		"a folder": t.TempDir(), "a bucket": servertest.NewFakeS3(t).URL + "/backups",
+	} {
 		t.Run("from "+from, func(t *testing.T) {
 			t.Parallel()
 			r := newRestorer(t, bin, backups)
@@ -92,8 +96,8 @@ type restorer struct {
 	printed   string // by the page's commands so far
 }
 
-// newRestorer makes the old cluster, and its backup. That has a domain, a file of ada, a message of cy, and devices of bob and eve that
-// get notifications.
+// newRestorer makes the old cluster, and its backup. That has a domain, a file of ada, a message of cy, and devices of
+// bob and eve that get notifications.
 func newRestorer(t *testing.T, bin, backups string) *restorer {
 	unused := realnettest.FreeAddresses(t, 1)[0] // stands for the CA and the push service
 	s := found(t, 1, "--auth", "open", "--domain", "chat.example.test", "--acme-directory", "https://"+unused+"/dir")
@@ -125,8 +129,10 @@ func (r *restorer) subscribe(name, service string) {
 	browser, _ := ecdh.P256().GenerateKey(rand.Reader)
 	reply, err := p.Command(patient(r.t), chat.AskPushKey{})
 	if err == nil {
-		reply, err = p.Command(patient(r.t), chat.Subscribe{Endpoint: service + "/" + name, Page: "https://chat.example.test",
-			PublicKey: string(browser.PublicKey().Bytes()), Auth: "0123456789abcdef", ServerKey: reply.Result.Label})
+		reply, err = p.Command(patient(r.t),
+			chat.Subscribe{Endpoint: service + "/" + name, Page: "https://chat.example.test",
+				PublicKey: string(browser.PublicKey().Bytes()), Auth: "0123456789abcdef",
+				ServerKey: reply.Result.Label})
 	}
 	if err != nil || reply.Code != "" {
 		r.t.Fatalf("subscribe %s: %q, %v", name, reply.Code, err)
@@ -168,7 +174,8 @@ func (r *restorer) followLine(machine int, line string) error {
 		cli.ServiceData, r.Dirs[machine], "-o parley ", "", "HOST:2056", r.Addresses[machine],
 		" FILE", " "+strings.Join(files, " "), "URL", r.backups, "BACKUP", r.lastPrinted(`http://\S+\.backup`),
 		"confirm-restore", "confirm-restore --yes", "cy --erase", "cy --erase --confirm cy",
-		"parleyd join", fmt.Sprintf("parleyd join --listen %s <<<%q", r.Addresses[machine], r.lastPrinted(`parleyd://\S+`)),
+		"parleyd join", fmt.Sprintf("parleyd join --listen %s <<<%q",
+			r.Addresses[machine], r.lastPrinted(`parleyd://\S+`)),
 	).Replace(line)
 	wantCode := cli.ExitOK
 	switch {
@@ -181,7 +188,9 @@ func (r *restorer) followLine(machine int, line string) error {
 	case strings.Contains(line, "backup verify URL"): // it lists the backups
 		wantCode = cli.ExitUsage
 	case strings.HasSuffix(line, "confirm-restore"):
-		if status := r.await(machine, "parleyd status --json", `"unconfirmed":true`); !strings.Contains(status, `"unconfirmed":true,"subscriptions":0`) {
+		if status := r.await(
+			machine, "parleyd status --json", `"unconfirmed":true`,
+		); !strings.Contains(status, `"unconfirmed":true,"subscriptions":0`) {
 			return errBeforeSignOuts
 		}
 		if !strings.Contains(r.printed, "domain chat.example.test, with certificates") {
@@ -208,7 +217,8 @@ func (r *restorer) checkRestored() {
 }
 
 func (r *restorer) serve(machine int, flags ...string) {
-	r.Launch(machine, parleyd(append([]string{"serve", "--data", r.Dirs[machine], "--web", "off", "--metrics", "off"}, flags...)...))
+	r.Launch(machine,
+		parleyd(append([]string{"serve", "--data", r.Dirs[machine], "--web", "off", "--metrics", "off"}, flags...)...))
 	r.AwaitText(machine, "server started")
 	if machine <= restoredMachine { // the only server of its cluster
 		r.vote(machine)
@@ -219,7 +229,8 @@ func (r *restorer) shell(machine int, script string) (output string, code int) {
 	const sudo = `sudo() { if [ "$1 $2" = "-u parley" ]; then shift 2; fi; "$@"; }` + "\n"
 	cmd := exec.CommandContext(patient(r.t), "bash", "-ec", sudo+script)
 	cmd.Dir = r.home
-	cmd.Env = []string{"PATH=" + r.bin + ":" + os.Getenv("PATH"), "HOME=" + r.home, "PARLEYD_TEST=1", cli.DataVariable + "=" + r.Dirs[machine]}
+	cmd.Env = []string{"PATH=" + r.bin + ":" + os.Getenv("PATH"), "HOME=" + r.home, "PARLEYD_TEST=1",
+		cli.DataVariable + "=" + r.Dirs[machine]}
 	out, _ := cmd.CombinedOutput() // the code says it
 	return string(out), cmd.ProcessState.ExitCode()
 }

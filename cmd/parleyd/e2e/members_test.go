@@ -27,7 +27,8 @@ import (
 func (s *servers) on(i int, args ...string) string {
 	s.t.Helper()
 	code, stdout, stderr := outcome(s.t, append(args, "--data", s.Dirs[i])...)
-	for tries := 0; tries < 5 && (code == cli.ExitNobody || code == cli.ExitNo); tries++ { // on a busy machine a server may seem to be down
+	// on a busy machine a server may seem to be down
+	for tries := 0; tries < 5 && (code == cli.ExitNobody || code == cli.ExitNo); tries++ {
 		code, stdout, stderr = outcome(s.t, append(args, "--data", s.Dirs[i])...)
 	}
 	if code != 0 {
@@ -69,7 +70,8 @@ func (s *servers) vote(voters ...int) {
 	realnettest.Until(s.t, fmt.Sprint("voters ", voters), func() bool {
 		v := status.Ask(context.Background(), s.Addresses[voters[0]:][:1])
 		return v.Leader != "" && slices.EqualFunc(v.Members, voters, func(m status.MemberView, i int) bool {
-			return m.Address == s.Addresses[i] && m.Role == "voter" && status.AskOne(context.Background(), m.Address, realnet.ClusterKeys{}).Leader != ""
+			return m.Address == s.Addresses[i] && m.Role == "voter" &&
+				status.AskOne(context.Background(), m.Address, realnet.ClusterKeys{}).Leader != ""
 		})
 	})
 }
@@ -81,7 +83,8 @@ func (s *servers) move(i int, flags ...string) {
 		s.Wait(i)
 	}
 	s.Addresses[i] = realnettest.FreeAddresses(s.t, 1)[0]
-	s.Launch(i, parleyd(append([]string{"serve", "--data", s.Dirs[i], "--share", "100", "--advertise", s.Addresses[i]}, flags...)...))
+	s.Launch(i, parleyd(append([]string{"serve", "--data", s.Dirs[i], "--share", "100", "--advertise", s.Addresses[i]},
+		flags...)...))
 }
 
 // writer sends numbered messages to itself with the real client. No request may fail.
@@ -104,7 +107,8 @@ func newWriter(t *testing.T, name string, addresses []string) *writer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close() })
-	if r, err := client.Do(patient(t), chat.Signup{Name: name, Token: sha256.Sum256(cfg.Secret[:])}); err != nil || r.Code != "" {
+	if r, err := client.Do(patient(t), chat.Signup{Name: name, Token: sha256.Sum256(cfg.Secret[:])}); err != nil ||
+		r.Code != "" {
 		t.Fatalf("sign up: %q %v", r.Code, err)
 	}
 	return &writer{client: client, name: name}
@@ -161,8 +165,8 @@ func (w *writer) compare(t *testing.T) {
 	}
 }
 
-// While people write, a cluster grows, shrinks, gets new machines and addresses, and loses its majority. They were told the first
-// server's address only. With -v it says how long they had to wait in each step.
+// While people write, a cluster grows, shrinks, gets new machines and addresses, and loses its majority. They were told
+// the first server's address only. With -v it says how long they had to wait in each step.
 func TestMembersChangeUnderLoad(t *testing.T) {
 	tier.Nightly(t, "servers")
 	t.Parallel()
@@ -225,7 +229,9 @@ func TestChangesThatAreRefused(t *testing.T) {
 	spare := "--data=" + t.TempDir()
 	listen := func() string { return "--listen=" + realnettest.FreeAddresses(t, 1)[0] }
 	s.join(token)
-	realnettest.Until(t, "a learner that waits", func() bool { return strings.Contains(s.on(0, "members"), "votes when a second") })
+	realnettest.Until(t, "a learner that waits", func() bool {
+		return strings.Contains(s.on(0, "members"), "votes when a second")
+	})
 	says(t, cli.ExitNo, "does not vote", "lead", "n2", n1)
 	says(t, cli.ExitNo, "no voter would be left", "members", "remove", "n1", n1)
 	says(t, cli.ExitNo, "n9 is no member", "members", "remove", "n9", n1)
@@ -246,7 +252,9 @@ func TestChangesThatAreRefused(t *testing.T) {
 		says(t, cli.ExitConfig, "parleyd join", "serve", "--data", s.Dirs[2])
 	}
 	says(t, cli.ExitConfig, "was removed", "recover", "--data", s.Dirs[2])
-	for _, address := range []string{"0.0.0.0:22801", "[::]:1", ":22801", "127.0.0.1:0", "127.0.0.1:70000", " 127.0.0.1:1", "::1:2056"} {
+	for _, address := range []string{
+		"0.0.0.0:22801", "[::]:1", ":22801", "127.0.0.1:0", "127.0.0.1:70000", " 127.0.0.1:1", "::1:2056",
+	} {
 		says(t, cli.ExitUsage, address, "init", "--name", "n1", "--peers", "n1="+address, spare)
 		says(t, cli.ExitUsage, address, "init", "--advertise", address, spare)
 		says(t, cli.ExitUsage, address, "serve", "--advertise", address, n1)
@@ -260,7 +268,8 @@ func TestJoinNeedsItsCode(t *testing.T) {
 	first := t.TempDir()
 	again := t.TempDir()
 	for _, dir := range []string{first, again} {
-		_ = os.Rename(filepath.Join(first, "key.pem"), filepath.Join(again, "joining.pem")) // there is one the second time
+		// there is one the second time
+		_ = os.Rename(filepath.Join(first, "key.pem"), filepath.Join(again, "joining.pem"))
 		if h, err := realnet.JoinCluster(patient(t), dir, token, "", "127.0.0.1:1"); err != nil || h.ID != 2 {
 			t.Fatalf("join: %v", err)
 		}
@@ -269,18 +278,23 @@ func TestJoinNeedsItsCode(t *testing.T) {
 	says(t, cli.ExitConfig, "has not got the cluster's data", "recover", "--force", "--data", again)
 	says(t, cli.ExitConfig, "is the address of n1", "serve", "--advertise", s.Addresses[0], "--data", again)
 	token.Code[0]++
-	if _, err := realnet.JoinCluster(patient(t), t.TempDir(), token, "", "127.0.0.1:2"); err == nil || !strings.Contains(err.Error(), "not known") {
+	if _, err := realnet.JoinCluster(patient(t), t.TempDir(), token, "", "127.0.0.1:2"); err == nil ||
+		!strings.Contains(err.Error(), "not known") {
 		t.Errorf("with another code: %v", err)
 	}
 }
 
-// A server was away while both others were replaced, and comes back at a new address. It says whom it cannot reach; --peer helps.
+// A server was away while both others were replaced, and comes back at a new address. It says whom it cannot reach;
+// --peer helps.
 func TestServerThatWasAway(t *testing.T) {
 	tier.Nightly(t, "servers")
 	t.Parallel()
 	s := cluster(t, 3)
 	s.level()
-	realnettest.Until(t, "n3 to know all keys", func() bool { keys, _ := realnet.ReadKeys(s.Dirs[2]); return keys.Required })
+	realnettest.Until(t, "n3 to know all keys", func() bool {
+		keys, _ := realnet.ReadKeys(s.Dirs[2])
+		return keys.Required
+	})
 	s.Kill(2)
 	s.join(s.on(1, "invite", "server", "--instead-of", "n1"))
 	s.AwaitText(0, "was removed")
@@ -303,7 +317,10 @@ func TestTwoServersMoveAtOnce(t *testing.T) {
 	s := cluster(t, 5)
 	s.level()
 	for i := range 2 {
-		realnettest.Until(t, name(i)+" to know all keys", func() bool { keys, _ := realnet.ReadKeys(s.Dirs[i]); return keys.Required })
+		realnettest.Until(t, name(i)+" to know all keys", func() bool {
+			keys, _ := realnet.ReadKeys(s.Dirs[i])
+			return keys.Required
+		})
 	}
 	s.Kill(2) // so that it does not lead, and cannot commit the new addresses itself
 	talk(t, s)
@@ -329,7 +346,8 @@ func TestCopyOfRunningServer(t *testing.T) {
 	twin := s.machine()
 	_ = os.Remove(filepath.Join(s.Dirs[2], "admin.sock")) // which cannot be copied
 	s.Signal(2, syscall.SIGSTOP)
-	if _, err := syscall.Wait4(s.Servers[2].Pid(), nil, syscall.WUNTRACED, nil); err != nil { // until all threads stand still
+	// until all threads stand still
+	if _, err := syscall.Wait4(s.Servers[2].Pid(), nil, syscall.WUNTRACED, nil); err != nil {
 		t.Fatal(err)
 	}
 	copyTree(t, s.Dirs[2], s.Dirs[twin])

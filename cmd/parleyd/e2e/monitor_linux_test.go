@@ -69,7 +69,8 @@ func startPrometheus(t *testing.T, targets []string) (await func(query string)) 
 		text, err := os.ReadFile("../../../docs/monitoring/" + name)
 		wantNil(t, err)
 		quick := regexp.MustCompile(`(for|_interval): \w+`).ReplaceAllString(string(text), "$1: 500ms")
-		wantNil(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Replace(quick, "127.0.0.1:2057", strings.Join(targets, `","`), 1)), 0o600))
+		wantNil(t, os.WriteFile(filepath.Join(dir, name),
+			[]byte(strings.Replace(quick, "127.0.0.1:2057", strings.Join(targets, `","`), 1)), 0o600))
 	}
 	cmd := exec.Command(tier.Tool(t, "prometheus"), "--web.listen-address", address, "--log.level", "error",
 		"--config.file", "prometheus.yml", "--storage.tsdb.path", "data")
@@ -89,8 +90,8 @@ func startPrometheus(t *testing.T, targets []string) (await func(query string)) 
 	}
 }
 
-// In a real Prometheus each query of the dashboard has data, a sound cluster has no alert, and alerts fire when they are caused.
-// TestAlertRules in realnet/monitor has every alert, with its real times.
+// In a real Prometheus each query of the dashboard has data, a sound cluster has no alert, and alerts fire when they
+// are caused. TestAlertRules in realnet/monitor has every alert, with its real times.
 func TestAlerts(t *testing.T) {
 	tier.Nightly(t, "alerts")
 	small := t.TempDir()
@@ -109,7 +110,8 @@ func TestAlerts(t *testing.T) {
 	var certificate atomic.Pointer[wire.CertificateStatus]
 	certify := func(daysLeft int, failure string) {
 		end := time.Now().AddDate(0, 0, daysLeft)
-		certificate.Store(&wire.CertificateStatus{Name: "chat.test", NotBeforeMs: end.AddDate(0, 0, -90).UnixMilli(), NotAfterMs: end.UnixMilli(), Error: failure})
+		certificate.Store(&wire.CertificateStatus{Name: "chat.test", NotBeforeMs: end.AddDate(0, 0, -90).UnixMilli(),
+			NotAfterMs: end.UnixMilli(), Error: failure})
 	}
 	certify(20, "")
 	var stalledMs atomic.Int64
@@ -118,9 +120,14 @@ func TestAlerts(t *testing.T) {
 	var purgeWaitsMs atomic.Int64             // or to hold erased data for ten
 	fourth := httptest.NewServer(monitor.Handler(func(context.Context) (*wire.StatusReply, error) {
 		return &wire.StatusReply{
-			Leader: 1, Role: wire.Role_ROLE_LEADER, Free: 1 << 40, Files: files.Load(), Certificates: []*wire.CertificateStatus{certificate.Load()},
-			Domain:  &wire.DomainStatus{OldNames: []*wire.OldName{{Name: "old.test", Urgent: certificate.Load().GetError() != ""}}},
-			WebPush: &wire.WebPushStatus{Services: []*wire.PushServiceStatus{{Name: "push.test", FailingForMs: pushFailsMs.Load()}}},
+			Leader: 1, Role: wire.Role_ROLE_LEADER, Free: 1 << 40, Files: files.Load(),
+			Certificates: []*wire.CertificateStatus{certificate.Load()},
+			Domain: &wire.DomainStatus{
+				OldNames: []*wire.OldName{{Name: "old.test", Urgent: certificate.Load().GetError() != ""}},
+			},
+			WebPush: &wire.WebPushStatus{
+				Services: []*wire.PushServiceStatus{{Name: "push.test", FailingForMs: pushFailsMs.Load()}},
+			},
 			Erasure: &wire.ErasureStatus{WaitingMs: purgeWaitsMs.Load()}, StalledMs: stalledMs.Load(),
 		}, nil
 	}, false))
@@ -151,18 +158,22 @@ func TestAlerts(t *testing.T) {
 	stalledMs.Store(25_000)
 	fires("DiskStalled")
 	certify(13, "the CA refuses")
-	files.Store(&wire.FileStatus{Scanned: true, LackingForMs: 61_000, Lost: &wire.FileCount{Files: 1}, NoRoom: true, BucketError: "access is denied",
-		DiskLow: true, DiskAway: true, Quota: 10, All: &wire.FileCount{Bytes: 9}})
+	files.Store(&wire.FileStatus{Scanned: true, LackingForMs: 61_000, Lost: &wire.FileCount{Files: 1}, NoRoom: true,
+		BucketError: "access is denied",
+		DiskLow:     true, DiskAway: true, Quota: 10, All: &wire.FileCount{Bytes: 9}})
 	pushFailsMs.Store(601_000)
 	purgeWaitsMs.Store(601_000)
 	fires("CertificateNotRenewed")
 	fires("CertificateEnds")
-	for _, alert := range []string{"FilesLacking", "FilesLost", "NoRoomForFiles", "BucketFails", "PushServiceFails", "ErasureOverdue",
+	for _, alert := range []string{"FilesLacking", "FilesLost", "NoRoomForFiles", "BucketFails",
+		"PushServiceFails", "ErasureOverdue",
 		"FilesDiskFillsUp", "FilesDiskFails", "FileQuotaFillsUp", "OldNameInUse"} {
 		fires(alert)
 	}
 
-	realnettest.Until(t, "a file in the way", func() bool { return os.RemoveAll(backups) == nil && os.WriteFile(backups, nil, 0o600) == nil })
+	realnettest.Until(t, "a file in the way", func() bool {
+		return os.RemoveAll(backups) == nil && os.WriteFile(backups, nil, 0o600) == nil
+	})
 	fires("BackupMissing")
 	s.Signal(2, syscall.SIGTERM)
 	s.Wait(2)

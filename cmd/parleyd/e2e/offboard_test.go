@@ -25,9 +25,11 @@ func TestOperatorOffboards(t *testing.T) {
 	o.sees("user role lea admin", cli.ExitOK, "admin")
 	ops := chat.Where{Name: "#ops"}
 	for _, cmd := range []chat.Command{
-		chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true}, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "anna"},
+		chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "anna"},
 		chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#diary"}, Private: true},
-		chat.CreateHook{Room: ops, Name: "alerts", Hash: chat.InviteHash{1}}, chat.CreateBot{Name: "digest", Hash: chat.InviteHash{2}},
+		chat.CreateHook{Room: ops, Name: "alerts", Hash: chat.InviteHash{1}},
+		chat.CreateBot{Name: "digest", Hash: chat.InviteHash{2}},
 	} {
 		if r, err := lea.Command(patient(t), cmd); err != nil || r.Code != "" {
 			t.Fatalf("%+v: %q, %v", cmd, r.Code, err)

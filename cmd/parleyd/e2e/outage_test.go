@@ -28,7 +28,8 @@ import (
 // System calls that fail under the real binary, by way of strace. The driver of the database makes system calls of
 // its own, so nothing short of ptrace can get between.
 
-var occurrences = flag.Int("occurrences", 1, "TestFailingCalls begins with each of the first so many calls of a kind; above 1, with each error")
+var occurrences = flag.Int("occurrences", 1,
+	"TestFailingCalls begins with each of the first so many calls of a kind; above 1, with each error")
 
 // words are how the errors of Linux read in a message. SQLite has its own for a full disk.
 var words = map[string]*regexp.Regexp{
@@ -73,8 +74,9 @@ const (
 
 func (s span) String() string { return [...]string{"once", "for a stretch", "for ever"}[s] }
 
-// System calls on the files of a server fail, while it starts or while it runs: the others go on, and so does the server,
-// by itself, once its disk is well. It names the cause. Nothing acknowledged is lost, and nothing is called damaged.
+// System calls on the files of a server fail, while it starts or while it runs: the others go on, and so does the
+// server, by itself, once its disk is well. It names the cause. Nothing acknowledged is lost, and nothing is called
+// damaged.
 func TestFailingCalls(t *testing.T) {
 	tier.Nightly(t, "disks")
 	t.Parallel()
@@ -91,7 +93,8 @@ func TestFailingCalls(t *testing.T) {
 				if *occurrences <= 1 && e > 0 {
 					break
 				}
-				o := &outage{servers: s, victim: (k + n) % 3, calls: kind.names, file: kind.file, errno: errno, first: 1 + n%cmp.Or(kind.few, 100),
+				o := &outage{servers: s, victim: (k + n) % 3, calls: kind.names, file: kind.file, errno: errno,
+					first:    1 + n%cmp.Or(kind.few, 100),
 					starting: (k+e+n)%2 == 0 || kind.start, span: span((k + e + n/2) % 3)}
 				o.run(c)
 				tried++
@@ -138,7 +141,8 @@ func (o *outage) String() string {
 	if o.starting {
 		when = "while it starts"
 	}
-	return fmt.Sprintf("%s %s%s: %s from call %d, %s, %v", name(o.victim), o.calls, o.file, o.errno, o.first, when, o.span)
+	return fmt.Sprintf("%s %s%s: %s from call %d, %s, %v",
+		name(o.victim), o.calls, o.file, o.errno, o.first, when, o.span)
 }
 
 func (o *outage) run(c *conversation) {
@@ -158,7 +162,9 @@ func (o *outage) run(c *conversation) {
 	c.say(5) // the others go on
 	if o.span == forever {
 		if o.complained() { // and so it will again
-			realnettest.Until(o.t, name(o.victim)+" to try again", func() bool { return len(o.complaints()) > 1 || o.up(o.victim) })
+			realnettest.Until(o.t, name(o.victim)+" to try again", func() bool {
+				return len(o.complaints()) > 1 || o.up(o.victim)
+			})
 		}
 		o.Kill(o.victim)
 		o.start(o.victim)
@@ -168,7 +174,8 @@ func (o *outage) run(c *conversation) {
 	o.level()
 	o.explained()
 	o.lives = strings.Count(o.said(), `msg="server started"`)
-	o.t.Logf("%v: %d failed, %d lives; %s", o, len(o.hits()), o.lives, strings.Join(o.complaints()[:min(1, len(o.complaints()))], ""))
+	o.t.Logf("%v: %d failed, %d lives; %s",
+		o, len(o.hits()), o.lives, strings.Join(o.complaints()[:min(1, len(o.complaints()))], ""))
 }
 
 // work has the server write, read and, for a peer's new life, rename.
@@ -315,7 +322,9 @@ func (s *servers) untouched(i, since int) {
 		s.t.Fatal(err)
 	}
 	for _, f := range files {
-		if !slices.Contains([]string{"LOCK", "SUSPECT", "marker", "node.db", "node.db-wal", "node.db-shm", "stage"}, f.Name()) {
+		if !slices.Contains(
+			[]string{"LOCK", "SUSPECT", "marker", "node.db", "node.db-wal", "node.db-shm", "stage"}, f.Name(),
+		) {
 			s.t.Errorf("%s has %s in its store", name(i), f.Name())
 		}
 	}
@@ -335,7 +344,8 @@ func filesOf(t testing.TB, dir string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"ballast", "lives", "seen.json", "seen.json.new", "admin.sock", "store/SUSPECT", "store/marker",
+	for _, name := range []string{"ballast", "lives", "seen.json", "seen.json.new", "admin.sock",
+		"store/SUSPECT", "store/marker",
 		"store/node.db-wal", "store/node.db-shm", "store/stage"} {
 		files = append(files, filepath.Join(dir, name))
 	}
@@ -367,7 +377,8 @@ func TestReadsFailAtEveryStart(t *testing.T) {
 		since := make([]int, len(s.Servers))
 		for i := range s.Servers {
 			since[i] = s.Servers[i].Log.Len()
-			o := &outage{servers: s, victim: i, calls: "pread64", file: "node.db", errno: "EIO", first: first, starting: true, span: forever}
+			o := &outage{servers: s, victim: i, calls: "pread64", file: "node.db", errno: "EIO", first: first,
+				starting: true, span: forever}
 			o.launchFailing()
 			realnettest.Until(t, "reads to fail", func() bool {
 				return o.complained() || strings.Contains(o.said(), `msg="server started"`)

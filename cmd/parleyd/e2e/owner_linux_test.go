@@ -46,13 +46,15 @@ func as(user uint32, program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Whatever root does with a server's directory, everything in it belongs to the directory's owner, who can run the server. What
-// a file system has in its root is not the server's: it stays root's, and keeps nobody from anything.
+// Whatever root does with a server's directory, everything in it belongs to the directory's owner, who can run the
+// server. What a file system has in its root is not the server's: it stays root's, and keeps nobody from anything.
 func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
 	tier.Nightly(t, "disks")
 	dir, program := shared(t)
 	data := filepath.Join(dir, "n1")
-	if err := errors.Join(os.MkdirAll(filepath.Join(data, "lost+found"), 0o700), os.Chown(data, nobody, nobody)); err != nil {
+	if err := errors.Join(
+		os.MkdirAll(filepath.Join(data, "lost+found"), 0o700), os.Chown(data, nobody, nobody),
+	); err != nil {
 		t.Fatal(err)
 	}
 	belongs := func(after string) {
@@ -66,7 +68,9 @@ func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
 	s := serversIn(t, data)
 	says(t, cli.ExitOK, "", "init", "--name", "n1", "--data", data, "--peers", "n1="+s.Addresses[0])
 	belongs("init")
-	for _, args := range [][]string{{"verify"}, {"log", "inspect"}, {"backup", "create", filepath.Join(dir, "b")}, {"verify", "--deep"}} {
+	for _, args := range [][]string{
+		{"verify"}, {"log", "inspect"}, {"backup", "create", filepath.Join(dir, "b")}, {"verify", "--deep"},
+	} {
 		says(t, cli.ExitOK, "", append(args, "--data", data)...)
 		belongs(strings.Join(args, " "))
 	}
@@ -89,7 +93,8 @@ func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
 	if err := os.Chmod(filepath.Join(data, "store", "node.db"), 0); err != nil {
 		t.Fatal(err)
 	}
-	if said, _ := as(nobody, program, "verify", "--data", data).CombinedOutput(); !strings.Contains(string(said), "permission denied") ||
+	if said, _ := as(nobody, program, "verify", "--data", data).CombinedOutput(); !strings.Contains(string(said),
+		"permission denied") ||
 		strings.Contains(string(said), "lost+found") {
 		t.Errorf("a file cannot be read, and it says\n%s", said)
 	}
@@ -117,7 +122,8 @@ func TestAnotherUsersDirectory(t *testing.T) {
 			var said bytes.Buffer
 			cmd.Stderr = &said
 			_ = cmd.Run()
-			if code := cmd.ProcessState.ExitCode(); code != cli.ExitConfig || !strings.Contains(said.String(), want+" belongs to root, and this is nobody") ||
+			if code := cmd.ProcessState.ExitCode(); code != cli.ExitConfig ||
+				!strings.Contains(said.String(), want+" belongs to root, and this is nobody") ||
 				!strings.Contains(said.String(), "chown -R nobody "+data) {
 				t.Errorf("%v: %d %s", args, code, said.String())
 			}
@@ -131,7 +137,8 @@ func TestAnotherUsersDirectory(t *testing.T) {
 	refused("node.db", []string{"serve"}, []string{"verify"})
 }
 
-// A mount point is filled, a disk that can only be read still gives a backup, and what cannot be is refused with a remedy.
+// A mount point is filled, a disk that can only be read still gives a backup, and what cannot be is
+// refused with a remedy.
 func TestDirectoriesOfAllKinds(t *testing.T) {
 	tier.Nightly(t, "disks")
 	disk := proctest.SmallDisk(t, "8m")
@@ -147,13 +154,16 @@ func TestDirectoriesOfAllKinds(t *testing.T) {
 	file := filepath.Join(elsewhere, "b")
 	says(t, cli.ExitOK, "", "backup", "create", file, "--data", disk)
 	says(t, cli.ExitConfig, "mount the file system for writing", "serve", "--data", disk)
-	says(t, cli.ExitConfig, "mount the file system for writing", "init", "--name", "n1", "--data", filepath.Join(disk, "n2"))
-	says(t, cli.ExitConfig, "choose another place for the backup", "backup", "create", filepath.Join(disk, "b"), "--data", disk)
+	says(t, cli.ExitConfig, "mount the file system for writing",
+		"init", "--name", "n1", "--data", filepath.Join(disk, "n2"))
+	says(t, cli.ExitConfig, "choose another place for the backup",
+		"backup", "create", filepath.Join(disk, "b"), "--data", disk)
 
 	says(t, cli.ExitConfig, "mkdir -p", "backup", "create", filepath.Join(elsewhere, "none", "b"), "--data", disk)
 	says(t, cli.ExitConfig, "is a file, not a directory", "backup", "create", filepath.Join(file, "b"), "--data", disk)
 	says(t, cli.ExitConfig, "is a file, not a directory", "init", "--name", "n1", "--data", file)
-	says(t, cli.ExitConfig, "is a file, not a directory", "backup", "restore", file, "--name", "n1", "--data", filepath.Join(file, "n1"))
+	says(t, cli.ExitConfig, "is a file, not a directory",
+		"backup", "restore", file, "--name", "n1", "--data", filepath.Join(file, "n1"))
 	says(t, cli.ExitConfig, "is a file, not a directory", "serve", "--data", file)
 
 	tiny := proctest.SmallDisk(t, "64k")

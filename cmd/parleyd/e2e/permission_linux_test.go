@@ -11,7 +11,8 @@ import (
 	"parley/internal/tier"
 )
 
-// As with sudo -u in a home directory: each command that takes a path says that its user may not enter the current directory.
+// As with sudo -u in a home directory: each command that takes a path says that its user may not enter
+// the current directory.
 func TestHintsInAFolderOfAnotherUser(t *testing.T) {
 	tier.Nightly(t, "disks")
 	dir, program := shared(t)
@@ -25,12 +26,15 @@ func TestHintsInAFolderOfAnotherUser(t *testing.T) {
 	t.Chdir(home)
 	fails := func(line, want string) {
 		line = strings.NewReplacer("DIR", data, "HOME", home).Replace(line)
-		if out, err := as(nobody, program, strings.Fields(line)...).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+		if out, err := as(nobody, program, strings.Fields(line)...).CombinedOutput(); err == nil ||
+			!strings.Contains(string(out), want) {
 			t.Errorf("%s: %v, want %q in: %s", line, err, want, out)
 		}
 	}
-	for _, line := range []string{"export FILE --data DIR", "backup create FILE --data DIR", "backup verify FILE", "import slack FILE --data DIR",
-		"files import FILE --data DIR", "invite server --token-file FILE --data DIR", "retention off --record FILE --data DIR"} {
+	for _, line := range []string{"export FILE --data DIR", "backup create FILE --data DIR", "backup verify FILE",
+		"import slack FILE --data DIR",
+		"files import FILE --data DIR", "invite server --token-file FILE --data DIR",
+		"retention off --record FILE --data DIR"} {
 		fails(strings.Replace(line, "FILE", "file", 1), "may not enter the current directory")
 		fails(strings.Replace(line, "FILE", "HOME/file", 1), "may not use that path")
 	}

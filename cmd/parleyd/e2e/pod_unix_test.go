@@ -23,7 +23,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// pod is one server as the Helm chart runs it. Its operator can annotate it, and give commands with standard input and output.
+// pod is one server as the Helm chart runs it. Its operator can annotate it, and give commands with
+// standard input and output.
 type pod struct {
 	*servers
 	hold, metrics string
@@ -45,12 +46,15 @@ func (p pod) restart(flags ...string) {
 		p.Kill(0)
 	}
 	p.Servers[0] = nil
-	p.Launch(0, p.command(append([]string{"found", "--founders", p.Addresses[0], "--advertise", p.Addresses[0], "--data", p.Dirs[0],
+	p.Launch(0, p.command(append([]string{"found", "--founders", p.Addresses[0], "--advertise", p.Addresses[0],
+		"--data", p.Dirs[0],
 		"--hold-file", p.hold, "--metrics", p.metrics, "--ballast", "0", "--no-search"}, flags...)...))
 }
 
 func (p pod) annotate(text string) {
-	if err := errors.Join(os.WriteFile(p.hold+".new", []byte(text), 0o600), os.Rename(p.hold+".new", p.hold)); err != nil {
+	if err := errors.Join(
+		os.WriteFile(p.hold+".new", []byte(text), 0o600), os.Rename(p.hold+".new", p.hold),
+	); err != nil {
 		p.t.Fatal(err)
 	}
 }
@@ -84,7 +88,8 @@ func (p pod) awaitHeld() {
 	}
 }
 
-// A single server with a damaged store ends at each start. Held, it gives out its backup, and is restored from that in place.
+// A single server with a damaged store ends at each start. Held, it gives out its backup, and is restored
+// from that in place.
 func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
@@ -132,7 +137,8 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	}
 	later := p.exec("backup create -", "", cli.ExitOK, "PARLBKUP")
 	p.exec("recover --data DIR --from -", whole, cli.ExitOK, "restored index") // it is of an earlier cluster by now
-	p.exec("recover --data DIR --from -", later, cli.ExitOK, "restored index") // and this one of a cluster that was given up
+	// and this one of a cluster that was given up
+	p.exec("recover --data DIR --from -", later, cli.ExitOK, "restored index")
 	p.exec("recover --data DIR", "", cli.ExitOK, "recovered")
 	a.must(os.Remove(a.copyOn(0, file)))
 	p.exec("files import -", whole, cli.ExitOK, "imported 1 file")
@@ -196,7 +202,9 @@ func TestHeldPodWithAnEmptyDirectory(t *testing.T) {
 	p.annotate("\ufefffalse\r\n")
 	p.AwaitText(0, "server started")
 	p.annotate("true")
-	realnettest.Until(t, "a second hold", func() bool { return strings.Count(p.Servers[0].Log.String(), "this server is held") == 2 })
+	realnettest.Until(t, "a second hold", func() bool {
+		return strings.Count(p.Servers[0].Log.String(), "this server is held") == 2
+	})
 	p.Signal(0, syscall.SIGTERM)
 	if code := p.Wait(0); code != cli.ExitOK {
 		t.Errorf("it ends with %d", code)
@@ -204,7 +212,8 @@ func TestHeldPodWithAnEmptyDirectory(t *testing.T) {
 	p.exec("found --founders a:1 --advertise a:1 --data DIR --hold-file DIR", "", cli.ExitConfig, "not a regular file")
 }
 
-// An export and its matches come through one pipe. A stream that is cut off changes nothing, and a killed import leaves nothing.
+// An export and its matches come through one pipe. A stream that is cut off changes nothing, and a killed
+// import leaves nothing.
 func TestImportSlackFromAStream(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

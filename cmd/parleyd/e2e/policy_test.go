@@ -43,15 +43,18 @@ func TestInitTeam(t *testing.T) {
 		if err != nil || home.Settings != want {
 			t.Fatalf("init %s: %+v, %v", flags, home, err)
 		}
-		if birth, err := realnet.ParseToken(home.Token()); err != nil || birth.Settings != want || strings.HasPrefix(home.Token(), "parley4-") != want.HideNames ||
+		if birth, err := realnet.ParseToken(home.Token()); err != nil || birth.Settings != want ||
+			strings.HasPrefix(home.Token(), "parley4-") != want.HideNames ||
 			strings.HasPrefix(home.Token(), "parley3-") != (want.MinPassword > 0 && !want.HideNames) {
 			t.Errorf("init %s: the token %.8s has %+v, %v", flags, home.Token(), birth.Settings, err)
 		}
 	}
-	operator{t: t, dir: t.TempDir()}.sees("init --team --backup-every daily", cli.ExitUsage, `--backup-every cannot be "daily", want off or 1s to 365d`)
+	operator{t: t, dir: t.TempDir()}.sees("init --team --backup-every daily",
+		cli.ExitUsage, `--backup-every cannot be "daily", want off or 1s to 365d`)
 }
 
-// A server that joins a team makes backups and refuses short passwords without any flag, and follows parleyd set. Its own flags win.
+// A server that joins a team makes backups and refuses short passwords without any flag, and follows parleyd set. Its
+// own flags win.
 func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

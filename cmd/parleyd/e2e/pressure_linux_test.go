@@ -20,10 +20,12 @@ import (
 	"parley/realnet/wire"
 )
 
-var cgroups = flag.String("cgroups", "", "BenchmarkPressure: a `directory` with control groups n1, n2 and n3 for the servers")
+var cgroups = flag.String("cgroups", "",
+	"BenchmarkPressure: a `directory` with control groups n1, n2 and n3 for the servers")
 
-// BenchmarkPressure presses the leader of three real servers in one way after the other, and then in all at once. It reports each
-// server's memory and descriptors at their highest, and how long a bystander waits. docs/reference/limits.md has the figures.
+// BenchmarkPressure presses the leader of three real servers in one way after the other, and then in all at once. It
+// reports each server's memory and descriptors at their highest, and how long a bystander waits.
+// docs/reference/limits.md has the figures.
 func BenchmarkPressure(b *testing.B) {
 	cases := []struct {
 		name  string
@@ -141,7 +143,9 @@ func underPressure(b *testing.B, press func(*pressure)) {
 	for i := range s.Servers {
 		s.Launch(i, parleyd("serve", "--data", s.Dirs[i], "--max-per-address", "16384"))
 		if *cgroups != "" {
-			if err := os.WriteFile(filepath.Join(*cgroups, name(i), "cgroup.procs"), fmt.Append(nil, s.Servers[i].Pid()), 0); err != nil {
+			if err := os.WriteFile(
+				filepath.Join(*cgroups, name(i), "cgroup.procs"), fmt.Append(nil, s.Servers[i].Pid()), 0,
+			); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -198,7 +202,9 @@ func standBy(ctx context.Context, b *testing.B, s *servers, ada *realnettest.Per
 		if round%10 != 0 {
 			continue
 		}
-		timed("login", func(ctx context.Context) (replica.Reply, error) { return ada.Command(ctx, chat.Login{Name: "ada"}) })
+		timed("login", func(ctx context.Context) (replica.Reply, error) {
+			return ada.Command(ctx, chat.Login{Name: "ada"})
+		})
 		for i, r := range s.Servers {
 			open, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", r.Pid()))
 			files[i] = max(files[i], len(open))

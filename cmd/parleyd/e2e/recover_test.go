@@ -20,13 +20,14 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Two of three servers are lost while somebody writes. After recover the same client goes on, and each message is there once.
-// It passes over the two when they come back while it is down.
+// Two of three servers are lost while somebody writes. After recover the same client goes on, and each message is there
+// once. It passes over the two when they come back while it is down.
 func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1}, FollowRestore: true})
+	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1},
+		FollowRestore: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +61,8 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	says(t, cli.ExitConfig, "--force", "recover", "--data", s.Dirs[lost[0]])
 	s.Kill(last)
 	pending := say()
-	if code, out, stderr := outcome(t, "recover", "--data", dir); code != 0 || !strings.Contains(out, "before-recover-") {
+	if code, out, stderr := outcome(t, "recover", "--data", dir); code != 0 ||
+		!strings.Contains(out, "before-recover-") {
 		t.Fatalf("recover: %d\n%s%s", code, out, stderr)
 	}
 	s.start(last)
@@ -74,13 +76,16 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	pending = say()
 	realnettest.Until(t, "an old server to be passed over", func() bool {
 		done := make(chan realnet.Outcome, 1)
-		ada.Start(realnet.Request{Query: replica.Whoami{}, Timeout: 50 * time.Millisecond, Done: func(o realnet.Outcome) { done <- o }})
+		ada.Start(realnet.Request{Query: replica.Whoami{}, Timeout: 50 * time.Millisecond,
+			Done: func(o realnet.Outcome) { done <- o }})
 		return errors.Is((<-done).Err, realnet.ErrOlderEpoch)
 	})
 	s.start(last)
 	await(pending)
 	r, err := ada.Ask(patient(t), replica.History{With: "ada", Limit: 100}, false)
-	if err != nil || !slices.EqualFunc(r.Thread.Messages, want, func(m chat.Message, body string) bool { return m.Body == body }) {
+	if err != nil || !slices.EqualFunc(r.Thread.Messages, want, func(m chat.Message, body string) bool {
+		return m.Body == body
+	}) {
 		t.Errorf("the history is %+v, %v; want %q", r.Thread, err, want)
 	}
 }
@@ -97,7 +102,8 @@ func TestLateSettleAfterRecover(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1}, FollowRestore: true})
+	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1},
+		FollowRestore: true})
 	ok(ada, err)
 	defer ada.Close()
 	ok(ada.Do(ctx, chat.Signup{Name: "ada"}))
@@ -151,7 +157,9 @@ func TestRecoverDamagedServer(t *testing.T) {
 	files, _ := filepath.Glob(filepath.Join(dir, "store", "node.db*"))
 	for _, path := range files {
 		b, err := os.ReadFile(path)
-		if err := errors.Join(err, os.WriteFile(path, bytes.ReplaceAll(b, []byte("word3"), []byte("wOrd3")), 0o600)); err != nil {
+		if err := errors.Join(
+			err, os.WriteFile(path, bytes.ReplaceAll(b, []byte("word3"), []byte("wOrd3")), 0o600),
+		); err != nil {
 			t.Fatal(err)
 		}
 	}

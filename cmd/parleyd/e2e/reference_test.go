@@ -25,11 +25,16 @@ func TestParleydReference(t *testing.T) {
 		cmd, _, _ := root.Find([]string{name}) // without it, the root's help explains too little
 		return cmd.Long
 	}
-	for _, name := range helppage.MissingVariables(t, tree, topic("environment"), "cmd/parleyd", "cmd/internal", "realnet") {
+	for _, name := range helppage.MissingVariables(
+		t, tree, topic("environment"), "cmd/parleyd", "cmd/internal", "realnet",
+	) {
 		t.Errorf("environmentHelp does not explain %s", name)
 	}
-	for _, name := range helppage.MissingExitCodes(t, tree, topic("exit-codes"), "cmd/internal/exitcode/exitcode.go", "") {
+	for _, name := range helppage.MissingExitCodes(
+		t, tree, topic("exit-codes"), "cmd/internal/exitcode/exitcode.go", "",
+	) {
 		t.Errorf("exitCodesHelp does not explain %s", name)
 	}
-	refpage.Check(t, "../../../docs/reference/parleyd.md", "go test ./cmd/parleyd/e2e -run Reference -rewrite", page, *rewrite)
+	refpage.Check(t, "../../../docs/reference/parleyd.md",
+		"go test ./cmd/parleyd/e2e -run Reference -rewrite", page, *rewrite)
 }

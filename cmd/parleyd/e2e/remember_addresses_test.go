@@ -17,7 +17,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A restart from another directory needs only --data. What fails is not remembered, and what is remembered and fails says so.
+// A restart from another directory needs only --data. What fails is not remembered, and what is
+// remembered and fails says so.
 func TestServerRemembersItsAddresses(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -49,14 +50,17 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 		}
 		t.Cleanup(func() { l.Close() })
 	}
-	start(certificates, fmt.Sprintf("--listen %s --web %s --web-cert both --metrics %s --insecure --profiles --diary %s --peer %s --web-proxy 127.0.0.2",
-		listen, page, metrics, t.TempDir(), taken), "server started")
+	start(certificates,
+		fmt.Sprintf("--listen %s --web %s --web-cert both --metrics %s --insecure --profiles --diary %s --peer %s --web-proxy 127.0.0.2",
+			listen, page, metrics, t.TempDir(), taken), "server started")
 	if r, err := setup.Recall(s.Dirs[0]); len(r) != 5 {
 		t.Errorf("remembered is %v, %v; want the four flags, and the advertised address", r, err)
 	}
 	occupy(taken)
-	start("", "--web "+taken+" --metrics "+taken, "--web "+taken+" fails, so it is not remembered", "--metrics "+taken+" fails")
-	start("", "", "address="+listen, "url=https://example.com", "listen="+page, "url=http://"+metrics, "--metrics off, or --metrics default")
+	start("", "--web "+taken+" --metrics "+taken, "--web "+taken+" fails, so it is not remembered",
+		"--metrics "+taken+" fails")
+	start("", "", "address="+listen, "url=https://example.com",
+		"listen="+page, "url=http://"+metrics, "--metrics off, or --metrics default")
 	if answer, err := http.Get("http://" + metrics + "/healthz"); err != nil {
 		t.Error(err)
 	} else {
@@ -68,7 +72,8 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	if err := os.Remove(filepath.Join(certificates, "both")); err != nil {
 		t.Fatal(err)
 	}
-	start("", "", "--metrics "+metrics+" is remembered from an earlier start, and fails", "the page runs without its remembered flags", "url=http://127.0.0.1")
+	start("", "", "--metrics "+metrics+" is remembered from an earlier start, and fails",
+		"the page runs without its remembered flags", "url=http://127.0.0.1")
 	s.Kill(0)
 	occupy(listen)
 	says(t, cli.ExitConfig, "--listen "+listen+" is remembered", "serve", "--data", s.Dirs[0])
@@ -84,8 +89,10 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 // init names each flag of serve that would be lost, and no other.
 func TestInitNamesFlagsThatAreNotRemembered(t *testing.T) {
 	t.Parallel()
-	code, _, said := outcome(t, "init", "--data", t.TempDir(), "--no-search", "--insecure", "--metrics", "off", "--team", "--min-password", "12", "--backups", "off")
-	if code != cli.ExitOK || strings.Count(said, "is never remembered") != 2 || !strings.Contains(said, "--no-search is never") {
+	code, _, said := outcome(t, "init", "--data", t.TempDir(), "--no-search", "--insecure", "--metrics", "off",
+		"--team", "--min-password", "12", "--backups", "off")
+	if code != cli.ExitOK || strings.Count(said, "is never remembered") != 2 ||
+		!strings.Contains(said, "--no-search is never") {
 		t.Errorf("init ends with %d:\n%s", code, said)
 	}
 }

@@ -21,8 +21,8 @@ func (s *exportSite) newMember(name string) member {
 	return m
 }
 
-// A deleted room comes back from an encrypted backup for its new owner alone, with its thread, its file and the age of its messages. What an erased
-// account wrote does not, and nothing else is set back.
+// A deleted room comes back from an encrypted backup for its new owner alone, with its thread, its file and the age of
+// its messages. What an erased account wrote does not, and nothing else is set back.
 func TestRestoreOneRoom(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -34,7 +34,8 @@ func TestRestoreOneRoom(t *testing.T) {
 	ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: plans})
 	eve.does(chat.ChangeRoom{Op: chat.JoinRoom, Room: plans})
 	root, _ := s.attach(ada, chat.Send{To: plans.Name, Body: "the plan"}, "plan.txt", "a second shop")
-	s.attach(eve, chat.Send{To: plans.Name, Body: "secret", ReplyTo: root, Placement: chat.InThread}, "secret.txt", "secret")
+	s.attach(eve, chat.Send{To: plans.Name, Body: "secret", ReplyTo: root, Placement: chat.InThread},
+		"secret.txt", "secret")
 	history := func() []chat.Message {
 		r, err := ada.Query(patient(t), replica.History{With: plans.Name})
 		s.must(err)
@@ -54,17 +55,20 @@ func TestRestoreOneRoom(t *testing.T) {
 	s.o.sees(restore+" --yes", cli.ExitOK, "restored #plans with 3 messages")
 	s.o.sees(restore+" --yes", cli.ExitOK, "already")
 	s.o.sees("room list", cli.ExitOK, "private")
-	if m := history()[root-1]; m.Time != before[root-1].Time || m.Date != before[root-1].Date || m.Text() != "the plan" || m.Activity.Replies != 1 {
+	if m := history()[root-1]; m.Time != before[root-1].Time || m.Date != before[root-1].Date ||
+		m.Text() != "the plan" || m.Activity.Replies != 1 {
 		t.Errorf("%+v was %+v", m, before[root-1])
 	}
 	zip, _ := s.export("--private")
 	all, _ := rewriteZip(t, zip, func(text string) string { return text })
-	if !strings.Contains(all, "a second shop") || !strings.Contains(all, "since the backup") || strings.Contains(all, "secret") {
+	if !strings.Contains(all, "a second shop") || !strings.Contains(all, "since the backup") ||
+		strings.Contains(all, "secret") {
 		t.Errorf("the cluster has\n%s", all)
 	}
 }
 
-// A restored room follows the cluster's present retention, unless it had its own. The command says which, before it asks and afterwards.
+// A restored room follows the cluster's present retention, unless it had its own. The command says which, before it
+// asks and afterwards.
 func TestRestoredRoomNamesItsRetention(t *testing.T) {
 	t.Parallel()
 	s := newExportSite(t, 1)
@@ -110,15 +114,17 @@ func TestRestoreRoomWithMembers(t *testing.T) {
 	bob := people["bob"]
 	dan := s.newMember("dan")
 	before := [3]string{ada.reads("#plans"), bob.reads("#plans"), bob.reads("#open")}
-	for _, command := range []string{"backup create " + file, "room delete plans --confirm plans", "room delete open --confirm open",
+	for _, command := range []string{"backup create " + file, "room delete plans --confirm plans",
+		"room delete open --confirm open",
 		"user delete eve --erase --confirm eve", "user suspend sue"} {
 		s.o.sees(command, cli.ExitOK, "")
 	}
 	s.newMember("eve")
 	restore := "room restore plans --with-members --owner dan --without cy --from " + file
 	s.o.sees(restore+" --without bbo --yes", cli.ExitUsage, "names no member")
-	s.o.sees(restore, cli.ExitUsage, "private room with 3 members: ada, owner bob, reads from message 3 dan, owner, new, reads only new messages "+
-		"These stay out: cy (--without), sue (suspended), 1 deleted or erased account.")
+	s.o.sees(restore, cli.ExitUsage,
+		"private room with 3 members: ada, owner bob, reads from message 3 dan, owner, new, reads only new messages "+
+			"These stay out: cy (--without), sue (suspended), 1 deleted or erased account.")
 	s.o.sees(restore+" --yes", cli.ExitOK, "as a private room of 3 members")
 	s.o.sees("room restore open --with-members --yes --from "+file, cli.ExitOK, "as a public room of 1 member")
 	after := [3]string{ada.reads("#plans"), bob.reads("#plans"), bob.reads("#open")}

@@ -11,7 +11,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A retention says that old imported messages stay. They go when the operator has them age by their dates, and the young one stays.
+// A retention says that old imported messages stay. They go when the operator has them age by their dates, and the
+// young one stays.
 func TestRetentionOfImportedMessages(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})

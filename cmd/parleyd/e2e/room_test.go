@@ -9,7 +9,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// An operator sets limits and cleans up after a deleted account. What an account has written counts under the next leader, too.
+// An operator sets limits and cleans up after a deleted account. What an account has written counts under
+// the next leader, too.
 func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

@@ -21,10 +21,13 @@ func TestScheduledForOperators(t *testing.T) {
 	s, _ := alone(t)
 	s.leader()
 	o := operator{t: t, dir: s.Dirs[0]}
-	realnettest.Until(t, "the newest level", func() bool { return status.Ask(t.Context(), s.Addresses).Level == uint32(chat.NewestLevel) })
+	realnettest.Until(t, "the newest level", func() bool {
+		return status.Ask(t.Context(), s.Addresses).Level == uint32(chat.NewestLevel)
+	})
 	ada := realnettest.NewPerson("", "", s.Addresses)
 	defer ada.Close()
-	later := chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(), To: "ada", Body: "SECRET"}
+	later := chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(),
+		To: "ada", Body: "SECRET"}
 	for _, cmd := range []chat.Command{chat.Signup{Name: "ada"}, later} {
 		if r, err := ada.Command(patient(t), cmd); err != nil || r.Code != "" {
 			t.Fatalf("%T: %q, %v", cmd, r.Code, err)
@@ -41,7 +44,8 @@ func TestScheduledForOperators(t *testing.T) {
 	next := s.machine()
 	s.on(0, "backup", "create", file)
 	o.dir = s.Dirs[next]
-	o.sees("backup restore "+file+" --name n2 --peers n2="+s.Addresses[next], cli.ExitOK, "holds scheduled messages until you confirm")
+	o.sees("backup restore "+file+" --name n2 --peers n2="+s.Addresses[next], cli.ExitOK,
+		"holds scheduled messages until you confirm")
 	s.start(next)
 	s.on(next, "set", "max-scheduled", "5") // waits for a leader
 	o.sees("status", cli.ExitNo, "holds the scheduled messages and reminders of its backup")

@@ -43,8 +43,8 @@ func TestScratchFigureIsEnough(t *testing.T) {
 	}
 }
 
-// Temporary data lies beside the backup, not where temporary files are. Whoever has no room is named, with how much that
-// takes and the flag that helps, and nothing is left there.
+// Temporary data lies beside the backup, not where temporary files are. Whoever has no room is named, with how much
+// that takes and the flag that helps, and nothing is left there.
 func TestScratchWithoutRoom(t *testing.T) {
 	tier.Nightly(t, "disks")
 	s := found(t, 1)
@@ -67,7 +67,8 @@ func TestScratchWithoutRoom(t *testing.T) {
 	says(t, cli.ExitOK, "", "verify", "--deep", "--data", s.Dirs[0], "--scratch", roomy)
 	restore := func(scratch ...string) (int, string) {
 		t.Helper()
-		cmd := parleyd(append([]string{"backup", "restore", "-", "--name", "n1", "--data", filepath.Join(t.TempDir(), "n1")}, scratch...)...)
+		cmd := parleyd(append([]string{"backup", "restore", "-", "--name", "n1", "--data",
+			filepath.Join(t.TempDir(), "n1")}, scratch...)...)
 		text, err := os.Open(file)
 		if err != nil {
 			t.Fatal(err)
@@ -80,7 +81,8 @@ func TestScratchWithoutRoom(t *testing.T) {
 	if code, said := restore(); code != cli.ExitDisk || !strings.Contains(said, "--scratch DIR") {
 		t.Errorf("%d %s", code, said)
 	}
-	if code, said := restore("--scratch", roomy); code != cli.ExitNo || !strings.Contains(said, "standard input") { // it is read to its end
+	// it is read to its end
+	if code, said := restore("--scratch", roomy); code != cli.ExitNo || !strings.Contains(said, "standard input") {
 		t.Errorf("%d %s", code, said)
 	}
 	if err := os.Remove(file); err != nil {
@@ -96,7 +98,10 @@ func TestABackupThroughAPipe(t *testing.T) {
 	if code != 0 || !strings.HasPrefix(text, "PARLBKUP") || !strings.Contains(stderr, "standard output: cluster home") {
 		t.Fatalf("%d %.20q %s", code, text, stderr)
 	}
-	for _, args := range [][]string{{"backup", "verify", "-"}, {"backup", "restore", "-", "--name", "n1", "--data", filepath.Join(t.TempDir(), "n1")}} {
+	for _, args := range [][]string{
+		{"backup", "verify", "-"},
+		{"backup", "restore", "-", "--name", "n1", "--data", filepath.Join(t.TempDir(), "n1")},
+	} {
 		for cut, want := range []int{cli.ExitOK, cli.ExitNo} {
 			cmd := parleyd(args...)
 			cmd.Stdin = strings.NewReader(text[:len(text)-cut])

@@ -25,7 +25,8 @@ type operator struct {
 func (o operator) sees(command string, code int, want string) {
 	o.t.Helper()
 	var out bytes.Buffer
-	got := run(append(strings.Fields(command), "--data", o.dir), cli.Stdio{In: strings.NewReader(o.stdin), Out: &out, Err: &out})
+	got := run(append(strings.Fields(command), "--data", o.dir),
+		cli.Stdio{In: strings.NewReader(o.stdin), Out: &out, Err: &out})
 	if got != code || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 		o.t.Fatalf("%s: exit %d, want %d and %q:\n%s", command, got, code, want, &out)
 	}
@@ -83,7 +84,8 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	other.sees("user list --json", cli.ExitOK, `"accounts":[]`)
 }
 
-// A server under a long path can be administered. It says which edits of node.json it ignores, and ends in order at SIGHUP.
+// A server under a long path can be administered. It says which edits of node.json it ignores, and ends
+// in order at SIGHUP.
 func TestLongPathEditedFileAndHangup(t *testing.T) {
 	caught := make(chan os.Signal, 1)
 	signal.Notify(caught, syscall.SIGHUP) // under nohup the server would inherit that it is ignored
@@ -95,7 +97,9 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 	}
 	path := filepath.Join(o.dir, "node.json")
 	text, _ := os.ReadFile(path)
-	if err := os.WriteFile(path, bytes.Replace(text, []byte(`"MultiLogin": false`), []byte(`"MultiLogin": true, "Colour": 1`), 1), 0o600); err != nil {
+	if err := os.WriteFile(
+		path, bytes.Replace(text, []byte(`"MultiLogin": false`), []byte(`"MultiLogin": true, "Colour": 1`), 1), 0o600,
+	); err != nil {
 		t.Fatal(err)
 	}
 	s.Dirs[0] = o.dir

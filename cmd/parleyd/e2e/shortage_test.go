@@ -15,7 +15,8 @@ import (
 
 // Something runs out while a server starts: it waits, says what is missing, and goes on by itself once there is enough.
 
-// A disk is full to the last byte, and there is no ballast and no search index to give up: not even the index of the WAL (-shm) can be made.
+// A disk is full to the last byte, and there is no ballast and no search index to give up: not even the index of the
+// WAL (-shm) can be made.
 func TestStartOnAFullDisk(t *testing.T) {
 	tier.Nightly(t, "disks")
 	t.Parallel()

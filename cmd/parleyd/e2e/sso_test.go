@@ -60,7 +60,8 @@ func (c *company) operator(i int) operator {
 }
 
 func (c *company) setCommand() string {
-	return "sso set --issuer " + c.provider.Issuer + " --client-id parley --client-secret-file - --allow-domain @Example.com "
+	return "sso set --issuer " + c.provider.Issuer +
+		" --client-id parley --client-secret-file - --allow-domain @Example.com "
 }
 
 // redirect gets an address from server i, and signs in there. It returns the proof that a browser would bring back.
@@ -101,7 +102,9 @@ func (c *company) isSignedOut(p *realnettest.Person) bool {
 
 func (c *company) warns(i int, text string) bool {
 	keys, _ := realnet.ReadKeys(c.Dirs[i])
-	return slices.ContainsFunc(status.AskWithKeys(c.t.Context(), c.Addresses, keys).Wrong, func(wrong string) bool { return strings.Contains(wrong, text) })
+	return slices.ContainsFunc(status.AskWithKeys(c.t.Context(), c.Addresses, keys).Wrong, func(wrong string) bool {
+		return strings.Contains(wrong, text)
+	})
 }
 
 func (c *company) awaitWarning(i int, text string) {
@@ -130,8 +133,8 @@ func (c *company) codeOfLink(printed string) string {
 	return string(link.Invitation.Code)
 }
 
-// A sign-in that begins under one leader ends under the next, and its code works once. Somebody who is removed at the provider loses
-// all devices, while the others stay. Status names the servers that lack the client secret.
+// A sign-in that begins under one leader ends under the next, and its code works once. Somebody who is removed at the
+// provider loses all devices, while the others stay. Status names the servers that lack the client secret.
 func TestCompanySignInOutlivesTheLeader(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -161,8 +164,8 @@ func TestCompanySignInOutlivesTheLeader(t *testing.T) {
 	ada.Say(t, "bob", "goodbye")
 }
 
-// While the provider is away or refuses the secret, a server starts, people go on talking, status warns, and a rescue link works once.
-// Afterwards the tokens still rotate, and somebody whose address has left the domain is signed out.
+// While the provider is away or refuses the secret, a server starts, people go on talking, status warns, and a rescue
+// link works once. Afterwards the tokens still rotate, and somebody whose address has left the domain is signed out.
 func TestProviderIsAway(t *testing.T) {
 	tier.Nightly(t, "signin")
 	t.Parallel()
@@ -185,7 +188,8 @@ func TestProviderIsAway(t *testing.T) {
 	c.fail("", oidctest.Refuse(http.StatusBadGateway, "", ""))
 	c.operator(0).sees("sso set --refresh-every 1s", cli.ExitOK, "")
 	c.awaitWarning(0, "status 502")
-	c.fail(oidctest.TokenPath, oidctest.Refuse(http.StatusUnauthorized, "invalid_client", oidctest.ClientSecret+" has expired"))
+	c.fail(oidctest.TokenPath,
+		oidctest.Refuse(http.StatusUnauthorized, "invalid_client", oidctest.ClientSecret+" has expired"))
 	c.awaitWarning(0, "[hidden] has expired")
 	c.provider.Behave(oidctest.Behavior{IDToken: oidctest.Claims{"aud": "other"}})
 	c.awaitWarning(0, "without a check of its domain")
@@ -211,7 +215,8 @@ func TestBadSignInsAreLogged(t *testing.T) {
 		c.AwaitText(0, cause)
 	}
 	for cause, claims := range map[string]oidctest.Claims{
-		"different provider": {"iss": "https://other.test"}, "audience": {"aud": "other"}, "nonce": {"nonce": "other"}, "it expired": {"exp": 1},
+		"different provider": {"iss": "https://other.test"}, "audience": {"aud": "other"}, "nonce": {"nonce": "other"},
+		"it expired":          {"exp": 1},
 		"subject is too long": {"sub": strings.Repeat("x", 300)},
 	} {
 		c.provider.Behave(oidctest.Behavior{IDToken: claims})
@@ -290,7 +295,9 @@ func (c *company) trialWith(remove func(), name string, code int, wants ...strin
 	address, _ := out.ReadString('\n')
 	io.WriteString(in, c.provider.Return(strings.TrimSpace(address), name).String()+"\r\n")
 	if remove != nil {
-		realnettest.Until(c.t, "the request to remove", func() bool { return strings.Contains(stderr.String(), "press Enter") })
+		realnettest.Until(c.t, "the request to remove", func() bool {
+			return strings.Contains(stderr.String(), "press Enter")
+		})
 		remove()
 		io.WriteString(in, "\n")
 	}
@@ -298,12 +305,14 @@ func (c *company) trialWith(remove func(), name string, code int, wants ...strin
 	cmd.Wait()
 	said := string(rest) + stderr.String()
 	lacks := func(want string) bool { return !strings.Contains(said, want) }
-	if cmd.ProcessState.ExitCode() != code || slices.ContainsFunc(wants, lacks) || !lacks(oidctest.SecretPrefix) || strings.ContainsAny(said, "\x1b\u009b") {
+	if cmd.ProcessState.ExitCode() != code || slices.ContainsFunc(wants, lacks) || !lacks(oidctest.SecretPrefix) ||
+		strings.ContainsAny(said, "\x1b\u009b") {
 		c.t.Errorf("%v, want %d and %q:\n%s", cmd.ProcessState, code, wants, said)
 	}
 }
 
-// A mistake in sso set changes nothing. sso test explains its verdict. sso off first names who would be locked out, and its links work.
+// A mistake in sso set changes nothing. sso test explains its verdict. sso off first names who would be locked out, and
+// its links work.
 func TestSSOCommands(t *testing.T) {
 	tier.Nightly(t, "signin")
 	t.Parallel()
@@ -312,17 +321,21 @@ func TestSSOCommands(t *testing.T) {
 	second := oidctest.Start()
 	defer second.Close()
 	for flags, want := range map[string]string{
-		"--issuer 127.0.0.1": "must be https", "--issuer " + c.provider.Issuer + oidctest.DiscoveryPath: "try " + c.provider.Issuer,
-		"--client-id=": "needs --issuer", "--client-secret-file " + filepath.Join(o.dir, "none"): "no such file", "--client-secret-file " + o.dir: "directory",
-		"--url https://chat.test/chat": "without a path", "--allow-domain *.test": "whole domain", "--allow-everybody": "limit nothing",
-		"--scopes email": "openid", "--refresh-every 0s": "1s to 24h",
+		"--issuer 127.0.0.1": "must be https",
+		"--issuer " + c.provider.Issuer + oidctest.DiscoveryPath: "try " + c.provider.Issuer,
+		"--client-id=": "needs --issuer", "--client-secret-file " + filepath.Join(o.dir, "none"): "no such file",
+		"--client-secret-file " + o.dir: "directory",
+		"--url https://chat.test/chat":  "without a path", "--allow-domain *.test": "whole domain",
+		"--allow-everybody": "limit nothing",
+		"--scopes email":    "openid", "--refresh-every 0s": "1s to 24h",
 	} {
 		o.sees(c.setCommand()+flags, cli.ExitUsage, want)
 	}
 	o.sees(c.setCommand()+"--issuer "+c.provider.Issuer+"/", cli.ExitNo, "slash")
 	o.sees("sso test", cli.ExitNo, "company sign-in is off")
 	o.sees(c.setCommand(), cli.ExitOK, "/signin")
-	operator{t: t, dir: o.dir, stdin: "mistyped"}.sees("sso set --client-secret-file -", cli.ExitNo, "refuses the client ID or secret")
+	operator{t: t, dir: o.dir, stdin: "mistyped"}.sees("sso set --client-secret-file -",
+		cli.ExitNo, "refuses the client ID or secret")
 	o.sees("set company-sign-in required", cli.ExitNo, "after an administrator has used it")
 
 	c.trial("ada", cli.ExitOK, `email: "ada@example.com"`, "would get the new account ada", "A removal was not tried")
@@ -336,7 +349,8 @@ func TestSSOCommands(t *testing.T) {
 
 	o.sees("sso set --allow-domain example.com,example.org", cli.ExitOK, "example.com or example.org")
 	o.sees("sso set --allow-domain example.org", cli.ExitUsage, "may admit fewer")
-	o.sees("sso set --yes --allow-domain= --allow-group cn=staff,dc=test", cli.ExitOK, "admits: people with an invite; cn=staff,dc=test in the claim groups")
+	o.sees("sso set --yes --allow-domain= --allow-group cn=staff,dc=test",
+		cli.ExitOK, "admits: people with an invite; cn=staff,dc=test in the claim groups")
 	c.provider.Add("bob", oidctest.Claims{"groups": []string{"cn=staff,dc=test"}})
 	bob := c.signIn(c.redirect(0, "bob"), chat.OK)
 	c.fail(oidctest.TokenPath, func(w http.ResponseWriter, r *http.Request) {
@@ -361,7 +375,8 @@ func TestSSOCommands(t *testing.T) {
 	c.open(chat.UseReset{Name: "ada"}, wire.Secrets{Password: "a new password", Invite: c.codeOfLink(ofAda)}, chat.OK)
 }
 
-// A backup lacks the client secret. A restored cluster spends no refresh token until it is confirmed, even after sso set.
+// A backup lacks the client secret. A restored cluster spends no refresh token until it is confirmed,
+// even after sso set.
 func TestRestoreRefreshesNothingUntilConfirmed(t *testing.T) {
 	tier.Nightly(t, "signin")
 	t.Parallel()
@@ -407,7 +422,8 @@ func TestSSOOffNamesRemovedPeople(t *testing.T) {
 func TestDomainWarnsOfTheRedirectURI(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	c := realnettest.Start(t, realnettest.Options{Size: 1}).Upgraded() // it serves no page, and so orders no certificate
+	// it serves no page, and so orders no certificate
+	c := realnettest.Start(t, realnettest.Options{Size: 1}).Upgraded()
 	provider := oidctest.Start()
 	defer provider.Close()
 	o := operator{t: t, dir: c.Dir(0), stdin: oidctest.ClientSecret}
@@ -415,13 +431,15 @@ func TestDomainWarnsOfTheRedirectURI(t *testing.T) {
 	isSilent := func() {
 		t.Helper()
 		var said strings.Builder
-		code := run(append(strings.Fields("domain set chat.test"+ca), "--data", o.dir), cli.Stdio{Out: &said, Err: &said})
+		code := run(append(strings.Fields("domain set chat.test"+ca), "--data", o.dir),
+			cli.Stdio{Out: &said, Err: &said})
 		if code != cli.ExitOK || strings.Contains(said.String(), "company sign-in") {
 			t.Errorf("exit %d\n%s", code, &said)
 		}
 	}
 	isSilent()
-	o.sees("sso set --client-id parley --client-secret-file - --url https://chat.test --issuer "+provider.Issuer, cli.ExitOK, "/signin")
+	o.sees("sso set --client-id parley --client-secret-file - --url https://chat.test --issuer "+provider.Issuer,
+		cli.ExitOK, "/signin")
 	isSilent()
 	o.sees("domain set next.test"+ca, cli.ExitOK, "the redirect URI https://next.test/signin")
 	o.sees("domain off", cli.ExitOK, "company sign-in still returns to https://chat.test")

@@ -40,12 +40,13 @@ func TestSSOTestSaysWhatItHasSeen(t *testing.T) {
 	noToken := claims{"refresh_token": nil}
 	unlisted := claims{"scopes_supported": []string{"openid"}}
 	for want, b := range map[string]oidctest.Behavior{
-		"sooner than --refresh-every 1h":               {Tokens: claims{"refresh_expires_in": 1800}},
-		"lasts 24h":                                    {Tokens: claims{"refresh_expires_in": 86400}},
-		"ignores prompt=login":                         {IDToken: claims{"auth_time": time.Now().Unix() - 120}},
-		"cannot tell whether":                          {IDToken: noTime},
-		"has not sent it":                              {IDToken: noTime, Discovery: claims{"claims_supported": []string{"auth_time"}}},
-		"Allow the scope":                              {Tokens: noToken},
+		"sooner than --refresh-every 1h": {Tokens: claims{"refresh_expires_in": 1800}},
+		"lasts 24h":                      {Tokens: claims{"refresh_expires_in": 86400}},
+		"ignores prompt=login":           {IDToken: claims{"auth_time": time.Now().Unix() - 120}},
+		"cannot tell whether":            {IDToken: noTime},
+		"has not sent it": {IDToken: noTime,
+			Discovery: claims{"claims_supported": []string{"auth_time"}}},
+		"Allow the scope": {Tokens: noToken},
 		"--scopes openid,email,profile,offline_access": {Tokens: noToken, Discovery: unlisted},
 		"may end with the person's session":            {Discovery: unlisted},
 	} {
@@ -54,7 +55,8 @@ func TestSSOTestSaysWhatItHasSeen(t *testing.T) {
 	}
 	c.refuseWith(http.StatusTooManyRequests, "", "")
 	c.trial("ada", cli.ExitOK, "gets no refusal (status 429)")
-	operator{t: t, dir: c.Dirs[0], stdin: "/signin?error=invalid_scope"}.sees("sso test", cli.ExitNo, "keep offline_access")
+	operator{t: t, dir: c.Dirs[0], stdin: "/signin?error=invalid_scope"}.sees("sso test", cli.ExitNo,
+		"keep offline_access")
 }
 
 // sso test --removal names a time only for a removal that the provider has shown.
@@ -88,7 +90,8 @@ func TestNearMissesOfSSOSet(t *testing.T) {
 	o := c.operator(0)
 	o.sees(c.setCommand(), cli.ExitOK, "")
 	shown := c.on(0, "sso", "set", "--issuer", " "+c.provider.Issuer+"\r", "--client-id", "parley\r",
-		"--allow-group", "staff ", "--allow-domain", "example.com.", "--groups-claim", " roles", "--refresh-every", "1d")
+		"--allow-group", "staff ", "--allow-domain", "example.com.", "--groups-claim", " roles",
+		"--refresh-every", "1d")
 	if !strings.Contains(shown, "example.com; staff in the claim roles\nchecked every: 24h") {
 		t.Error(shown)
 	}

@@ -17,8 +17,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A server that was stopped or killed right after its last answer has acknowledged more than its rows hold, and more than
-// it knew to be committed. A backup of it has all of that, and changes nothing in its directory.
+// A server that was stopped or killed right after its last answer has acknowledged more than its rows hold, and more
+// than it knew to be committed. A backup of it has all of that, and changes nothing in its directory.
 func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -66,7 +66,8 @@ func TestABackupOfOneOfSeveralSaysWhoHasMore(t *testing.T) {
 		s.Kill(i)
 	}
 	code, out, stderr := outcome(t, "backup", "create", filepath.Join(t.TempDir(), "b"), "--data", s.Dirs[0])
-	if code != 0 || !strings.Contains(stderr, "look at 2 of the servers' directories") || !strings.Contains(stderr, "of n1 ends with entry") {
+	if code != 0 || !strings.Contains(stderr, "look at 2 of the servers' directories") ||
+		!strings.Contains(stderr, "of n1 ends with entry") {
 		t.Errorf("%d\n%s%s", code, out, stderr)
 	}
 }

@@ -67,12 +67,14 @@ func (s *servers) warns(i int, text string, want bool) {
 	realnettest.Until(s.t, "the warning on "+text, func() bool {
 		keys, _ := realnet.ReadKeys(s.Dirs[i])
 		r, err := keys.AskStatus(patient(s.t), s.Addresses[i])
-		return err == nil && want == slices.ContainsFunc(r.GetWarnings(), func(w string) bool { return strings.Contains(w, text) })
+		return err == nil && want == slices.ContainsFunc(r.GetWarnings(), func(w string) bool {
+			return strings.Contains(w, text)
+		})
 	})
 }
 
-// n3 is recovered twice, the second time at a new address. n1 stops, stays off when the successor is away, tells n2, and
-// keeps its data. If it is recovered too, both clusters run, and warn.
+// n3 is recovered twice, the second time at a new address. n1 stops, stays off when the successor is away, tells n2,
+// and keeps its data. If it is recovered too, both clusters run, and warn.
 func TestOldServersStopForGood(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -112,7 +114,8 @@ func TestRestoreAtAnOldAddressStopsOldServers(t *testing.T) {
 	s.returns(0, 1)
 }
 
-// Neither a recovered copy nor a backup at the address of a member that is down stops a cluster that runs, also after its restart.
+// Neither a recovered copy nor a backup at the address of a member that is down stops a cluster that
+// runs, also after its restart.
 func TestDrillsStopNobody(t *testing.T) {
 	tier.Nightly(t, "servers")
 	t.Parallel()
@@ -124,7 +127,9 @@ func TestDrillsStopNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	copyTree(t, s.Dirs[2], s.Dirs[copied])
-	if err := errors.Join(os.Remove(filepath.Join(s.Dirs[copied], "contact.json")), setup.Remember(s.Dirs[copied], setup.Remembered{"backups": t.TempDir()})); err != nil {
+	if err := errors.Join(os.Remove(
+		filepath.Join(s.Dirs[copied], "contact.json"),
+	), setup.Remember(s.Dirs[copied], setup.Remembered{"backups": t.TempDir()})); err != nil {
 		t.Fatal(err) // version 0.2 leaves no such file, so nothing shows that this is a copy
 	}
 	s.on(copied, "recover", "--advertise", s.Addresses[copied])

@@ -47,7 +47,8 @@ func TestSystemdReadiness(t *testing.T) {
 	expect("STATUS=n1 listens on " + s.Addresses[0])
 	s.Signal(0, syscall.SIGTERM)
 	expect("STOPPING=1")
-	if code, log := s.Wait(0), s.Servers[0].Log.String(); code != cli.ExitOK || !strings.Contains(log, "version="+realnet.BuildVersion()) {
+	if code, log := s.Wait(0), s.Servers[0].Log.String(); code != cli.ExitOK ||
+		!strings.Contains(log, "version="+realnet.BuildVersion()) {
 		t.Errorf("exit code %d, log:\n%s", code, log)
 	}
 }

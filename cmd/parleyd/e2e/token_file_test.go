@@ -16,8 +16,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// The same commands make two servers and start them again. The first was killed before it wrote its token, and the second starts
-// before there is one.
+// The same commands make two servers and start them again. The first was killed before it wrote its token, and the
+// second starts before there is one.
 func TestServersWithoutATerminal(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -25,7 +25,8 @@ func TestServersWithoutATerminal(t *testing.T) {
 	free := realnettest.FreeAddresses(t, 3)
 	s := serversAt(t, []string{filepath.Join(root, "n1"), filepath.Join(root, "n2")}, free[:2])
 	file := filepath.Join(root, "token")
-	first := []string{"init", "--serve", "--token-file", file, "--advertise", free[0], "--data", s.Dirs[0], "--ballast", "0"}
+	first := []string{"init", "--serve", "--token-file", file, "--advertise", free[0], "--data",
+		s.Dirs[0], "--ballast", "0"}
 	second := []string{"join", "--token-file", file, "--advertise", free[1], "--data", s.Dirs[1], "--ballast", "0"}
 
 	printed := s.on(0, "init", "--advertise", free[0])
@@ -35,7 +36,8 @@ func TestServersWithoutATerminal(t *testing.T) {
 	if code := s.Wait(1); code != cli.ExitOK {
 		t.Fatalf("join ends with %d", code)
 	}
-	if written, err := os.ReadFile(file); string(written) != printed || strings.Contains(s.Servers[0].Log.String(), "parleyd://") {
+	if written, err := os.ReadFile(file); string(written) != printed ||
+		strings.Contains(s.Servers[0].Log.String(), "parleyd://") {
 		t.Errorf("the token is not the first one, or it is in the log: %v", err)
 	}
 
@@ -46,9 +48,13 @@ func TestServersWithoutATerminal(t *testing.T) {
 	s.Launch(0, parleyd(first...))
 	s.Launch(1, parleyd(second...))
 	s.AwaitText(1, "url=http://"+free[2])
-	realnettest.Until(t, "n2 to be healthy", func() bool { code, _, _ := outcome(t, "health", "--data", s.Dirs[1]); return code == cli.ExitOK })
+	realnettest.Until(t, "n2 to be healthy", func() bool {
+		code, _, _ := outcome(t, "health", "--data", s.Dirs[1])
+		return code == cli.ExitOK
+	})
 	home, err := realnet.LoadHome(s.Dirs[1])
-	if now, unread := os.ReadFile(file); errors.Join(err, unread) != nil || len(home.Servers()) != 2 || !bytes.Equal(now, later) || string(now) == printed {
+	if now, unread := os.ReadFile(file); errors.Join(err, unread) != nil || len(home.Servers()) != 2 ||
+		!bytes.Equal(now, later) || string(now) == printed {
 		t.Errorf("a restart has changed the members or the token: %+v, %v, %v", home, err, unread)
 	}
 
@@ -64,7 +70,8 @@ func TestTokenIsNotWrittenIntoALeftoverFile(t *testing.T) {
 	file := filepath.Join(dir, "token")
 	other := filepath.Join(dir, "other")
 	token := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []realnet.Key{{1}}, Code: make([]byte, 16)}
-	if err := errors.Join(os.WriteFile(other, []byte("other"), 0o644), os.Link(other, file+".new"), setup.WriteToken(cli.Stdio{Err: io.Discard}, file, token)); err != nil {
+	if err := errors.Join(os.WriteFile(other, []byte("other"), 0o644), os.Link(other, file+".new"),
+		setup.WriteToken(cli.Stdio{Err: io.Discard}, file, token)); err != nil {
 		t.Fatal(err)
 	}
 	written, _ := os.ReadFile(file)
@@ -83,13 +90,15 @@ func TestWrappedTokens(t *testing.T) {
 	if code != cli.ExitOK {
 		t.Fatalf("init: exit code %d", code)
 	}
-	joiner := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []realnet.Key{{1}}, Code: make([]byte, 16)}.String()
+	joiner := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []realnet.Key{{1}},
+		Code: make([]byte, 16)}.String()
 	for token, parse := range map[string]func(string) (string, error){
 		founder: func(text string) (string, error) { b, err := realnet.ParseToken(text); return b.Token(), err },
 		joiner:  func(text string) (string, error) { j, err := realnet.ParseJoinToken(text); return j.String(), err },
 	} {
 		for _, argument := range []string{mail(token), "-"} {
-			text, _ := cli.ReadToken(argument, cli.Stdio{In: strings.NewReader(mail(token)), Out: io.Discard, Err: io.Discard})
+			text, _ := cli.ReadToken(argument,
+				cli.Stdio{In: strings.NewReader(mail(token)), Out: io.Discard, Err: io.Discard})
 			if got, err := parse(text); got != token || err != nil {
 				t.Errorf("%q is read as %q, %v", mail(token), got, err)
 			}

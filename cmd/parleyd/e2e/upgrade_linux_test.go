@@ -10,7 +10,8 @@ import (
 	"parley/internal/tier"
 )
 
-// With --ask, an upgrade without a server that is down needs the answer yes. Otherwise it only warns, even at a terminal.
+// With --ask, an upgrade without a server that is down needs the answer yes. Otherwise it only warns,
+// even at a terminal.
 func TestUpgradeAsksAtATerminal(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

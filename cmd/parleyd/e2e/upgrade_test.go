@@ -11,7 +11,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// The newest level is put in force by the server that runs in the directory. Who names another directory is told what is wrong.
+// The newest level is put in force by the server that runs in the directory. Who names another directory
+// is told what is wrong.
 func TestUpgrade(t *testing.T) {
 	s := found(t, 1)
 	says(t, cli.ExitUsage, "needs --data", "upgrade")
@@ -20,7 +21,8 @@ func TestUpgrade(t *testing.T) {
 	s.startAll()
 	s.leader()
 	for range 2 {
-		if code, out, stderr := outcome(t, "upgrade", "--data", s.Dirs[0]); code != cli.ExitOK || !strings.Contains(out, fmt.Sprintf("feature level %d is in force", chat.NewestLevel)) {
+		if code, out, stderr := outcome(t, "upgrade", "--data", s.Dirs[0]); code != cli.ExitOK ||
+			!strings.Contains(out, fmt.Sprintf("feature level %d is in force", chat.NewestLevel)) {
 			t.Errorf("%d %s%s", code, out, stderr)
 		}
 	}
@@ -31,7 +33,10 @@ func upgradableWithoutN3(t *testing.T) *realnettest.Cluster {
 	c := realnettest.Start(t, realnettest.Options{Older: func(int) bool { return false }})
 	c.Leader()
 	for i := range 3 {
-		c.Until("all to know of each other", func() bool { st := c.Status(i); return st != nil && len(st.GetBehind()) == 0 })
+		c.Until("all to know of each other", func() bool {
+			st := c.Status(i)
+			return st != nil && len(st.GetBehind()) == 0
+		})
 	}
 	c.Stop(2)
 	return c

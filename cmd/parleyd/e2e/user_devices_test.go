@@ -13,7 +13,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// An operator ends a device, manages a room without an owner, and makes a reset link. A restored cluster has that link, and it works once.
+// An operator ends a device, manages a room without an owner, and makes a reset link. A restored cluster has that link,
+// and it works once.
 func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -34,7 +35,8 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 	prints("", "upgrade")
 
 	prints("members 1     owners: none", "room", "list")
-	says(t, cli.ExitNo, "no room \"#ops\"\nhint: parleyd room list --data ", "room", "owner", "ops", "bob", "--data", dir)
+	says(t, cli.ExitNo, "no room \"#ops\"\nhint: parleyd room list --data ",
+		"room", "owner", "ops", "bob", "--data", dir)
 	prints("bob is an owner of #general", "room", "owner", "general", "bob")
 	says(t, cli.ExitNo, "has an owner", "room", "archive", "#general", "--yes", "--data", dir)
 

@@ -32,7 +32,8 @@ func TestRecordedOperatorIsJudged(t *testing.T) {
 	recorder := recording.New(f, lin.LoginExclusive, fmt.Sprintf("%x-%d", c.Birth.Cluster, c.Birth.Epoch))
 	o := operator{t: t, dir: c.Dir(0)}
 	device := func(n byte, cmd chat.Command) {
-		client, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: session.DeviceID{n}, Record: recorder.Observe})
+		client, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: session.DeviceID{n},
+			Record: recorder.Observe})
 		must(err)
 		defer client.Close()
 		must((<-client.Submit(cmd, "password")).Err)

@@ -34,7 +34,8 @@ func TestUserRoleSurvivesRestore(t *testing.T) {
 	}
 	prints := func(want string, args ...string) {
 		t.Helper()
-		if code, out, stderr := outcome(t, append(args, "--data", dir)...); code != cli.ExitOK || !strings.Contains(out, want) {
+		if code, out, stderr := outcome(t, append(args, "--data", dir)...); code != cli.ExitOK ||
+			!strings.Contains(out, want) {
 			t.Fatalf("%v: %d %s%s", args, code, out, stderr)
 		}
 	}

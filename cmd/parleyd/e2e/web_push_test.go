@@ -15,8 +15,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// An operator adds a push service and takes it away again. A restored cluster says that its notifications wait, and a confirmation
-// ends that, although there is no bucket and no domain. No command shows an endpoint.
+// An operator adds a push service and takes it away again. A restored cluster says that its notifications wait, and a
+// confirmation ends that, although there is no bucket and no domain. No command shows an endpoint.
 func TestWebPushForOperators(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -27,7 +27,9 @@ func TestWebPushForOperators(t *testing.T) {
 	o.sees("set push maybe", cli.ExitUsage, "want on or off")
 	o.sees("set push-delay 0s", cli.ExitUsage, "want 1s to 1h")
 	o.sees("set push-hosts http://push.test", cli.ExitUsage, "want HOST, HOST:PORT")
-	realnettest.Until(t, "the newest level", func() bool { return status.Ask(t.Context(), s.Addresses).Level == uint32(chat.NewestLevel) })
+	realnettest.Until(t, "the newest level", func() bool {
+		return status.Ask(t.Context(), s.Addresses).Level == uint32(chat.NewestLevel)
+	})
 	o.sees("set push-hosts HTTPS://Push.test/,"+host, cli.ExitOK, "push-hosts is push.test,"+host)
 
 	ada := realnettest.NewPerson("", "", s.Addresses)
@@ -57,7 +59,8 @@ func TestWebPushForOperators(t *testing.T) {
 	next := s.machine()
 	s.on(0, "backup", "create", file)
 	o.dir = s.Dirs[next]
-	o.sees("backup restore "+file+" --name n2 --peers n2="+s.Addresses[next], cli.ExitOK, "the new cluster sends no notifications until you confirm")
+	o.sees("backup restore "+file+" --name n2 --peers n2="+s.Addresses[next], cli.ExitOK,
+		"the new cluster sends no notifications until you confirm")
 	s.start(next)
 	s.on(next, "set", "push-delay", "1m") // waits for a leader
 	o.sees("confirm-restore", cli.ExitUsage, "sends notifications to the devices")

@@ -1,6 +1,7 @@
 package e2e
 
-// Real senders post to webhooks of real servers. .ci/with gets the programs. Each listens on loopback alone, and reports to nobody.
+// Real senders post to webhooks of real servers. .ci/with gets the programs. Each listens on loopback alone, and
+// reports to nobody.
 
 import (
 	"bytes"
@@ -65,7 +66,8 @@ func startHooked(t *testing.T, program string) *hookedCluster {
 // page is the address at which a server takes webhooks.
 func (c *hookedCluster) page(i int) (url string) {
 	realnettest.Until(c.t, "a page", func() bool {
-		url = status.AnyPage(c.t.Context(), realnet.ClusterKeys{}, c.Addresses[i:i+1], "http://127.0.0.1:", realnettest.Patience)
+		url = status.AnyPage(c.t.Context(), realnet.ClusterKeys{}, c.Addresses[i:i+1], "http://127.0.0.1:",
+			realnettest.Patience)
 		return url != ""
 	})
 	return url
@@ -120,11 +122,13 @@ func startAlertmanager(t *testing.T, hook string) alertmanager {
 	if strings.Count(string(text), "://") != 1 || !strings.Contains(string(text), example) {
 		t.Fatal("alertmanager.yml must have one URL, which this test replaces:", example)
 	}
-	config := regexp.MustCompile(`(group_\w+): \d\w+`).ReplaceAllString(strings.Replace(string(text), example, hook, 1), "$1: 200ms")
+	config := regexp.MustCompile(`(group_\w+): \d\w+`).ReplaceAllString(strings.Replace(string(text), example, hook, 1),
+		"$1: 200ms")
 	dir := t.TempDir()
 	address := realnettest.FreeAddresses(t, 1)[0]
 	wantNil(t, os.WriteFile(filepath.Join(dir, "alertmanager.yml"), []byte(config), 0o600))
-	cmd := exec.Command("alertmanager", "--config.file=alertmanager.yml", "--storage.path=data", "--cluster.listen-address=",
+	cmd := exec.Command("alertmanager", "--config.file=alertmanager.yml", "--storage.path=data",
+		"--cluster.listen-address=",
 		"--web.listen-address="+address, "--web.external-url=http://"+address)
 	cmd.Dir = dir
 	startSender(t, cmd)
@@ -144,7 +148,8 @@ func (a alertmanager) tell(alert, summary string, ends time.Duration) {
 // requests counts those that Alertmanager has made to the webhook and seen the end of: "total" or "failed_total".
 func (a alertmanager) requests(kind string) int {
 	metrics, _ := callSender("GET", a.url+"/metrics", "")
-	found := regexp.MustCompile(`(?m)^alertmanager_notification_requests_` + kind + `\{integration="slack"\} (\d+)`).FindStringSubmatch(metrics)
+	found := regexp.MustCompile(`(?m)^alertmanager_notification_requests_` + kind + `\{integration="slack"\} (\d+)`).
+		FindStringSubmatch(metrics)
 	if found == nil {
 		a.t.Fatalf("no count of requests in %.500s", metrics)
 	}
@@ -152,8 +157,8 @@ func (a alertmanager) requests(kind string) int {
 	return n
 }
 
-// Alerts arrive while the leader is killed, and after a time without a majority. Alertmanager gives no id, so an alert may arrive
-// once more for each of its requests that has failed, and never otherwise.
+// Alerts arrive while the leader is killed, and after a time without a majority. Alertmanager gives no id, so an alert
+// may arrive once more for each of its requests that has failed, and never otherwise.
 func TestWebhookOfAlertmanager(t *testing.T) {
 	tier.Nightly(t, "webhooks")
 	c := startHooked(t, "alertmanager")
@@ -161,7 +166,9 @@ func TestWebhookOfAlertmanager(t *testing.T) {
 	asked := (leader + 1) % 3
 	third := (leader + 2) % 3
 	a := startAlertmanager(t, c.hook(asked))
-	texts := []string{"🔴 *[ParleyDiskFillsUp is firing](" + a.url + "/#/alerts?receiver=parley)*\nn2 has < 1 GiB free.|"}
+	texts := []string{
+		"🔴 *[ParleyDiskFillsUp is firing](" + a.url + "/#/alerts?receiver=parley)*\nn2 has < 1 GiB free.|",
+	}
 	a.tell("ParleyDiskFillsUp", "n2 has < 1 GiB free.", time.Hour)
 	c.arrives(texts[0])
 
@@ -179,7 +186,9 @@ func TestWebhookOfAlertmanager(t *testing.T) {
 	realnettest.Until(t, "a refusal", func() bool { return a.requests("failed_total") > failed })
 	c.start(leader)
 	texts = append(texts, "There is no leader.")
-	realnettest.Until(t, "Alertmanager to see four successes", func() bool { return a.requests("total")-a.requests("failed_total") >= len(texts) })
+	realnettest.Until(t, "Alertmanager to see four successes", func() bool {
+		return a.requests("total")-a.requests("failed_total") >= len(texts)
+	})
 
 	doubled := 0
 	for _, text := range texts {
@@ -191,13 +200,15 @@ func TestWebhookOfAlertmanager(t *testing.T) {
 	t.Logf("%d alerts have arrived, %d of them twice; %d requests were repeated", len(texts), doubled, failed)
 }
 
-// apprise posts with its scheme for Mattermost, and learns that a wrong token has failed. Its slack:// would go to Slack.
+// apprise posts with its scheme for Mattermost, and learns that a wrong token has failed. Its slack://
+// would go to Slack.
 func TestWebhookOfApprise(t *testing.T) {
 	tier.Nightly(t, "webhooks")
 	c := startHooked(t, "apprise")
 	notify := func(token string) (string, error) {
 		url := strings.Replace(c.page(1), "http://", "mmost://", 1) + "/" + token
-		cmd := exec.CommandContext(patient(t), "apprise", "-v", "--title", "Backup", "--body", "Grüße: 3 < 4 & **done**", url)
+		cmd := exec.CommandContext(patient(t), "apprise", "-v", "--title", "Backup", "--body",
+			"Grüße: 3 < 4 & **done**", url)
 		cmd.Env = []string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8"}
 		said, err := cmd.CombinedOutput()
 		return string(said), err
@@ -259,7 +270,9 @@ func startGitea(t *testing.T) string {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: user}
 		return cmd
 	}
-	for _, args := range []string{"migrate", "admin user create --username ada --password of-this-test --email ada@example.test --must-change-password=false"} {
+	for _, args := range []string{
+		"migrate", "admin user create --username ada --password of-this-test --email ada@example.test --must-change-password=false",
+	} {
 		proctest.Output(t, gitea(args))
 	}
 	startSender(t, gitea("web"))

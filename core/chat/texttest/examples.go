@@ -4,8 +4,8 @@ package texttest
 
 import "strings"
 
-// Example is a message. Shown is its text as a reader sees it; empty means as typed. There ⟦x text⟧ is b bold, i italic, s struck,
-// c code, a an address, n a name. A quote's lines begin with "│ ", and a code block's with "  ".
+// Example is a message. Shown is its text as a reader sees it; empty means as typed. There ⟦x text⟧ is b bold, i
+// italic, s struck, c code, a an address, n a name. A quote's lines begin with "│ ", and a code block's with " ".
 type Example struct {
 	Typed, Shown string
 	Mentioned    string // which of ada, bob and eve, with spaces between them
@@ -67,7 +67,8 @@ var All = append([]Example{
 	{"a\r\n```\r\nb\r\n```", "a\n  ⟦c b⟧", ""},
 
 	// Lists and quotes.
-	{"plan:\n- *one*\n* two\n  • deeper\n7. seven\n8. eight\ndone", "plan:\n• ⟦b one⟧\n• two\n  • deeper\n7. seven\n8. eight\ndone", ""},
+	{"plan:\n- *one*\n* two\n  • deeper\n7. seven\n8. eight\ndone",
+		"plan:\n• ⟦b one⟧\n• two\n  • deeper\n7. seven\n8. eight\ndone", ""},
 	{"> one\n>\n>*two*\nthree", "│ one\n│ \n│ ⟦b two⟧\nthree", ""},
 	{"-5 °C\n1.5 kg\n2026. A year\n>= 3\n>5\n>_<\n\nend", "", ""},
 
@@ -78,7 +79,8 @@ var All = append([]Example{
 	{"[a](javascript:alert(1)) [b](data:text/html,x) [c](//a.example) [d](/api) [e](file:///x) f[0](x)", "", ""},
 	{`[a](https://evil.example\@bank.example) [b](https://:1)`, "", ""},
 	{"[a](https://a.example/\u200bx)", "[a](⟦a https://a.example/⟧\u200bx)", ""},
-	{"*https://a.example/_x_/*y*/:tada:/#z* _www.a.example/x_", "⟦ba https://a.example/_x_/*y*/:tada:/#z⟧ ⟦ia www.a.example/x⟧", ""},
+	{"*https://a.example/_x_/*y*/:tada:/#z* _www.a.example/x_",
+		"⟦ba https://a.example/_x_/*y*/:tada:/#z⟧ ⟦ia www.a.example/x⟧", ""},
 	{"<b>x</b> <img src=x onerror=alert(1)> &amp; ![x]()", "", ""},
 
 	// Rooms and emoji.
@@ -102,10 +104,13 @@ var All = append([]Example{
 	{"`\n@ada` ```@bob", "`\n⟦n @ada⟧` ```⟦n @bob⟧", "ada bob"},
 	{"@ada ````\n`\n@bob\n```` @eve", "⟦n @ada⟧ \n  ⟦c `⟧\n  ⟦c @bob⟧\n⟦n @eve⟧", "ada eve"},
 	{"https://social.example/@ada/1", "⟦a https://social.example/@ada/1⟧", ""},
-	{"HTTP://a.example/Köln/@ada www.a.example/?to=@bob @eve", "⟦a HTTP://a.example/Köln/@ada⟧ ⟦a www.a.example/?to=@bob⟧ ⟦n @eve⟧", "eve"},
+	{"HTTP://a.example/Köln/@ada www.a.example/?to=@bob @eve",
+		"⟦a HTTP://a.example/Köln/@ada⟧ ⟦a www.a.example/?to=@bob⟧ ⟦n @eve⟧", "eve"},
 	{"请看https://a.example/x，然后@ada", "请看⟦a https://a.example/x⟧，然后⟦n @ada⟧", "ada"},
-	{"<https://a.example>@ada (https://a.example)@bob", "<⟦a https://a.example⟧>⟦n @ada⟧ (⟦a https://a.example⟧)@bob", "ada"},
-	{"xhttp://a/@ada /var/www.old/@bob @www.x/@eve", "xhttp://a/⟦n @ada⟧ /var/www.old/⟦n @bob⟧ ⟦n @www.x⟧/⟦n @eve⟧", "ada bob eve"},
+	{"<https://a.example>@ada (https://a.example)@bob",
+		"<⟦a https://a.example⟧>⟦n @ada⟧ (⟦a https://a.example⟧)@bob", "ada"},
+	{"xhttp://a/@ada /var/www.old/@bob @www.x/@eve",
+		"xhttp://a/⟦n @ada⟧ /var/www.old/⟦n @bob⟧ ⟦n @www.x⟧/⟦n @eve⟧", "ada bob eve"},
 	{"[@ada](https://a.example/(@bob))@eve", "@ada (⟦a https://a.example/(@bob)⟧)⟦n @eve⟧", "eve"},
 	{"[@ada] [@bob](x) [@eve](http://a b)", "[⟦n @ada⟧] [⟦n @bob⟧](x) [⟦n @eve⟧](⟦a http://a⟧ b)", "ada bob eve"},
 	{"[a ` b](http://a) @ada ` [@bob](mailto:)", "a ` b (⟦a http://a⟧) ⟦n @ada⟧ ` [⟦n @bob⟧](mailto:)", "ada bob"},
@@ -114,16 +119,23 @@ var All = append([]Example{
 // endsOfLinks show that a link ends where a reader thinks that it ends.
 func endsOfLinks() (list []Example) {
 	for _, text := range []string{
-		"⟦https://a.example/x⟧.", "⟦https://a.example/x⟧?!", "⟦https://a.example/x⟧…", "⟦Https://a.example⟧'s page", "⟦www.a.example⟧, so",
-		"(⟦https://a.example/x⟧), so", "(⟦https://a.example/A_(b)⟧).", "⟦https://a.example/x⟧(see there)", "{⟦https://a.example/?a[]=1⟧}",
+		"⟦https://a.example/x⟧.", "⟦https://a.example/x⟧?!", "⟦https://a.example/x⟧…", "⟦Https://a.example⟧'s page",
+		"⟦www.a.example⟧, so",
+		"(⟦https://a.example/x⟧), so", "(⟦https://a.example/A_(b)⟧).", "⟦https://a.example/x⟧(see there)",
+		"{⟦https://a.example/?a[]=1⟧}",
 		"⟦https://a.example/x⟧,⟦https://b.example/1,2⟧", "⟦http://[::1]:80/x_-⟧;",
-		"“⟦https://a.example/x⟧”", "«⟦https://a.example/x⟧»", "⟦https://a.example/x⟧—so", "⟦https://a.example/x⟧👍", "⟦https://a.example/Bose–Einstein⟧",
-		"⟦https://a.example/Köln⟧.", "⟦https://a.example/x⟧، ثم", "⟦https://a.example/مصر⟧؟", "⟦https://a.example/x⟧।", "⟦https://a.example/x⟧\u200fabc",
-		"请看⟦https://a.example/x⟧，然后⟦https://b.example⟧。", "（⟦https://a.example/x⟧）です", "「⟦https://a.example/東京タワー⟧」", "⟦https://a.example/12⟧を見て",
-		"⟦https://a.example/⟧を見て", "⟦https://a.example⟧에서", "ดู⟦https://a.example/x⟧นะ", "⟦https://a.example/x⟧,然后", "⟦https://例え.example/?q=東京2020大会⟧！",
+		"“⟦https://a.example/x⟧”", "«⟦https://a.example/x⟧»", "⟦https://a.example/x⟧—so", "⟦https://a.example/x⟧👍",
+		"⟦https://a.example/Bose–Einstein⟧",
+		"⟦https://a.example/Köln⟧.", "⟦https://a.example/x⟧، ثم", "⟦https://a.example/مصر⟧؟", "⟦https://a.example/x⟧।",
+		"⟦https://a.example/x⟧\u200fabc",
+		"请看⟦https://a.example/x⟧，然后⟦https://b.example⟧。", "（⟦https://a.example/x⟧）です", "「⟦https://a.example/東京タワー⟧」",
+		"⟦https://a.example/12⟧を見て",
+		"⟦https://a.example/⟧を見て", "⟦https://a.example⟧에서", "ดู⟦https://a.example/x⟧นะ", "⟦https://a.example/x⟧,然后",
+		"⟦https://例え.example/?q=東京2020大会⟧！",
 		"https://", "https://…", "xhttps://a.example", "https://a.example:port/", "www.", "awww.so",
 	} {
-		list = append(list, Example{Typed: strings.NewReplacer("⟦", "", "⟧", "").Replace(text), Shown: strings.ReplaceAll(text, "⟦", "⟦a ")})
+		list = append(list, Example{Typed: strings.NewReplacer("⟦", "", "⟧", "").Replace(text),
+			Shown: strings.ReplaceAll(text, "⟦", "⟦a ")})
 	}
 	return list
 }
@@ -132,8 +144,10 @@ func endsOfLinks() (list []Example) {
 func Hard(size int) map[string]string {
 	texts := map[string]string{}
 	for name, unit := range map[string]string{
-		"stars": "*", "openers": "*a ", "closers": "a* ", "styles": "*_~a~_* ", "brackets": "[", "labels": "[a](", "urls": "[a](http://x",
-		"parentheses": "[a](http://x()", "backticks": "`", "spans": "`a``b", "fences": "```a", "colons": ":a:", "emoji": ":a: ", "names": "@a.", "rooms": "#1",
+		"stars": "*", "openers": "*a ", "closers": "a* ", "styles": "*_~a~_* ", "brackets": "[", "labels": "[a](",
+		"urls":        "[a](http://x",
+		"parentheses": "[a](http://x()", "backticks": "`", "spans": "`a``b", "fences": "```a", "colons": ":a:",
+		"emoji": ":a: ", "names": "@a.", "rooms": "#1",
 		"addresses": "https://a/(", "hosts": "www.a_", "lines": "\n", "indents": "\n  ", "items": "\n- a",
 		"bars": "|", "tables": "a|b\n-|-\n", "headings": "\n# a", "mail": "a'a.a_", "domains": "a@a.a-",
 		"unspaced": "1東~1東_", "mix": "*[`_:~(@#>\n-http://",

@@ -26,7 +26,8 @@ const (
 
 func (l Loss) String() string {
 	return [...]string{
-		"nothing", "everything", "a prefix", "some sectors", "some sectors, some torn", "all but one sector", "one sector",
+		"nothing", "everything", "a prefix", "some sectors", "some sectors, some torn",
+		"all but one sector", "one sector",
 	}[l]
 }
 

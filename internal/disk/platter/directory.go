@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// Load returns a platter with a copy of the real directory dir, all of it synced. It leaves out what is neither a regular
-// file nor a directory.
+// Load returns a platter with a copy of the real directory dir, all of it synced. It leaves out what is neither a
+// regular file nor a directory.
 func Load(dir string) (*Platter, error) {
 	s := newState()
 	if err := s.loadDir(root, dataName, dir); err != nil {

@@ -56,7 +56,8 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	return len(b), err
 }
 
-// Sync fails, too, if a sync failed by way of another open file: what this one wrote may be lost. So does Linux since 4.13.
+// Sync fails, too, if a sync failed by way of another open file: what this one wrote may be lost. So does
+// Linux since 4.13.
 func (f *file) Sync() error {
 	f.p.mu.Lock()
 	defer f.p.mu.Unlock()

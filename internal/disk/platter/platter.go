@@ -20,8 +20,8 @@ import (
 // Capacity is the size of every platter, in bytes.
 const Capacity = 64 << 30
 
-// A Platter is a disk with one directory tree. All its methods may be called from any goroutine. Call Kill when it is no
-// longer needed: until then, SQLite's list of file systems keeps it in memory.
+// A Platter is a disk with one directory tree. All its methods may be called from any goroutine. Call Kill when it is
+// no longer needed: until then, SQLite's list of file systems keeps it in memory.
 type Platter struct {
 	mu     sync.Mutex // guards the platter, its processes and their files; never held while the hook runs
 	state  *state
@@ -45,13 +45,14 @@ func New() *Platter { return spin(newState()) }
 
 // spin returns a platter that holds s.
 func spin(s *state) *Platter {
-	p := &Platter{state: s, done: map[Kind]int{}, opened: map[int]int{}, locked: map[string]bool{}, shared: map[int]*sharedMemory{}}
+	p := &Platter{state: s, done: map[Kind]int{}, opened: map[int]int{}, locked: map[string]bool{},
+		shared: map[int]*sharedMemory{}}
 	p.collect()
 	return p
 }
 
-// Kill ends all processes of p. Their operations fail from now on, also those that wait in the hook, and their locks are
-// released. What they wrote stays, as in the system's page cache.
+// Kill ends all processes of p. Their operations fail from now on, also those that wait in the hook, and their locks
+// are released. What they wrote stays, as in the system's page cache.
 func (p *Platter) Kill() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -86,8 +87,8 @@ func (p *Platter) CutPower(random *rand.Rand) (lost bool) {
 	return !before.looksLike(p.state, root)
 }
 
-// SetFree fills or empties the disk as another program would, until so many bytes are free. Later writes take from them,
-// and removed files give theirs back. SetFree(Capacity) removes all that the other program wrote.
+// SetFree fills or empties the disk as another program would, until so many bytes are free. Later writes take from
+// them, and removed files give theirs back. SetFree(Capacity) removes all that the other program wrote.
 func (p *Platter) SetFree(bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -123,8 +124,9 @@ func (p *Platter) create(dir int, name string, made what) int {
 	return id
 }
 
-// collect frees the bytes that nothing can reach, and counts those in use. A removed file stops counting when it is closed.
-// But a power cut can bring it back until its directory is synced, so its synced bytes and pending changes stay until then.
+// collect frees the bytes that nothing can reach, and counts those in use. A removed file stops counting when it is
+// closed. But a power cut can bring it back until its directory is synced, so its synced bytes and pending changes stay
+// until then.
 func (p *Platter) collect() {
 	visible := p.state.reachable((*node).visibleChildren)
 	possible := p.state.reachable((*node).possibleChildren)

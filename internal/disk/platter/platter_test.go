@@ -103,8 +103,8 @@ func TestHookFailsASync(t *testing.T) {
 	}
 }
 
-// A full disk refuses growth but not overwriting. A removed file gives its room back when it is closed, and its memory when
-// no power cut can bring it back.
+// A full disk refuses growth but not overwriting. A removed file gives its room back when it is closed, and its memory
+// when no power cut can bring it back.
 func TestFullDiskAndRemovedFile(t *testing.T) {
 	p, proc, f := withFile(t, "1234")
 	wantFree := func(want int64) {

@@ -14,8 +14,8 @@ import (
 	"parley/internal/disk"
 )
 
-// A Process is a platter as one run of a program sees it. After Kill, all its operations and those of its files fail, and
-// change nothing. Only closing still succeeds.
+// A Process is a platter as one run of a program sees it. After Kill, all its operations and those of its files fail,
+// and change nothing. Only closing still succeeds.
 type Process struct {
 	p      *Platter
 	dir    string
@@ -38,8 +38,8 @@ func (p *Platter) Process(dir string) *Process {
 	return proc
 }
 
-// local translates a path of the process into one of the platter. The process sees its directory, and the parent of that,
-// which a store syncs when it makes the directory. Nothing else exists.
+// local translates a path of the process into one of the platter. The process sees its directory, and the parent of
+// that, which a store syncs when it makes the directory. Nothing else exists.
 func (proc *Process) local(path string) (local string, ok bool) {
 	path = filepath.Clean(path)
 	if path == filepath.Dir(proc.dir) {
@@ -261,7 +261,8 @@ func (proc *Process) RemoveAll(path string) error {
 	return err
 }
 
-// Reread implements disk.Disk, and drops nothing: a platter is like a system that keeps its cache. The hook sees a read.
+// Reread implements disk.Disk, and drops nothing: a platter is like a system that keeps its cache. The
+// hook sees a read.
 func (proc *Process) Reread(string) error {
 	proc.p.mu.Lock()
 	defer proc.p.mu.Unlock()

@@ -75,8 +75,8 @@ var (
 
 func vfsFileOf(address uintptr) *vfsFile { return vfsFiles.get(at[vfsHandle](address).id) }
 
-// vfs is the address of a process's sqlite3_vfs. That memory is never freed, because the connections of a killed process
-// still point to it. It takes about 200 bytes.
+// vfs is the address of a process's sqlite3_vfs. That memory is never freed, because the connections of a killed
+// process still point to it. It takes about 200 bytes.
 type vfs uintptr
 
 func registerVFS(proc *Process) vfs {

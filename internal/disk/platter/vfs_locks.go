@@ -86,8 +86,8 @@ func xCheckReservedLock(_ *libc.TLS, address, out uintptr) int32 {
 	return lib.SQLITE_OK
 }
 
-// sharedMemory is the WAL's index, which all connections to a database share. After Kill the old connections keep theirs,
-// and those of the next process get a new one.
+// sharedMemory is the WAL's index, which all connections to a database share. After Kill the old connections keep
+// theirs, and those of the next process get a new one.
 type sharedMemory struct {
 	readOnly bool // its file could be opened only so: then nobody may begin it
 	regions  []uintptr

@@ -43,18 +43,23 @@ func commandsOfCI(tree fs.FS) (commands string) {
 func gaps(s *source) []string {
 	found := s.faults
 	commands := commandsOfCI(s.tree)
-	calls := regexp.MustCompile(`(?:\.ci/tests|tier/choose) ([\w-]+)((?: except| \./[\w/]+)*)`).FindAllStringSubmatch(commands, -1)
+	calls := regexp.MustCompile(`(?:\.ci/tests|tier/choose) ([\w-]+)((?: except| \./[\w/]+)*)`).
+		FindAllStringSubmatch(commands, -1)
 	for _, t := range s.tests {
 		for _, part := range append([]string{t.part}, t.again...) {
 			runsIt := func(call []string) bool { return call[1] == part && t.isChosen(part, strings.Fields(call[2])) }
 			if part != plain && !slices.ContainsFunc(calls, runsIt) {
-				found = append(found, fmt.Sprintf("%s: no script runs %s in the part %q: add a step", t.dir, t.name, part))
+				found = append(found, fmt.Sprintf("%s: no script runs %s in the part %q: add a step",
+					t.dir, t.name, part))
 			}
 		}
 		// One pattern chooses the tests of all packages.
-		isNamesake := func(other test) bool { return other.name == t.name && other.part != t.part && other.part != plain }
+		isNamesake := func(other test) bool {
+			return other.name == t.name && other.part != t.part && other.part != plain
+		}
 		if t.part != plain && slices.ContainsFunc(s.tests, isNamesake) {
-			found = append(found, fmt.Sprintf("%s: another part has a %s too, and would run both: rename one", t.dir, t.name))
+			found = append(found, fmt.Sprintf("%s: another part has a %s too, and would run both: rename one",
+				t.dir, t.name))
 		}
 	}
 	for _, dir := range s.modules {
@@ -70,7 +75,8 @@ func gaps(s *source) []string {
 	return found
 }
 
-// Each test is built in its tier, is in a part that CI runs, and cannot skip itself there. With -v, this counts each part's tests.
+// Each test is built in its tier, is in a part that CI runs, and cannot skip itself there. With -v, this counts each
+// part's tests.
 func TestEveryTestRunsInSomeTier(t *testing.T) {
 	s := mustRead(t, repository)
 	for _, gap := range gaps(s) {
@@ -107,7 +113,8 @@ func TestPlantedGapsAreFound(t *testing.T) {
 		{"b_test.go", `package b; func TestB(t *testing.T) { if !*all { t.Skip("needs -all") } }`, "notice this skip"},
 		{"b.go", `package b; import "testing"; func (s *site) need() { s.t.Skipf("no tool") }`, "notice this skip"},
 		{"b_test.go", `package b; func start(t *testing.T) { tier.Slow(t) }`, "cannot see this tier.Slow"},
-		{"b_test.go", `package b; func TestB(t *testing.T) { t.Run("x", func(t *testing.T) { tier.Slow(t) }) }`, "cannot see this tier.Slow"},
+		{"b_test.go", `package b; func TestB(t *testing.T) { t.Run("x", func(t *testing.T) { tier.Slow(t) }) }`,
+			"cannot see this tier.Slow"},
 		{"b_test.go", `package b; func TestB(t *testing.T) { tier.Nightly(t, part) }`, "cannot see this tier.Nightly"},
 		{"b_test.go", `package b; func TestB(t *testing.T) { tier.Nightly(t, "moon") }`, "no script runs"},
 		{"b_test.go", `package b; func TestB(t *testing.T) { tier.Again(t, "moon") }`, "no script runs"},
@@ -140,7 +147,8 @@ func TestArguments(t *testing.T) {
 		"moon":            "",
 	} {
 		words := strings.Fields(asked)
-		if args, err := arguments(s.tests, words[0], words[1:]); strings.Join(args, " ") != want || (err != nil) != (want == "") {
+		if args, err := arguments(s.tests, words[0], words[1:]); strings.Join(args, " ") != want ||
+			(err != nil) != (want == "") {
 			t.Errorf("%s gives %q, %v; want %q", asked, args, err, want)
 		}
 	}
@@ -155,7 +163,9 @@ func TestPlainTierTriesEachGuarantee(t *testing.T) {
 	}
 	tests := mustRead(t, repository).tests
 	for _, row := range rows {
-		if !slices.ContainsFunc(tests, func(t test) bool { return t.part == plain && strings.Contains(row, "`"+t.name+"`") }) {
+		if !slices.ContainsFunc(tests, func(t test) bool {
+			return t.part == plain && strings.Contains(row, "`"+t.name+"`")
+		}) {
 			t.Errorf("none of these is in the plain tier: %s", row)
 		}
 	}

@@ -31,8 +31,8 @@ func main() {
 	fmt.Println(strings.Join(args, "\n"))
 }
 
-// isChosen reports whether the test runs in a part, and is in one of dirs. If the first of them is "except", it must be in none.
-// Without dirs it may be anywhere.
+// isChosen reports whether the test runs in a part, and is in one of dirs. If the first of them is "except", it must be
+// in none. Without dirs it may be anywhere.
 func (t test) isChosen(part string, dirs []string) bool {
 	except := len(dirs) == 0 || dirs[0] == "except"
 	isListed := slices.ContainsFunc(dirs, func(dir string) bool { return path.Clean(dir) == t.dir })
@@ -49,12 +49,15 @@ func arguments(tests []test, part string, dirs []string) ([]string, error) {
 		}
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("there is no test of %q to run: want slow, or a part that tier.Nightly or tier.Again names", part)
+		return nil, fmt.Errorf(
+			"there is no test of %q to run: want slow, or a part that tier.Nightly or tier.Again names", part,
+		)
 	}
 	tag := "nightly"
 	if part == slow {
 		tag = slow
 	}
 	slices.Sort(packages)
-	return append([]string{"-tags=" + tag, "-run=^(" + strings.Join(names, "|") + ")$"}, slices.Compact(packages)...), nil
+	return append([]string{"-tags=" + tag, "-run=^(" + strings.Join(names, "|") + ")$"}, slices.Compact(packages)...),
+		nil
 }

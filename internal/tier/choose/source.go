@@ -111,7 +111,8 @@ func (s *source) firstTier(name string) string {
 
 // isBuiltWith reports whether CI's machines build the file with this tag.
 func (s *source) isBuiltWith(name, tag string) bool {
-	ci := build.Context{GOOS: "linux", GOARCH: "amd64", BuildTags: []string{tag}, ReleaseTags: build.Default.ReleaseTags, JoinPath: path.Join,
+	ci := build.Context{GOOS: "linux", GOARCH: "amd64", BuildTags: []string{tag},
+		ReleaseTags: build.Default.ReleaseTags, JoinPath: path.Join,
 		OpenFile: func(name string) (io.ReadCloser, error) { return s.tree.Open(name) }}
 	matches, err := ci.MatchFile(path.Split(name))
 	return matches && err == nil

@@ -46,7 +46,8 @@ const (
 
 // Store is a directory of copies. Any goroutine may use it. One process may change the directory, while others read it.
 type Store struct {
-	// Yield is called after each mebibyte that is written or checked, and may wait. Set it before the first use; nil: nothing waits.
+	// Yield is called after each mebibyte that is written or checked, and may wait. Set it before the first use; nil:
+	// nothing waits.
 	Yield func(context.Context)
 
 	// IO times all disk operations, and Reads only those that read. A frozen file system can still be read.
@@ -63,7 +64,8 @@ type Store struct {
 	held     atomic.Int64              // how many those are. It is read without mu, which is held while the disk works
 }
 
-// Open makes a Store of dir, and changes nothing there. The directory is made with the first copy, and may be a link to another disk.
+// Open makes a Store of dir, and changes nothing there. The directory is made with the first copy, and may be a link to
+// another disk.
 func Open(dir string) (*Store, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
@@ -117,12 +119,13 @@ type Copy struct {
 	Damaged bool // it was set aside, and there is no good one
 }
 
-// List finds all copies, without reading them. It skips what has another name. After an error it gives those that it could find.
+// List finds all copies, without reading them. It skips what has another name. After an error it gives
+// those that it could find.
 func (s *Store) List() ([]Copy, error) { return s.list(context.Background(), false) }
 
-// Recover is List for the process that changes the directory, at its start or later. It removes the drafts of other processes,
-// and previews without a copy. It also makes the names durable that it finds: a process may have been killed between a rename and
-// its sync.
+// Recover is List for the process that changes the directory, at its start or later. It removes the drafts of other
+// processes, and previews without a copy. It also makes the names durable that it finds: a process may have been killed
+// between a rename and its sync.
 func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
 	drafts, _ := os.ReadDir(filepath.Join(s.dir, tempName)) // what cannot be removed only takes room
 	for _, e := range drafts {

@@ -74,7 +74,8 @@ func TestCopiesReadBack(t *testing.T) {
 			for _, at := range []int{0, size / 3, min(blockSize, size-1), size - 1} {
 				for _, n := range []int{1, blockSize, 3*blockSize + 1} {
 					got, want := make([]byte, n), data[at:min(at+n, size)]
-					if k, err := r.ReadAt(got, int64(at)); !bytes.Equal(got[:k], want) || (err != nil && (err != io.EOF || k == n)) {
+					if k, err := r.ReadAt(got, int64(at)); !bytes.Equal(got[:k], want) ||
+						(err != nil && (err != io.EOF || k == n)) {
 						t.Fatalf("%d bytes at %d of %d: got %d, %v", n, at, size, k, err)
 					}
 				}
@@ -96,7 +97,8 @@ func TestWrongBytesLeaveNothing(t *testing.T) {
 		"short":   {bytes.NewReader(data[:999]), ErrWrong},
 		"long":    {bytes.NewReader(append(slices.Clone(data), 0)), ErrWrong},
 		"changed": {bytes.NewReader(make([]byte, 1000)), ErrWrong},
-		"cut":     {io.MultiReader(bytes.NewReader(data[:10]), iotest.ErrReader(io.ErrUnexpectedEOF)), io.ErrUnexpectedEOF},
+		"cut": {io.MultiReader(bytes.NewReader(data[:10]), iotest.ErrReader(io.ErrUnexpectedEOF)),
+			io.ErrUnexpectedEOF},
 	} {
 		if err := s.Put(t.Context(), key, 1000, c.from); !errors.Is(err, c.want) || filesIn(dir) != nil {
 			t.Errorf("%s: got %v, want %v; left are %v", name, err, c.want, filesIn(dir))
@@ -135,7 +137,9 @@ func TestDamagedCopyGivesNoWrongByte(t *testing.T) {
 		}
 	}
 	wantList(t, s, Copy{key, size, true})
-	if err := errors.Join(os.WriteFile(s.Path(key)+damagedSuffix, data, 0o600), s.Check(t.Context(), key, size)); err != nil {
+	if err := errors.Join(
+		os.WriteFile(s.Path(key)+damagedSuffix, data, 0o600), s.Check(t.Context(), key, size),
+	); err != nil {
 		t.Fatalf("a copy that reads right again: %v", err)
 	}
 	wantList(t, s, Copy{key, size, false})
@@ -148,7 +152,8 @@ func TestDamagedCopyGivesNoWrongByte(t *testing.T) {
 	}
 }
 
-// A removal waits for the last hold, takes the previews along, and spares a copy that came again or was checked meanwhile.
+// A removal waits for the last hold, takes the previews along, and spares a copy that came again or was
+// checked meanwhile.
 func TestRemovalWaitsForHolds(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, dir)
@@ -168,7 +173,8 @@ func TestRemovalWaitsForHolds(t *testing.T) {
 	second()
 	for s.RemoveHeldBack() {
 	}
-	if err := s.KeepPreview(goes, "small", []byte("x")); err == nil || !slices.Equal(filesIn(dir), []string{returns.String(), checked.String()}) {
+	if err := s.KeepPreview(goes, "small", []byte("x")); err == nil ||
+		!slices.Equal(filesIn(dir), []string{returns.String(), checked.String()}) {
 		t.Fatalf("a late preview: %v; left are %v", err, filesIn(dir))
 	}
 }
@@ -217,14 +223,18 @@ func TestChecksumCacheIsBounded(t *testing.T) {
 	blocks := make([]uint64, 1<<14)
 	for id := range chat.FileID(100) {
 		c.put(chat.FileKey{ID: id}, blocks)
-		_, _ = c.get(chat.FileKey{}, func() ([]uint64, error) { t.Fatal("the file in use was forgotten"); return nil, nil })
+		_, _ = c.get(chat.FileKey{}, func() ([]uint64, error) {
+			t.Fatal("the file in use was forgotten")
+			return nil, nil
+		})
 	}
 	if c.bytes > cacheBytes || len(c.byKey) != c.order.Len() || len(c.byKey) > cacheBytes/(8<<14) {
 		t.Fatalf("%d bytes for %d files", c.bytes, len(c.byKey))
 	}
 }
 
-// Previews go with a copy that has vanished, whether a check or the next start finds that. Nobody would remove them later.
+// Previews go with a copy that has vanished, whether a check or the next start finds that. Nobody would
+// remove them later.
 func TestPreviewsGoWithVanishedCopy(t *testing.T) {
 	for name, notice := range map[string]func(*Store, chat.FileKey){
 		"check": func(s *Store, key chat.FileKey) { _ = s.Check(t.Context(), key, 10) },
@@ -233,7 +243,9 @@ func TestPreviewsGoWithVanishedCopy(t *testing.T) {
 		s := openStore(t, t.TempDir())
 		gone, _ := put(t, s, 1, 10)
 		stays, _ := put(t, s, 1+shards, 10)
-		if err := errors.Join(s.KeepPreview(gone, "small", nil), s.KeepPreview(stays, "small", nil), os.Remove(s.Path(gone))); err != nil {
+		if err := errors.Join(
+			s.KeepPreview(gone, "small", nil), s.KeepPreview(stays, "small", nil), os.Remove(s.Path(gone)),
+		); err != nil {
 			t.Fatal(err)
 		}
 		notice(s, gone)

@@ -10,8 +10,8 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// The mount point of a disk that is not mounted looks like a directory without copies. So a directory on another disk gets a mark, and
-// a note beside it says that the mark must be there.
+// The mount point of a disk that is not mounted looks like a directory without copies. So a directory on another disk
+// gets a mark, and a note beside it says that the mark must be there.
 
 const markName = "mounted"
 
@@ -45,7 +45,8 @@ func (s *Store) Mark() error {
 	if err := datadir.ReplaceFile(filepath.Join(s.dir, markName), nil); err != nil {
 		return err
 	}
-	return datadir.ReplaceFile(s.NotePath(), []byte("The files are on another disk. The server uses it only while files/"+markName+" exists.\n"))
+	return datadir.ReplaceFile(s.NotePath(),
+		[]byte("The files are on another disk. The server uses it only while files/"+markName+" exists.\n"))
 }
 
 // Unmark undoes Mark, for a directory that has come back from another disk.

@@ -13,7 +13,8 @@ import (
 	"parley/core/chat"
 )
 
-// A preview can be made again, so it is not synced. It ends with its own SHA-256, which shows what a crash or the disk has changed.
+// A preview can be made again, so it is not synced. It ends with its own SHA-256, which shows what a
+// crash or the disk has changed.
 
 func (s *Store) previewPath(key chat.FileKey, kind string) string {
 	return filepath.Join(s.dir, previewsName, shardName(uint64(key.ID)), key.String()+"."+kind)
@@ -69,8 +70,8 @@ func (s *Store) removePreviews(key chat.FileKey) error {
 	return err
 }
 
-// removeStrayPreviews removes the previews of a file that has no copy here. The replica asks only for the removal of copies that it
-// knows, so these would outlast their file. If this fails, the next start tries again.
+// removeStrayPreviews removes the previews of a file that has no copy here. The replica asks only for the removal of
+// copies that it knows, so these would outlast their file. If this fails, the next start tries again.
 func (s *Store) removeStrayPreviews(key chat.FileKey) {
 	defer s.IO.Begin()()
 	s.mu.Lock()

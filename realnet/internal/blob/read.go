@@ -16,25 +16,30 @@ import (
 	"parley/core/chat"
 )
 
-// A file's SHA-256 proves nothing about a part of it, and a disk may change a copy at any time. So whoever hashes a whole file also
-// takes a checksum of each block. These stay in memory, and each block that is read later is compared with its checksum.
+// A file's SHA-256 proves nothing about a part of it, and a disk may change a copy at any time. So whoever hashes a
+// whole file also takes a checksum of each block. These stay in memory, and each block that is read later is compared
+// with its checksum.
 const blockSize = 64 << 10
 
 var seed = maphash.MakeSeed()
 
-// Reader reads a copy. Where the copy differs from the file, it fails with ErrDamaged. ReadAt may be called concurrently.
+// Reader reads a copy. Where the copy differs from the file, it fails with ErrDamaged. ReadAt may be called
+// concurrently.
 type Reader struct {
 	*io.SectionReader
 	file *os.File
 }
 
-// Open opens the copy of a file. It hashes all of it, unless it was written or hashed lately. It fails with fs.ErrNotExist or ErrDamaged.
+// Open opens the copy of a file. It hashes all of it, unless it was written or hashed lately. It fails with
+// fs.ErrNotExist or ErrDamaged.
 func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 	f, err := s.openFile(s.Path(key))
 	if err != nil {
 		return nil, asDamage(err)
 	}
-	blocks, err := s.sums.get(key, func() ([]uint64, error) { return s.hashCopy(context.Background(), f, key, size, nil) })
+	blocks, err := s.sums.get(key, func() ([]uint64, error) {
+		return s.hashCopy(context.Background(), f, key, size, nil)
+	})
 	if err == nil {
 		err = checkSize(f, size)
 	}
@@ -45,7 +50,8 @@ func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 		_ = f.Close()
 		return nil, err
 	}
-	return &Reader{io.NewSectionReader(&checked{store: s, file: f, size: size, blocks: blocks, buffered: -1}, 0, size), f}, nil
+	return &Reader{io.NewSectionReader(&checked{store: s, file: f, size: size, blocks: blocks, buffered: -1}, 0, size),
+		f}, nil
 }
 
 // OpenUnlessStalled is Open that fails with ErrStalled when m, which may be nil, detects a stall.
@@ -174,8 +180,9 @@ func (s *Store) verify(ctx context.Context, path string, key chat.FileKey, size 
 	return err
 }
 
-// Check is Verify that also sets a damaged copy aside, durably. If there is only one that was set aside, it hashes that, and brings it
-// back if it is right: a disk may have failed only for a while. Who checks a copy wants it, so a removal that was held back is dropped.
+// Check is Verify that also sets a damaged copy aside, durably. If there is only one that was set aside, it hashes
+// that, and brings it back if it is right: a disk may have failed only for a while. Who checks a copy wants it, so a
+// removal that was held back is dropped.
 func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	path := s.Path(key)
 	s.mu.Lock()

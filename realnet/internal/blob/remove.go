@@ -10,8 +10,8 @@ import (
 	"parley/realnet/internal/filelock"
 )
 
-// Hold keeps any process from removing copies, until release is called or this process ends. So a backup finds the files that its
-// snapshot names. A hold is a shared lock on the directory.
+// Hold keeps any process from removing copies, until release is called or this process ends. So a backup finds the
+// files that its snapshot names. A hold is a shared lock on the directory.
 func (s *Store) Hold() (release func(), err error) {
 	if !exists(s.dir) && s.makeDir(s.dir) != nil { // then nobody can put a copy there either
 		return func() {}, nil
@@ -23,8 +23,8 @@ func (s *Store) Hold() (release func(), err error) {
 	return func() { _ = lock.Close() }, nil
 }
 
-// Remove removes the copy of a file, good or damaged, and its previews. That there is none is no error. During a hold it leaves
-// that to RemoveHeldBack; if the process ends before, the copy stays.
+// Remove removes the copy of a file, good or damaged, and its previews. That there is none is no error. During a hold
+// it leaves that to RemoveHeldBack; if the process ends before, the copy stays.
 func (s *Store) Remove(key chat.FileKey) error {
 	s.mu.Lock()
 	s.heldBack[key] = struct{}{}
@@ -78,7 +78,8 @@ func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
 		}
 	}
 	s.sums.forget(key)
-	err = errors.Join(s.removePreviews(key), ignoreMissing(os.Remove(s.Path(key))), ignoreMissing(os.Remove(s.Path(key)+damagedSuffix)))
+	err = errors.Join(s.removePreviews(key), ignoreMissing(os.Remove(s.Path(key))),
+		ignoreMissing(os.Remove(s.Path(key)+damagedSuffix)))
 	if err == nil {
 		s.unhold(key)
 	}

@@ -122,7 +122,8 @@ func Await[T any](m *Monitor, work func() (T, error), discard func(T)) (none T, 
 	return none, ErrStalled
 }
 
-// Run starts work even on a stalled disk, and waits for it until the disk stalls. done is closed when work has returned.
+// Run starts work even on a stalled disk, and waits for it until the disk stalls. done is closed when
+// work has returned.
 func (m *Monitor) Run(work func()) (done <-chan struct{}) {
 	m.mu.Lock()
 	stalled := m.signal()

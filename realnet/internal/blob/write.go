@@ -16,11 +16,12 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// step is how many bytes are written before the disk is told to take them. At most two steps are not on the disk, so the last sync
-// is short, and no sync of the database waits behind a whole file.
+// step is how many bytes are written before the disk is told to take them. At most two steps are not on the disk, so
+// the last sync is short, and no sync of the database waits behind a whole file.
 const step = 1 << 20
 
-// Put makes what r gives the copy of a file, durably. It fails with ErrWrong if that is not the file, and then leaves nothing behind.
+// Put makes what r gives the copy of a file, durably. It fails with ErrWrong if that is not the file, and then leaves
+// nothing behind.
 func (s *Store) Put(ctx context.Context, key chat.FileKey, size int64, r io.Reader) error {
 	d, err := s.Receive(ctx, size, r)
 	if err != nil {
@@ -42,7 +43,8 @@ type Draft struct {
 	path string // empty: it was kept or discarded
 }
 
-// Receive writes and syncs what r gives. It fails with ErrWrong unless r ends after size bytes. An error of r is returned as it is.
+// Receive writes and syncs what r gives. It fails with ErrWrong unless r ends after size bytes. An error of r is
+// returned as it is.
 func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*Draft, error) {
 	d, err := s.newDraft()
 	if err != nil {
@@ -136,7 +138,8 @@ type piece [4 * blockSize]byte
 
 var pieces = sync.Pool{New: func() any { return new(piece) }}
 
-// digest reads all of r, which must have size bytes, and gives their hash and the checksums of their blocks. take sees each piece.
+// digest reads all of r, which must have size bytes, and gives their hash and the checksums of their
+// blocks. take sees each piece.
 func digest(ctx context.Context, size int64, r io.Reader, yield func(context.Context),
 	take func([]byte) error) (sum [sha256.Size]byte, blocks []uint64, err error) {
 	buffer := pieces.Get().(*piece)
@@ -173,7 +176,8 @@ func digest(ctx context.Context, size int64, r io.Reader, yield func(context.Con
 	return sum, blocks, nil
 }
 
-// fill is io.ReadFull, but keeps a reader that ends apart from one that fails with io.ErrUnexpectedEOF, as a cut connection does.
+// fill is io.ReadFull, but keeps a reader that ends apart from one that fails with io.ErrUnexpectedEOF, as a cut
+// connection does.
 func fill(r io.Reader, b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var more int

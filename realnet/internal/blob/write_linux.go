@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// writeBack has the disk begin with the step that ends at end, and waits for the one before. Unlike a sync, it commits no journal.
+// writeBack has the disk begin with the step that ends at end, and waits for the one before. Unlike a
+// sync, it commits no journal.
 func writeBack(f *os.File, end int64) error {
 	err := unix.SyncFileRange(int(f.Fd()), end-step, step, unix.SYNC_FILE_RANGE_WRITE)
 	if err == nil && end >= 2*step {

@@ -57,7 +57,8 @@ func numbers(version string) []int {
 	return []int{major, minor, patch}
 }
 
-// buildSuffix is empty if the program cannot be read. The linker puts the ID that `go tool buildid` prints near the start of the file.
+// buildSuffix is empty if the program cannot be read. The linker puts the ID that `go tool buildid` prints near the
+// start of the file.
 func buildSuffix() string {
 	path, _ := os.Executable()
 	f, err := os.Open(path)

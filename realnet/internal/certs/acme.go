@@ -37,7 +37,9 @@ func parseKey(text string) (crypto.Signer, error) {
 			return signer, nil
 		}
 	}
-	return nil, refusal("the cluster's key for the CA cannot be read. Turn the domain off with parleyd domain off, and set it again")
+	return nil, refusal(
+		"the cluster's key for the CA cannot be read. Turn the domain off with parleyd domain off, and set it again",
+	)
 }
 
 // refusal is a failure that asking again soon would not mend. It says what to do.
@@ -73,7 +75,9 @@ func retrySoon(tries int, _ *http.Request, answer *http.Response) time.Duration 
 }
 
 // reservedNames belong to nobody (RFC 2606, RFC 6761, RFC 8375), so a public CA is not asked for them.
-var reservedNames = strings.Fields("example.com example.net example.org example test invalid localhost local internal home.arpa")
+var reservedNames = strings.Fields(
+	"example.com example.net example.org example test invalid localhost local internal home.arpa",
+)
 
 func isReserved(name string) bool {
 	return slices.ContainsFunc(reservedNames, func(r string) bool { return strings.HasSuffix("."+name, "."+r) })
@@ -83,7 +87,9 @@ func isReserved(name string) bool {
 const noProxy = `A record must not lead through a proxy: at Cloudflare, choose "DNS only"`
 
 // obtain orders a certificate. publish must return only when all servers can answer the challenge with that token.
-func obtain(ctx context.Context, d *chat.Domain, name string, publish func(token string) error) (chat.UpdateOrder, error) {
+func obtain(
+	ctx context.Context, d *chat.Domain, name string, publish func(token string) error,
+) (chat.UpdateOrder, error) {
 	var none chat.UpdateOrder
 	if d.Directory == chat.LetsEncrypt && isReserved(name) {
 		return none, refusal("Let's Encrypt issues none for examples and private names. " +
@@ -94,7 +100,8 @@ func obtain(ctx context.Context, d *chat.Domain, name string, publish func(token
 		return none, err
 	}
 	defer client.HTTPClient.CloseIdleConnections()
-	if _, err := client.Register(ctx, &acme.Account{}, acme.AcceptTOS); err != nil && !errors.Is(err, acme.ErrAccountAlreadyExists) {
+	if _, err := client.Register(ctx, &acme.Account{}, acme.AcceptTOS); err != nil &&
+		!errors.Is(err, acme.ErrAccountAlreadyExists) {
 		return none, err
 	}
 	order, err := client.AuthorizeOrder(ctx, acme.DomainIDs(name))
@@ -128,7 +135,9 @@ func authorize(ctx context.Context, client *acme.Client, url string, publish fun
 	if err != nil || authorization.Status == acme.StatusValid {
 		return err
 	}
-	i := slices.IndexFunc(authorization.Challenges, func(c *acme.Challenge) bool { return c.Type == "tls-alpn-01" && len(c.Token) <= maxError })
+	i := slices.IndexFunc(authorization.Challenges, func(c *acme.Challenge) bool {
+		return c.Type == "tls-alpn-01" && len(c.Token) <= maxError
+	})
 	if i < 0 {
 		return refusal("the CA does not offer the challenge tls-alpn-01. Turn that on at the CA")
 	}
@@ -164,9 +173,12 @@ func issued(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
 		err = pair.Leaf.VerifyHostname(name)
 	}
 	if err != nil {
-		return chat.UpdateOrder{}, refusal(fmt.Sprintf("the CA has sent a certificate that cannot be used (%s). Check the CA", oneLine(err.Error())))
+		return chat.UpdateOrder{},
+			refusal(fmt.Sprintf("the CA has sent a certificate that cannot be used (%s). Check the CA",
+				oneLine(err.Error())))
 	}
-	return chat.UpdateOrder{Chain: string(chain), Key: key, NotBeforeMs: pair.Leaf.NotBefore.UnixMilli(), NotAfterMs: pair.Leaf.NotAfter.UnixMilli()}, nil
+	return chat.UpdateOrder{Chain: string(chain), Key: key, NotBeforeMs: pair.Leaf.NotBefore.UnixMilli(),
+		NotAfterMs: pair.Leaf.NotAfter.UnixMilli()}, nil
 }
 
 // explain turns the failure of an order into what went wrong, and what to do next.
@@ -178,8 +190,10 @@ func explain(err error, directory, name string) chat.UpdateOrder {
 		return chat.UpdateOrder{Error: fmt.Sprintf(format, oneLine(detail), name, directory), Away: away}
 	}
 	if invalid, ok := errors.AsType[*acme.AuthorizationError](err); ok {
-		return failed(false, "the CA could not validate the name (%s). Check the DNS records of %[2]s, and that the CA reaches port 443 at each of "+
-			"their addresses, from all countries. "+noProxy+". Then parleyd domain renew tries at once", detailOf(errors.Join(invalid.Errors...)))
+		return failed(false,
+			"the CA could not validate the name (%s). Check the DNS records of %[2]s, and that the CA reaches port 443 at each of "+
+				"their addresses, from all countries. "+noProxy+". Then parleyd domain renew tries at once",
+			detailOf(errors.Join(invalid.Errors...)))
 	}
 	if invalid, ok := errors.AsType[*acme.OrderError](err); ok && invalid.Problem != nil {
 		err = invalid.Problem
@@ -189,13 +203,20 @@ func explain(err error, directory, name string) chat.UpdateOrder {
 	var u chat.UpdateOrder
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		u = failed(true, "the CA's own certificate is not trusted (%s). For a private CA: parleyd domain set NAME --acme-directory %[3]s --acme-root FILE", err.Error())
+		u = failed(true,
+			"the CA's own certificate is not trusted (%s). For a private CA: parleyd domain set NAME --acme-directory %[3]s --acme-root FILE",
+			err.Error())
 	case limited || (answered && problem.StatusCode == http.StatusTooManyRequests):
-		u = failed(false, "a rate limit of the CA is reached (%[1]s). The servers wait as long as the CA asks", detailOf(err))
+		u = failed(false, "a rate limit of the CA is reached (%[1]s). The servers wait as long as the CA asks",
+			detailOf(err))
 	case answered && problem.StatusCode < 500 && problem.ProblemType != "":
-		u = failed(false, "the CA refuses (%[1]s). Remove that cause, and run parleyd domain renew; or choose another name or CA with parleyd domain set NAME", detailOf(err))
+		u = failed(false,
+			"the CA refuses (%[1]s). Remove that cause, and run parleyd domain renew; or choose another name or CA with parleyd domain set NAME",
+			detailOf(err))
 	default:
-		u = failed(true, "no CA answers at %[3]s (%[1]s). Check that address, and that this server may reach it. The servers keep trying", detailOf(err))
+		u = failed(true,
+			"no CA answers at %[3]s (%[1]s). Check that address, and that this server may reach it. The servers keep trying",
+			detailOf(err))
 	}
 	u.HoldNs = int64(hold)
 	return u
@@ -219,6 +240,8 @@ const maxError = 300
 
 // oneLine makes a CA's text fit for terminals and logs.
 func oneLine(text string) string {
-	words := strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) })
+	words := strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool {
+		return unicode.IsSpace(r) || !unicode.IsPrint(r)
+	})
 	return fmt.Sprintf("%.*s", maxError, strings.Join(words, " "))
 }

@@ -97,7 +97,8 @@ func (c *Cluster) ShowCertificate(cert *wire.CertificateStatus) {
 	c.report.Store(&report{certificates: []*wire.CertificateStatus{cert}})
 }
 
-// StartedWith notes the value of the server's --domain. A next start with the same flags would undo a change of the domain.
+// StartedWith notes the value of the server's --domain. A next start with the same flags would undo a
+// change of the domain.
 func (c *Cluster) StartedWith(flag string) { c.flag.Store(flag) }
 
 // Describe fills in a status. It tells no key.

@@ -35,7 +35,8 @@ func TestFailuresOfTheCA(t *testing.T) {
 		hold       time.Duration
 	}{
 		{429, problem("rateLimited", "too many"), "a rate limit of the CA is reached (too many)", false, time.Hour},
-		{403, problem("externalAccountRequired", `a\u001b[2J\nb`+strings.Repeat("x", 9000)), "the CA refuses (a [2J bxx", false, 0},
+		{403, problem("externalAccountRequired", `a\u001b[2J\nb`+strings.Repeat("x", 9000)),
+			"the CA refuses (a [2J bxx", false, 0},
 		{503, problem("serverInternal", "maintenance"), "(maintenance). Check that address", true, 0},
 		{404, "<html>", "(HTTP status 404). Check that address", true, 0},
 		{200, "<html>", "no CA answers at https://127.0.0.1", true, 0},
@@ -55,23 +56,29 @@ func TestFailuresOfTheCA(t *testing.T) {
 		_, err := obtain(t.Context(), d, "chat.example.test", nil)
 		ca.Close()
 		got := explain(err, d.Directory, "chat.example.test")
-		explainsBriefly := strings.Contains(got.Error, c.want) && !strings.Contains(got.Error, "%!") && len(got.Error) <= 600
+		explainsBriefly := strings.Contains(got.Error, c.want) && !strings.Contains(got.Error, "%!") &&
+			len(got.Error) <= 600
 		if !explainsBriefly || got.Away != c.away || got.HoldNs != int64(c.hold) {
 			t.Errorf("%d: got %+v", c.status, got)
 		}
 	}
 }
 
-// Let's Encrypt is not asked for a name that nobody can own. The domain has no key here, so no order could leave the machine.
+// Let's Encrypt is not asked for a name that nobody can own. The domain has no key here, so no order
+// could leave the machine.
 func TestReservedNamesAreNotOrdered(t *testing.T) {
-	for name, reserved := range map[string]bool{"chat.example.com": true, "example.org": true, "n1.chat.internal": true, "myexample.com": false, "a.contest": false} {
-		if _, err := obtain(t.Context(), &chat.Domain{Directory: chat.LetsEncrypt}, name, nil); strings.Contains(err.Error(), "--acme-directory") != reserved {
+	for name, reserved := range map[string]bool{"chat.example.com": true, "example.org": true, "n1.chat.internal": true,
+		"myexample.com": false, "a.contest": false} {
+		if _, err := obtain(
+			t.Context(), &chat.Domain{Directory: chat.LetsEncrypt}, name, nil,
+		); strings.Contains(err.Error(), "--acme-directory") != reserved {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
-// n1 is advertised as 10.0.0.1. Addresses that end in 1 lead to it, those that end in 7 may, and n2's name has 10.0.0.2.
+// n1 is advertised as 10.0.0.1. Addresses that end in 1 lead to it, those that end in 7 may, and n2's
+// name has 10.0.0.2.
 func TestRecordsAreJudged(t *testing.T) {
 	answerOf := func(text string) answer {
 		a := answer{known: text != "?"}
@@ -85,11 +92,13 @@ func TestRecordsAreJudged(t *testing.T) {
 		{"", "", "chat A 10.0.0.1 missing, n1 A 10.0.0.1 missing"},
 		{"?", "?", "chat A 10.0.0.1 unknown, n1 A 10.0.0.1 unknown"},
 		{"10.0.0.2", "192.0.2.1", "chat A 192.0.2.1 missing, n1 A 192.0.2.1 ok"},
-		{"10.0.0.1 10.0.0.9", "10.0.0.2", "chat A 10.0.0.1 ok, chat A 10.0.0.9 wrong of nobody, n1 A 10.0.0.2 wrong, n1 A 10.0.0.1 missing"},
+		{"10.0.0.1 10.0.0.9", "10.0.0.2",
+			"chat A 10.0.0.1 ok, chat A 10.0.0.9 wrong of nobody, n1 A 10.0.0.2 wrong, n1 A 10.0.0.1 missing"},
 		{"10.0.0.1", "10.0.0.1 2001:db8::9", "chat A 10.0.0.1 ok, n1 A 10.0.0.1 ok, n1 AAAA 2001:db8::9 wrong"},
 		{"192.0.2.7", "192.0.2.7", "chat A 192.0.2.7 unknown, n1 A 192.0.2.7 unknown"},
 	} {
-		e := evidence{self: Member{ID: 1, Address: "10.0.0.1:2056"}, shared: "chat", own: "n1", leads: map[netip.Addr]string{},
+		e := evidence{self: Member{ID: 1, Address: "10.0.0.1:2056"}, shared: "chat", own: "n1",
+			leads:   map[netip.Addr]string{},
 			answers: map[string]answer{"chat": answerOf(c[0]), "n1": answerOf(c[1]), "n2": answerOf("10.0.0.2")}}
 		for _, ip := range answerOf(strings.Trim(c[0]+" "+c[1], "? ")).ips {
 			text := ip.String()
@@ -97,7 +106,8 @@ func TestRecordsAreJudged(t *testing.T) {
 		}
 		var got []string
 		for _, r := range e.judge() {
-			got = append(got, fmt.Sprintf("%s %s %s %s%s", r.Name, r.Type, r.Value, r.State, map[uint64]string{0: " of nobody"}[r.Server]))
+			got = append(got, fmt.Sprintf("%s %s %s %s%s", r.Name, r.Type, r.Value, r.State,
+				map[uint64]string{0: " of nobody"}[r.Server]))
 		}
 		if strings.Join(got, ", ") != c[2] {
 			t.Errorf("%q and %q: got %s", c[0], c[1], strings.Join(got, ", "))
@@ -127,9 +137,14 @@ func TestWarningsAboutACertificate(t *testing.T) {
 // The first server that is up reports the shared certificate and stray records, under topics of the cluster.
 func TestOneServerWarnsForAll(t *testing.T) {
 	d := &chat.Domain{Name: "chat", Certificates: []chat.Certificate{{Name: "chat", Error: "refused"}}}
-	dns := &findings{records: []*wire.DNSRecord{{Name: "chat", State: wrong}, {Name: "chat", Server: 2, State: missing}}}
-	for firstIsUp, want := range map[bool]string{true: "records of chat", false: "cluster certificate of chat, cluster records of chat, records of chat"} {
-		warnings := NewKeeper(&Cluster{Self: 2}, d).warnings(d, []Member{{ID: 1, Up: firstIsUp}, {ID: 2, Up: true}}, dns)
+	dns := &findings{
+		records: []*wire.DNSRecord{{Name: "chat", State: wrong}, {Name: "chat", Server: 2, State: missing}},
+	}
+	for firstIsUp, want := range map[bool]string{
+		true: "records of chat", false: "cluster certificate of chat, cluster records of chat, records of chat",
+	} {
+		warnings := NewKeeper(&Cluster{Self: 2}, d).warnings(d,
+			[]Member{{ID: 1, Up: firstIsUp}, {ID: 2, Up: true}}, dns)
 		maps.DeleteFunc(warnings, func(_, text string) bool { return text == "" })
 		if got := strings.Join(slices.Sorted(maps.Keys(warnings)), ", "); got != want {
 			t.Errorf("n1 is up: %t; n2 warns of %s", firstIsUp, got)

@@ -17,8 +17,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Each server checks the records that should lead to it. Behind NAT it does not know its public address, so it connects to each
-// address of its names, and sees whether that connection arrives at its own port.
+// Each server checks the records that should lead to it. Behind NAT it does not know its public address, so it connects
+// to each address of its names, and sees whether that connection arrives at its own port.
 //
 // What it finds never forbids an order, because the CA may get other answers than this server's resolver.
 
@@ -50,12 +50,14 @@ func advise(r *wire.DNSRecord) string {
 	case r.GetState() == missing:
 		return record + " is missing: create it"
 	case r.GetServer() == 0:
-		return record + " belongs to no server that serves the page: delete it, or let that server join and give it a record of its own"
+		return record +
+			" belongs to no server that serves the page: delete it, or let that server join and give it a record of its own"
 	}
 	return record + " does not lead to this server: correct it, or let port 443 through to this server. " + noProxy
 }
 
-// Record is the one that leads a name to a server which the others reach at address. Its value is words if that is no IP address.
+// Record is the one that leads a name to a server which the others reach at address. Its value is words
+// if that is no IP address.
 func Record(name string, server uint64, address string) *wire.DNSRecord {
 	host, _, _ := net.SplitHostPort(address)
 	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsLoopback() {
@@ -114,7 +116,8 @@ func (e evidence) judge() (records []*wire.DNSRecord) {
 	return records
 }
 
-// needed is the record that a name lacks. An address that is known to lead here is a better guess than the advertised one.
+// needed is the record that a name lacks. An address that is known to lead here is a better guess than
+// the advertised one.
 func (e evidence) needed(name string) *wire.DNSRecord {
 	r := Record(name, e.self.ID, e.self.Address)
 	for _, ip := range slices.Concat(e.answers[e.shared].ips, e.answers[e.own].ips) {
@@ -122,7 +125,8 @@ func (e evidence) needed(name string) *wire.DNSRecord {
 			r = recordOf(name, e.self.ID, ip, "")
 		}
 	}
-	isWrong := func(ip netip.Addr) bool { return ip.String() == r.GetValue() } // the record is there, and the port is closed
+	// the record is there, and the port is closed
+	isWrong := func(ip netip.Addr) bool { return ip.String() == r.GetValue() }
 	r.State = missing
 	if !e.answers[name].known || slices.ContainsFunc(e.answers[name].ips, isWrong) {
 		r.State = unknown
@@ -141,7 +145,8 @@ func (k *Keeper) watchDNS(ctx context.Context) {
 	var next time.Time
 	var members int
 	k.each(ctx, func(d *chat.Domain, now Situation) {
-		if last := k.dns.Load(); last != nil && last.listened == k.listens.Load() && members == len(now.Members) && time.Now().Before(next) {
+		if last := k.dns.Load(); last != nil && last.listened == k.listens.Load() && members == len(now.Members) &&
+			time.Now().Before(next) {
 			return
 		}
 		f := k.checkDNS(ctx, d, now.Members)
@@ -181,7 +186,8 @@ func (k *Keeper) checkDNS(ctx context.Context, d *chat.Domain, members []Member)
 			return unknown
 		case k.probe(ctx, ip):
 			return right
-		case slices.Contains(proven, ip.String()) && behindNAT(ip): // the CA got through, but many routers let nobody back in from inside
+		case slices.Contains(proven, ip.String()) && behindNAT(ip):
+			// the CA got through, but many routers let nobody back in from inside
 			return unknown
 		}
 		return wrong
@@ -209,10 +215,12 @@ func inParallel[K comparable, V any](keys []K, f func(K) V) map[K]V {
 
 const (
 	maxAddresses = 32
-	emptyAnswer  = "lame referral" // Go's words for an answer without records, from a DNS server that claims neither authority nor recursion
+	// Go's words for an answer without records, from a DNS server that claims neither authority nor recursion
+	emptyAnswer = "lame referral"
 )
 
-// lookUp does not believe an answer with loopback: many systems have their own name so in /etc/hosts, whatever DNS says.
+// lookUp does not believe an answer with loopback: many systems have their own name so in /etc/hosts,
+// whatever DNS says.
 func lookUp(ctx context.Context, name string) answer {
 	ctx, cancel := context.WithTimeout(ctx, lookupWithin)
 	defer cancel()
@@ -231,7 +239,8 @@ func lookUp(ctx context.Context, name string) answer {
 	return answer{ips[:min(len(ips), maxAddresses)], true}
 }
 
-// probe says whether port 443 of an address leads to this server. It begins a handshake for a name that nobody else knows.
+// probe says whether port 443 of an address leads to this server. It begins a handshake for a name that
+// nobody else knows.
 func (k *Keeper) probe(ctx context.Context, ip netip.Addr) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()

@@ -106,12 +106,14 @@ func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 	if dns := k.dns.Load(); dns == nil || !dns.listened {
 		return
 	}
-	if d.Inherited(k.cluster.Fork) { // a drill would use up the validations of the original, which shares the CA's account
+	// a drill would use up the validations of the original, which shares the CA's account
+	if d.Inherited(k.cluster.Fork) {
 		return
 	}
 	for _, name := range k.names() {
 		if cert := d.Certificate(name); cert.Open && cert.Server == k.cluster.Self { // of an earlier life
-			_, _ = k.cluster.Decide(ctx, chat.UpdateOrder{Name: name, Order: cert.Order, Away: true, Error: "the order was interrupted. The servers try again"})
+			_, _ = k.cluster.Decide(ctx, chat.UpdateOrder{Name: name, Order: cert.Order, Away: true,
+				Error: "the order was interrupted. The servers try again"})
 			return
 		}
 		if begin := k.beginning(d, name, now); d.Wait(begin, now.Time) <= 0 {
@@ -166,9 +168,9 @@ func (k *Keeper) report(d *chat.Domain, now Situation) {
 	k.cluster.report.Store(r)
 }
 
-// warnings has a text for each of the keeper's topics; an empty one if all is well. What concerns all servers comes from the first
-// that is up, so that it stands in the status once. Such a topic begins with "cluster", and parleyd adds no server's name to it. So
-// administrators are not warned again when another server takes over.
+// warnings has a text for each of the keeper's topics; an empty one if all is well. What concerns all servers comes
+// from the first that is up, so that it stands in the status once. Such a topic begins with "cluster", and parleyd adds
+// no server's name to it. So administrators are not warned again when another server takes over.
 func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *findings) map[string]string {
 	advice := func(name string, server uint64) string {
 		var list []string
@@ -180,7 +182,8 @@ func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *findings) map[s
 		return strings.Join(list, "; ")
 	}
 	var sharedCertificate, strayRecords, unconfirmed string
-	if first := slices.IndexFunc(members, func(m Member) bool { return m.Up }); first < 0 || members[first].ID == k.cluster.Self {
+	if first := slices.IndexFunc(members, func(m Member) bool { return m.Up }); first < 0 ||
+		members[first].ID == k.cluster.Self {
 		sharedCertificate = trouble(d.Certificate(k.shared), members, time.Now())
 		strayRecords = advice(k.shared, 0)
 		if d.Inherited(k.cluster.Fork) {
@@ -214,10 +217,12 @@ func trouble(cert chat.Certificate, servers []Member, now time.Time) string {
 	case now.After(end):
 		state = fmt.Sprintf("the certificate of %s ended on %s, so browsers refuse that name", cert.Name, date)
 	}
-	text := state + ": " + cmp.Or(cert.Error, "a renewal needs a majority and port 443. Check those, and this server's clock")
+	text := state + ": " + cmp.Or(cert.Error,
+		"a renewal needs a majority and port 443. Check those, and this server's clock")
 	for _, m := range servers {
 		if !m.Up && cert.Error != "" && !cert.Away {
-			text += fmt.Sprintf(". The CA may have tried n%d, which is down: if it stays down, delete its record of %s", m.ID, cert.Name)
+			text += fmt.Sprintf(". The CA may have tried n%d, which is down: if it stays down, delete its record of %s",
+				m.ID, cert.Name)
 		}
 	}
 	return text

@@ -11,8 +11,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// After a change of the domain, the earlier names work until their certificates end. Programs and installed pages keep using them, so
-// each server notes when that last happened.
+// After a change of the domain, the earlier names work until their certificates end. Programs and installed pages keep
+// using them, so each server notes when that last happened.
 
 // User is who has made a request.
 type User uint8
@@ -56,15 +56,16 @@ func (c *Cluster) lastUseMs(name string, by User) int64 {
 	return ms
 }
 
-// describeOldNames puts the old names into a status, with a warning for each that is in use near its end. It leaves out the names of
-// single servers that no program or page has used.
+// describeOldNames puts the old names into a status, with a warning for each that is in use near its end. It leaves out
+// the names of single servers that no program or page has used.
 func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now time.Time) {
 	for _, cert := range d.Certificates {
 		if !isOld(d, cert) {
 			continue
 		}
 		old := &wire.OldName{Name: cert.Name, NotAfterMs: cert.NotAfterMs,
-			WebhookMs: c.lastUseMs(cert.Name, Program), PageMs: c.lastUseMs(cert.Name, Page), OtherMs: c.lastUseMs(cert.Name, Other)}
+			WebhookMs: c.lastUseMs(cert.Name, Program), PageMs: c.lastUseMs(cert.Name, Page),
+			OtherMs: c.lastUseMs(cert.Name, Other)}
 		used := max(old.WebhookMs, old.PageMs)
 		end := time.UnixMilli(cert.NotAfterMs)
 		isDomain := func(o chat.Certificate) bool {
@@ -76,8 +77,10 @@ func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now
 		status.Domain.OldNames = append(status.Domain.OldNames, old)
 		if old.Urgent = now.Sub(time.UnixMilli(used)) < inUseFor && end.Sub(now) < warnBeforeEnd; old.Urgent {
 			status.WarningTopics = append(status.WarningTopics, "cluster old name "+cert.Name)
-			status.Warnings = append(status.Warnings, fmt.Sprintf("the old name %s is still used, and does not work after %s. "+
-				"Put %s into the URLs of all webhooks and bots, and have people sign in there", cert.Name, end.UTC().Format("2006-01-02 15:04 UTC"), d.Name))
+			status.Warnings = append(status.Warnings,
+				fmt.Sprintf("the old name %s is still used, and does not work after %s. "+
+					"Put %s into the URLs of all webhooks and bots, and have people sign in there", cert.Name,
+					end.UTC().Format("2006-01-02 15:04 UTC"), d.Name))
 		}
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"parley/core/chat"
 )
 
-// A CA that revokes a certificate, or is about to, says so by ACME Renewal Information (RFC 9773). Each server asks about the two
-// certificates that it serves. Package acme lacks this request.
+// A CA that revokes a certificate, or is about to, says so by ACME Renewal Information (RFC 9773). Each server asks
+// about the two certificates that it serves. Package acme lacks this request.
 
 const (
 	askEvery      = 6 * time.Hour // unless the CA wants it more often
@@ -37,7 +37,8 @@ func (w window) isEarly(cert chat.Certificate, now time.Time) bool {
 type advice struct {
 	window
 	chain string
-	next  time.Time // when to ask again. A new certificate waits too, so a CA that recalls each one causes no flood of orders
+	// when to ask again. A new certificate waits too, so a CA that recalls each one causes no flood of orders
+	next time.Time
 }
 
 // followAdvice asks the CA when that is due, and has all certificates renewed if it wants one of them replaced.
@@ -45,7 +46,8 @@ func (k *Keeper) followAdvice(ctx context.Context, d *chat.Domain, now time.Time
 	for _, name := range k.names() {
 		cert := d.Certificate(name)
 		a := k.adviceOn(name)
-		if cert.Chain == "" || cert.Directory != d.Directory || now.UnixMilli() > cert.NotAfterMs || d.Inherited(k.cluster.Fork) {
+		if cert.Chain == "" || cert.Directory != d.Directory || now.UnixMilli() > cert.NotAfterMs ||
+			d.Inherited(k.cluster.Fork) {
 			continue
 		}
 		if now.After(a.next) {
@@ -56,7 +58,8 @@ func (k *Keeper) followAdvice(ctx context.Context, d *chat.Domain, now time.Time
 			} else {
 				pause = askAfterError
 				if ctx.Err() == nil {
-					k.cluster.Log.Info("the CA does not say when to renew a certificate", "name", name, "err", oneLine(err.Error()))
+					k.cluster.Log.Info("the CA does not say when to renew a certificate",
+						"name", name, "err", oneLine(err.Error()))
 				}
 			}
 			if w.isEarly(cert, now) {
@@ -83,7 +86,8 @@ func (k *Keeper) recalled(cert chat.Certificate, now time.Time) string {
 	if a := k.adviceOn(cert.Name); a.chain != cert.Chain || !a.isEarly(cert, now) {
 		return ""
 	}
-	return "the CA wants the certificate of " + cert.Name + " replaced early, and may have revoked it. The servers order a new one: parleyd domain shows how far that is"
+	return "the CA wants the certificate of " + cert.Name +
+		" replaced early, and may have revoked it. The servers order a new one: parleyd domain shows how far that is"
 }
 
 // askWindow returns the zero window if the CA does not offer this.
@@ -141,5 +145,6 @@ func renewalID(cert chat.Certificate) (string, error) {
 	var serial asn1.RawValue
 	der, _ := asn1.Marshal(pair.Leaf.SerialNumber) // a number
 	_, err = asn1.Unmarshal(der, &serial)
-	return base64.RawURLEncoding.EncodeToString(pair.Leaf.AuthorityKeyId) + "." + base64.RawURLEncoding.EncodeToString(serial.Bytes), err
+	return base64.RawURLEncoding.EncodeToString(pair.Leaf.AuthorityKeyId) + "." +
+		base64.RawURLEncoding.EncodeToString(serial.Bytes), err
 }

@@ -15,8 +15,8 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// A domain that is given to init or serve waits in a file until the cluster has taken it. That needs a majority and feature
-// level 7, and the server may be restarted before.
+// A domain that is given to init or serve waits in a file until the cluster has taken it. That needs a majority and
+// feature level 7, and the server may be restarted before.
 
 func requestFile(dir string) string { return filepath.Join(dir, "domain-request.json") }
 
@@ -49,7 +49,10 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 	const topic = "domain request"
 	cmd, err := Requested(c.Dir)
 	if err != nil {
-		c.Warn(topic, fmt.Sprintf("the domain that was asked for is ignored: %v. Start the server once with --domain NAME, or --domain off", err))
+		c.Warn(topic, fmt.Sprintf(
+			"the domain that was asked for is ignored: %v. Start the server once with --domain NAME, or --domain off",
+			err,
+		))
 	}
 	if cmd == nil || err != nil {
 		return
@@ -68,7 +71,8 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 		} else if cmd.Name == "" && now.Level != 0 { // there is no domain below that level
 			break
 		} else if looks > 4 { // a new cluster puts its level in force a moment after its first election
-			c.Warn(topic, fmt.Sprintf("the domain %s waits for parleyd upgrade, once all servers run this version", cmd.Name))
+			c.Warn(topic, fmt.Sprintf("the domain %s waits for parleyd upgrade, once all servers run this version",
+				cmd.Name))
 		}
 		pause(ctx, 250*time.Millisecond, nil)
 	}

@@ -14,10 +14,11 @@ import (
 	"parley/core/chat"
 )
 
-// Revoke makes the domain's keys worthless to a thief. It returns a sentence for each step that has succeeded, and can be repeated.
+// Revoke makes the domain's keys worthless to a thief. It returns a sentence for each step that has
+// succeeded, and can be repeated.
 //
-// The account goes first, so that nobody orders with it meanwhile. Each certificate is then revoked with its own key, which needs no
-// account, and proves to the CA that the key is compromised (RFC 8555, section 7.6).
+// The account goes first, so that nobody orders with it meanwhile. Each certificate is then revoked with its own key,
+// which needs no account, and proves to the CA that the key is compromised (RFC 8555, section 7.6).
 func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 	d, _ := c.Domain()
 	if d == nil {
@@ -25,7 +26,8 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 	}
 	var problems []string
 	if text, err := deactivate(ctx, d); err != nil {
-		problems = append(problems, fmt.Sprintf("deactivate the account at %s: %s", d.Directory, oneLine(detailOf(err))))
+		problems = append(problems, fmt.Sprintf("deactivate the account at %s: %s",
+			d.Directory, oneLine(detailOf(err))))
 	} else {
 		done = append(done, text)
 	}
@@ -37,7 +39,8 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 			continue
 		}
 		if err := revoke(ctx, *d, cert); err != nil {
-			problems = append(problems, fmt.Sprintf("revoke the certificate of %s at %s: %s", cert.Name, cert.Directory, oneLine(detailOf(err))))
+			problems = append(problems, fmt.Sprintf("revoke the certificate of %s at %s: %s",
+				cert.Name, cert.Directory, oneLine(detailOf(err))))
 		} else {
 			done = append(done, "the certificate of "+cert.Name+" is revoked")
 		}
@@ -62,7 +65,8 @@ func deactivate(ctx context.Context, d *chat.Domain) (done string, _ error) {
 	switch {
 	case errors.Is(err, acme.ErrNoAccount):
 		return "the CA knows no account with the cluster's key. If it has issued certificates, a thief may have changed that key: tell the CA", nil
-	case problem != nil && strings.HasSuffix(problem.ProblemType, ":unauthorized"): // it is deactivated already (section 7.3.6)
+	case problem != nil && strings.HasSuffix(problem.ProblemType, ":unauthorized"):
+		// it is deactivated already (section 7.3.6)
 		err = nil
 	case err == nil && account.Status != acme.StatusDeactivated:
 		client.KID = acme.KeyID(account.URI)

@@ -21,7 +21,8 @@ import (
 
 const day = 24 * time.Hour
 
-// Only a window that has begun, and ends before the usual renewal, brings an order forward. The CA is not asked again at once.
+// Only a window that has begun, and ends before the usual renewal, brings an order forward. The CA is not
+// asked again at once.
 func TestRenewalInformation(t *testing.T) {
 	now := time.Now()
 	keyPEM := NewKey()
@@ -32,12 +33,14 @@ func TestRenewalInformation(t *testing.T) {
 		return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	}
 	between := func(from, to time.Duration) string {
-		return fmt.Sprintf(`{"suggestedWindow":{"start":%q,"end":%q}}`, now.Add(from).Format(time.RFC3339), now.Add(to).Format(time.RFC3339))
+		return fmt.Sprintf(`{"suggestedWindow":{"start":%q,"end":%q}}`,
+			now.Add(from).Format(time.RFC3339), now.Add(to).Format(time.RFC3339))
 	}
 	for answer, want := range map[string]bool{
 		between(-2*day, -day): true, between(-day, day): true,
-		between(59*day, 61*day): false, between(day, 2*day): false, between(-day, 61*day): false, between(-day, -2*day): false,
-		`{}`: false, `<html>`: false,
+		between(59*day, 61*day): false, between(day, 2*day): false, between(-day, 61*day): false,
+		between(-day, -2*day): false,
+		`{}`:                  false, `<html>`: false,
 	} {
 		asked := 0
 		renewed := false
@@ -49,9 +52,13 @@ func TestRenewalInformation(t *testing.T) {
 				fmt.Fprintf(w, `{"renewalInfo":"https://%s/info/"}`, r.Host)
 			}
 		}))
-		cert := chat.Certificate{Name: "chat", Chain: asPEM(der), Key: keyPEM, Directory: ca.URL, NotBeforeMs: now.UnixMilli(), NotAfterMs: now.Add(90 * day).UnixMilli()}
-		d := &chat.Domain{Name: "chat", Directory: ca.URL, Root: asPEM(ca.Certificate().Raw), AccountKey: keyPEM, Certificates: []chat.Certificate{cert}}
-		c := &Cluster{Log: slog.New(slog.DiscardHandler), Decide: func(context.Context, chat.Command) (chat.Code, error) {
+		cert := chat.Certificate{Name: "chat", Chain: asPEM(der), Key: keyPEM, Directory: ca.URL,
+			NotBeforeMs: now.UnixMilli(), NotAfterMs: now.Add(90 * day).UnixMilli()}
+		d := &chat.Domain{Name: "chat", Directory: ca.URL, Root: asPEM(ca.Certificate().Raw), AccountKey: keyPEM,
+			Certificates: []chat.Certificate{cert}}
+		c := &Cluster{Log: slog.New(slog.DiscardHandler), Decide: func(
+			context.Context, chat.Command,
+		) (chat.Code, error) {
 			renewed = true
 			return chat.OK, nil
 		}}
@@ -61,7 +68,8 @@ func TestRenewalInformation(t *testing.T) {
 			k.followAdvice(t.Context(), d, now.Add(later))
 		}
 		ca.Close()
-		if warning := k.warnings(d, nil, &findings{})["cluster recall of chat"]; renewed != want || (warning != "") != want || asked != 2 {
+		if warning := k.warnings(d, nil, &findings{})["cluster recall of chat"]; renewed != want ||
+			(warning != "") != want || asked != 2 {
 			t.Errorf("%s: renewed: %t, after %d questions, with the warning %q", answer, renewed, asked, warning)
 		}
 	}
@@ -73,19 +81,22 @@ func TestOldNames(t *testing.T) {
 		by          User
 		left, later time.Duration
 		warnings    int
-	}{{Program, 60 * day, 0, 0}, {Program, 13 * day, 0, 1}, {Page, day, 2 * day, 1}, {Other, day, 0, 0}, {Program, 13 * day, 9 * day, 0}} {
+	}{{Program, 60 * day, 0, 0}, {Program, 13 * day, 0, 1}, {Page, day, 2 * day, 1}, {Other, day, 0, 0},
+		{Program, 13 * day, 9 * day, 0}} {
 		d := &chat.Domain{Name: "new.test"}
 		cluster := new(Cluster)
 		status := &wire.StatusReply{Domain: &wire.DomainStatus{}}
 		for _, name := range []string{"old.test", "n1.old.test", "new.test", "n1.new.test"} {
-			d.Certificates = append(d.Certificates, chat.Certificate{Name: name, Chain: "x", Server: 1, NotAfterMs: time.Now().Add(c.left).UnixMilli()})
+			d.Certificates = append(d.Certificates,
+				chat.Certificate{Name: name, Chain: "x", Server: 1, NotAfterMs: time.Now().Add(c.left).UnixMilli()})
 		}
 		cluster.Publish(d)
 		for _, name := range []string{"OLD.test", "n1.new.test", "unknown.test"} {
 			cluster.NoteUse(name, c.by)
 		}
 		cluster.describeOldNames(status, d, time.Now().Add(c.later))
-		if old := status.Domain.OldNames; len(old) != 1 || old[0].Name != "old.test" || len(status.Warnings) != c.warnings {
+		if old := status.Domain.OldNames; len(old) != 1 || old[0].Name != "old.test" ||
+			len(status.Warnings) != c.warnings {
 			t.Errorf("%+v: got %v", c, status)
 		}
 	}

@@ -39,10 +39,11 @@ func Read(dir string) (Record, error) {
 	return r, nil
 }
 
-// Write records that the server in dir has been without a majority for cutOff. The inode stays the first one: a copy that has
-// run is still a copy.
+// Write records that the server in dir has been without a majority for cutOff. The inode stays the first one: a copy
+// that has run is still a copy.
 func Write(dir string, dateMs int64, cutOff time.Duration) error {
-	before, _ := Read(dir)                                                                           // a damaged record is replaced
+	// a damaged record is replaced
+	before, _ := Read(dir)
 	text, _ := json.Marshal(Record{dateMs, cutOff.Milliseconds(), cmp.Or(before.Inode, inode(dir))}) // plain data
 	return datadir.ReplaceFile(filepath.Join(dir, Name), append(text, '\n'))
 }
@@ -62,11 +63,12 @@ func (r Record) CutOff(dateMs int64) time.Duration {
 // Inode tells a directory from its copies; 0: the system has none.
 func Inode(dir string) uint64 { return inode(dir) }
 
-// Copied says that dir is a copy of the directory in which the server first ran. It cannot tell the clone of a whole disk.
+// Copied says that dir is a copy of the directory in which the server first ran. It cannot tell the clone
+// of a whole disk.
 func (r Record) Copied(dir string) bool { return r.Inode != 0 && r.Inode != inode(dir) }
 
-// Original says that dir is certainly no copy, short of the clone of a whole disk. The roots of all disks of a kind have one inode,
-// so they prove nothing.
+// Original says that dir is certainly no copy, short of the clone of a whole disk. The roots of all disks of a kind
+// have one inode, so they prove nothing.
 func (r Record) Original(dir string) bool {
 	return r.Inode != 0 && !r.Copied(dir) && !isMountPoint(dir)
 }

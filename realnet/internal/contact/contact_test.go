@@ -19,7 +19,9 @@ func TestCutOffAcrossRestarts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for date, want := range map[int64]time.Duration{7000: 62 * time.Second, 0: time.Minute, math.MaxInt64: mostMs * time.Millisecond} {
+	for date, want := range map[int64]time.Duration{
+		7000: 62 * time.Second, 0: time.Minute, math.MaxInt64: mostMs * time.Millisecond,
+	} {
 		if got := r.CutOff(date); got != want {
 			t.Errorf("at %d: %v, want %v", date, got, want)
 		}

@@ -19,8 +19,8 @@ import (
 // GiveToOwner gives what root owns in dir, a server's directory or a part of it, to the owner of that directory.
 func GiveToOwner(dir, part string) error { return give(dir, part, true) }
 
-// GiveAllButCopies is GiveToOwner for a server that starts or ends. It skips the copies of people's files: there may be millions,
-// and each got its owner when it was made.
+// GiveAllButCopies is GiveToOwner for a server that starts or ends. It skips the copies of people's files: there may be
+// millions, and each got its owner when it was made.
 func GiveAllButCopies(dir string) error { return give(dir, dir, false) }
 
 func give(dir, part string, copies bool) error {
@@ -46,14 +46,15 @@ func InheritOwner(path string) {
 	}
 }
 
-// NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name of
-// its owner, and ours. Nothing, if there is none.
+// NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name
+// of its owner, and ours. Nothing, if there is none.
 func NotOurs(dir string) (path, owner, us string) {
 	me := os.Geteuid()
 	if me == 0 {
 		return "", "", ""
 	}
-	_ = walk(dir, false, func(p string, st *syscall.Stat_t) error { // what cannot be read belongs to whoever was found before
+	// what cannot be read belongs to whoever was found before
+	_ = walk(dir, false, func(p string, st *syscall.Stat_t) error {
 		if int(st.Uid) == me || path != "" {
 			return nil
 		}
@@ -65,8 +66,8 @@ func NotOurs(dir string) (path, owner, us string) {
 	return path, owner, us
 }
 
-// walk visits dir and all that is in it, and in the store, which may be a link to another disk. Without copies, it does not look
-// into the directories in FilesName.
+// walk visits dir and all that is in it, and in the store, which may be a link to another disk. Without copies, it does
+// not look into the directories in FilesName.
 func walk(dir string, copies bool, visit func(path string, st *syscall.Stat_t) error) error {
 	for _, name := range []string{dir, StorePath(dir)} {
 		root, err := filepath.EvalSymlinks(name)

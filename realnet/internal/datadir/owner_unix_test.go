@@ -11,8 +11,8 @@ import (
 	"parley/internal/tier"
 )
 
-// What a server of root's writes while it runs belongs to the directory's owner at once: it may be killed. A link does not
-// give that user a file of root's.
+// What a server of root's writes while it runs belongs to the directory's owner at once: it may be killed. A link does
+// not give that user a file of root's.
 func TestNewFilesBelongToTheOwner(t *testing.T) {
 	tier.Nightly(t, "disks")
 	const nobody = 65534

@@ -8,8 +8,9 @@ import (
 	"crypto/x509"
 )
 
-// Key is the first 144 bits of the SHA-256 of a public key's DER form; all zero is no key. It is an alias of the bare array, so
-// that a trust.Key can be passed, assigned and compared without a conversion. To print one, convert it to a trust.Key.
+// Key is the first 144 bits of the SHA-256 of a public key's DER form; all zero is no key. It is an alias of the bare
+// array, so that a trust.Key can be passed, assigned and compared without a conversion. To print one, convert it to a
+// trust.Key.
 type Key = [18]byte
 
 // Of is the fingerprint of a certificate's key.

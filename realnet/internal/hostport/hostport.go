@@ -55,8 +55,9 @@ func IsLoopback(address string) bool {
 	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
-// MeansLoopback says that whoever wrote an address meant this machine alone. It takes more spellings than IsLoopback, such as
-// LOCALHOST and ip6-localhost. A name server could answer anything for those, so nothing may be trusted because of it.
+// MeansLoopback says that whoever wrote an address meant this machine alone. It takes more spellings than IsLoopback,
+// such as LOCALHOST and ip6-localhost. A name server could answer anything for those, so nothing may be trusted because
+// of it.
 func MeansLoopback(address string) bool {
 	return IsLoopback(address) || strings.Contains(strings.ToLower(address), "localhost")
 }

@@ -20,14 +20,16 @@ import (
 // Download is the type of every file that is not a picture, audio or video in a format that browsers know.
 const Download = "application/octet-stream"
 
-// MaxPixels is the size of the largest picture that is shown. A phone's "50 megapixels" are a little more, such as 8160×6144.
+// MaxPixels is the size of the largest picture that is shown. A phone's "50 megapixels" are a little
+// more, such as 8160×6144.
 const MaxPixels = 52_000_000
 
 // Info is what a file's bytes say about it.
 type Info struct {
 	Type string // image/…, audio/…, video/… or Download
 
-	// Width and Height are those of a picture, or of an MP4 or QuickTime video, after it is turned upright. Else they are 0.
+	// Width and Height are those of a picture, or of an MP4 or QuickTime video, after it is turned
+	// upright. Else they are 0.
 	Width, Height uint32
 }
 
@@ -46,16 +48,19 @@ var pictures = map[string]format{
 	"image/webp": {webp.DecodeConfig, decodeWebP, imagemeta.WebP},
 }
 
-// types maps the names of package mimetype to those that browsers take. What is not here is a download: SVG and HTML can run
-// scripts, and most browsers cannot show HEIC.
+// types maps the names of package mimetype to those that browsers take. What is not here is a download: SVG and HTML
+// can run scripts, and most browsers cannot show HEIC.
 var types = map[string]string{
-	"image/png": "image/png", "image/apng": "image/png", "image/jpeg": "image/jpeg", "image/gif": "image/gif", "image/webp": "image/webp",
+	"image/png": "image/png", "image/apng": "image/png", "image/jpeg": "image/jpeg", "image/gif": "image/gif",
+	"image/webp": "image/webp",
 
-	"audio/mpeg": "audio/mpeg", "audio/aac": "audio/aac", "audio/flac": "audio/flac", "audio/wav": "audio/wav", "audio/ogg": "audio/ogg",
+	"audio/mpeg": "audio/mpeg", "audio/aac": "audio/aac", "audio/flac": "audio/flac", "audio/wav": "audio/wav",
+	"audio/ogg": "audio/ogg",
 	"audio/mp4": "audio/mp4", "audio/x-m4a": "audio/mp4",
 
-	"video/mp4": "video/mp4", "video/x-m4v": "video/mp4", "video/3gpp": "video/mp4", "video/quicktime": "video/quicktime",
-	"video/webm": "video/webm",
+	"video/mp4": "video/mp4", "video/x-m4v": "video/mp4", "video/3gpp": "video/mp4",
+	"video/quicktime": "video/quicktime",
+	"video/webm":      "video/webm",
 }
 
 const (

@@ -25,14 +25,16 @@ import (
 	"time"
 )
 
-// A test picture has four quarters, each of one colour. Their letters describe it: "RGBW" is red and green above blue and white.
-// The files in testdata are such pictures of 64×32 pixels, made with cwebp and webpmux.
-var colours = map[rune]color.RGBA{'R': {255, 0, 0, 255}, 'G': {0, 255, 0, 255}, 'B': {0, 0, 255, 255}, 'W': {255, 255, 255, 255}, '-': {}}
+// A test picture has four quarters, each of one colour. Their letters describe it: "RGBW" is red and green above blue
+// and white. The files in testdata are such pictures of 64×32 pixels, made with cwebp and webpmux.
+var colours = map[rune]color.RGBA{'R': {255, 0, 0, 255}, 'G': {0, 255, 0, 255}, 'B': {0, 0, 255, 255},
+	'W': {255, 255, 255, 255}, '-': {}}
 
 func quarters(w, h int, letters string) image.Image {
 	m := image.NewRGBA(image.Rect(0, 0, w, h))
 	for i, letter := range letters {
-		draw.Draw(m, image.Rect(i%2*w/2, i/2*h/2, (i%2+1)*w/2, (i/2+1)*h/2), image.NewUniform(colours[letter]), image.Point{}, draw.Src)
+		draw.Draw(m, image.Rect(i%2*w/2, i/2*h/2, (i%2+1)*w/2, (i/2+1)*h/2), image.NewUniform(colours[letter]),
+			image.Point{}, draw.Src)
 	}
 	return m
 }
@@ -73,9 +75,11 @@ func asJPEG(m image.Image) []byte {
 
 func asGIF(m image.Image) []byte {
 	var b bytes.Buffer
-	frame := image.NewPaletted(m.Bounds(), color.Palette{colours['R'], colours['G'], colours['B'], colours['W'], colours['-']})
+	frame := image.NewPaletted(m.Bounds(),
+		color.Palette{colours['R'], colours['G'], colours['B'], colours['W'], colours['-']})
 	draw.Draw(frame, frame.Rect, m, image.Point{}, draw.Src)
-	_ = gif.EncodeAll(&b, &gif.GIF{Image: []*image.Paletted{frame, image.NewPaletted(frame.Rect, frame.Palette)}, Delay: []int{1, 1}})
+	_ = gif.EncodeAll(&b,
+		&gif.GIF{Image: []*image.Paletted{frame, image.NewPaletted(frame.Rect, frame.Palette)}, Delay: []int{1, 1}})
 	return b.Bytes()
 }
 
@@ -96,12 +100,14 @@ func be32(values ...uint32) (b []byte) {
 
 // exif has an orientation, and a text that no preview may have.
 func exif(o byte) []byte {
-	return []byte("MM\x00*\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00" + string(o) + "\x00\x00\x00\x00\x00\x00my home")
+	return []byte("MM\x00*\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00" + string(o) +
+		"\x00\x00\x00\x00\x00\x00my home")
 }
 
 func turnedJPEG(o byte) []byte {
 	plain := asJPEG(quarters(64, 32, "RGBW"))
-	return slices.Concat(plain[:2], []byte{0xff, 0xe1, 0, byte(8 + len(exif(o)))}, []byte("Exif\x00\x00"), exif(o), plain[2:])
+	return slices.Concat(plain[:2], []byte{0xff, 0xe1, 0, byte(8 + len(exif(o)))}, []byte("Exif\x00\x00"),
+		exif(o), plain[2:])
 }
 
 func pngChunk(name string, content []byte) []byte {
@@ -116,7 +122,8 @@ func turnedPNG(o byte) []byte {
 
 // claimedPNG has a header, and no pixels.
 func claimedPNG(w, h uint32, depth byte) []byte {
-	return slices.Concat([]byte("\x89PNG\r\n\x1a\n"), pngChunk("IHDR", append(be32(w, h), depth, 6, 0, 0, 0)), pngChunk("IDAT", nil))
+	return slices.Concat([]byte("\x89PNG\r\n\x1a\n"), pngChunk("IHDR", append(be32(w, h), depth, 6, 0, 0, 0)),
+		pngChunk("IDAT", nil))
 }
 
 // claimedJPEG has a header of 7000×7000 pixels, and a few of them.
@@ -139,7 +146,8 @@ func track(handler string, a, b uint32) []byte {
 
 // movie has its tracks after its data, as a camera writes them.
 func movie(brand string, tracks ...[]byte) []byte {
-	return slices.Concat(box("ftyp", []byte(brand+"\x00\x00\x00\x00isom")), be32(1), []byte("mdat"), be32(0, 16+5000), make([]byte, 5000), box("moov", tracks...))
+	return slices.Concat(box("ftyp", []byte(brand+"\x00\x00\x00\x00isom")), be32(1), []byte("mdat"), be32(0, 16+5000),
+		make([]byte, 5000), box("moov", tracks...))
 }
 
 var (
@@ -177,12 +185,14 @@ var samples = []struct {
 	{"MP3 without a tag", []byte("\xff\xfb\x90\x64\x00"), Info{Type: "audio/mpeg"}, true},
 	{"WAV", []byte("RIFF\x24\x00\x00\x00WAVEfmt "), Info{Type: "audio/wav"}, true},
 	{"FLAC", []byte("fLaC\x00\x00\x00\x22"), Info{Type: "audio/flac"}, true},
-	{"Opus", []byte("OggS\x00\x02" + strings.Repeat("\x00", 20) + "\x01\x13OpusHead\x01\x02"), Info{Type: "audio/ogg"}, true},
+	{"Opus", []byte("OggS\x00\x02" + strings.Repeat("\x00", 20) + "\x01\x13OpusHead\x01\x02"),
+		Info{Type: "audio/ogg"}, true},
 	{"WebM", []byte("\x1a\x45\xdf\xa3\x9f\x42\x82\x84webm\x42\x87"), Info{Type: "video/webm"}, true},
 
 	{"empty", nil, Info{Type: Download}, false},
 	{"HTML", []byte("<!doctype html><script>alert(1)</script>"), Info{Type: Download}, false},
-	{"HTML after PNG's signature", []byte("\x89PNG\r\n\x1a\n<html><script>alert(1)</script>"), Info{Type: Download}, false},
+	{"HTML after PNG's signature", []byte("\x89PNG\r\n\x1a\n<html><script>alert(1)</script>"),
+		Info{Type: Download}, false},
 	{"SVG", []byte(`<svg xmlns="http://www.w3.org/2000/svg" onload="alert(1)"/>`), Info{Type: Download}, false},
 	{"PDF", []byte("%PDF-1.7\n"), Info{Type: Download}, false},
 	{"text in UTF-16", []byte("\xff\xfeh\x00i\x00"), Info{Type: Download}, false},
@@ -235,7 +245,8 @@ func (f *memoryFile) Key() string { return fmt.Sprintf("%p", f) }
 func (f *memoryFile) Open() error { return nil }
 
 func previewOf(data []byte, shape Shape) ([]byte, error) {
-	return previewer.Preview(context.Background(), &memoryFile{ReaderAt: bytes.NewReader(data)}, int64(len(data)), shape)
+	return previewer.Preview(context.Background(), &memoryFile{ReaderAt: bytes.NewReader(data)},
+		int64(len(data)), shape)
 }
 
 // A preview is upright, fits its shape, keeps transparency, and has no metadata.
@@ -368,7 +379,9 @@ func TestTimeoutIsForgotten(t *testing.T) {
 
 // A photo is the upright middle of its picture, is never enlarged, and has no metadata.
 func TestPhoto(t *testing.T) {
-	for want, data := range map[string][]byte{"jpeg 32×32 BRWG": turnedJPEG(6), "png 512×512 RGBW": asPNG(quarters(520, 600, "RGBW"))} {
+	for want, data := range map[string][]byte{
+		"jpeg 32×32 BRWG": turnedJPEG(6), "png 512×512 RGBW": asPNG(quarters(520, 600, "RGBW")),
+	} {
 		made, err := Photo(bytes.NewReader(data), int64(len(data)))
 		if err != nil {
 			t.Fatal(err)
@@ -383,16 +396,21 @@ func TestPhoto(t *testing.T) {
 func TestDecoderIsContained(t *testing.T) {
 	data := turnedJPEG(1)
 	faulty := format{decode: func(*io.SectionReader) (image.Image, error) { panic("a bug") }}
-	if _, err := render(io.NewSectionReader(bytes.NewReader(data), 0, 10), faulty, Info{}, Fitted); !strings.Contains(fmt.Sprint(err), "a bug") {
+	if _, err := render(
+		io.NewSectionReader(bytes.NewReader(data), 0, 10), faulty, Info{}, Fitted,
+	); !strings.Contains(fmt.Sprint(err), "a bug") {
 		t.Errorf("a panic gave %v", err)
 	}
 	late := io.NewSectionReader(&source{r: bytes.NewReader(data)}, 0, int64(len(data)))
-	if _, err := render(late, pictures["image/jpeg"], Info{}, Fitted); !strings.Contains(fmt.Sprint(err), "more than 30s") {
+	if _, err := render(
+		late, pictures["image/jpeg"], Info{}, Fitted,
+	); !strings.Contains(fmt.Sprint(err), "more than 30s") {
 		t.Errorf("a late decoder gave %v", err)
 	}
 }
 
-// No file makes a parser panic, gets a type outside the list, or gets a preview of another size than its dimensions say.
+// No file makes a parser panic, gets a type outside the list, or gets a preview of another size than its
+// dimensions say.
 func FuzzDescribeAndPreview(f *testing.F) {
 	for _, s := range samples {
 		f.Add(s.data)

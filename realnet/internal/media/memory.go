@@ -24,7 +24,8 @@ func decodeBytes(file *io.SectionReader, info Info) int64 {
 	return rows + 2*pixels
 }
 
-// jpegBitsPerPixel reads the frame's header. A progressive picture keeps four more bytes for each sample until its last scan.
+// jpegBitsPerPixel reads the frame's header. A progressive picture keeps four more bytes for each sample
+// until its last scan.
 func jpegBitsPerPixel(file *io.SectionReader) int64 {
 	const (
 		baseline    = 0xc0

@@ -1,7 +1,8 @@
 package media
 
-// MP4, M4A and QuickTime files are trees of boxes (ISO/IEC 14496-12), and so are HEIC photos and some cameras' raw files. The first
-// box names a brand, but phones give a voice note the brand of a video. Only the tracks tell them apart.
+// MP4, M4A and QuickTime files are trees of boxes (ISO/IEC 14496-12), and so are HEIC photos and some cameras' raw
+// files. The first box names a brand, but phones give a voice note the brand of a video. Only the tracks tell them
+// apart.
 
 import (
 	"encoding/binary"
@@ -33,7 +34,8 @@ func describeMovie(file *io.SectionReader, kind string) Info {
 	return info
 }
 
-// trackSize reads the end of a track's header: a matrix of 3×3 numbers, the width and the height, all with 16 bits of fraction.
+// trackSize reads the end of a track's header: a matrix of 3×3 numbers, the width and the height, all
+// with 16 bits of fraction.
 func trackSize(header *io.SectionReader) (w, h uint32) {
 	end := bytesAt(header, header.Size()-44, 44)
 	w = binary.BigEndian.Uint32(end[36:]) >> 16
@@ -58,7 +60,8 @@ func boxes(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 				size = int64(binary.BigEndian.Uint64(bytesAt(r, at+8, 8)))
 				skip = 16
 			}
-			if size < skip || size > r.Size()-at || !yield(string(head[4:]), io.NewSectionReader(r, at+skip, size-skip)) {
+			if size < skip || size > r.Size()-at ||
+				!yield(string(head[4:]), io.NewSectionReader(r, at+skip, size-skip)) {
 				return
 			}
 			at += size

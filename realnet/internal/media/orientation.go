@@ -17,7 +17,9 @@ func readOrientation(r io.ReadSeeker, f format) orientation {
 	o := upright
 	_, _ = imagemeta.Decode(imagemeta.Options{
 		R: r, ImageFormat: f.meta, Sources: imagemeta.EXIF,
-		ShouldHandleTag: func(tag imagemeta.TagInfo) bool { return tag.Namespace == "IFD0" && tag.Tag == "Orientation" },
+		ShouldHandleTag: func(tag imagemeta.TagInfo) bool {
+			return tag.Namespace == "IFD0" && tag.Tag == "Orientation"
+		},
 		HandleTag: func(tag imagemeta.TagInfo) error {
 			if v, ok := tag.Value.(uint16); ok && v >= 1 && v <= 8 {
 				o = orientation(v)

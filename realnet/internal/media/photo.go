@@ -10,8 +10,8 @@ const photo Shape = "photo"
 
 const photoSide = 512
 
-// Photo draws a person's photo anew, as an upright PNG or JPEG, so that it has no metadata but the colour profile. It is for the
-// picture's owner, and so limits neither memory nor time.
+// Photo draws a person's photo anew, as an upright PNG or JPEG, so that it has no metadata but the colour profile. It
+// is for the picture's owner, and so limits neither memory nor time.
 func Photo(r io.ReaderAt, size int64) ([]byte, error) {
 	info := Describe(r, size)
 	if !info.IsPicture() {

@@ -25,7 +25,8 @@ const (
 	Square Shape = "square" // its middle at 192×192 pixels, for people's photos
 )
 
-// kind is the name under which a preview is kept. Its number rises when previews, or the reasons against one, must be made anew.
+// kind is the name under which a preview is kept. Its number rises when previews, or the reasons against
+// one, must be made anew.
 func (s Shape) kind() string { return string(s) + "2" }
 
 const (
@@ -46,10 +47,11 @@ var errSlow = fmt.Errorf("%w: decoding takes more than %v", ErrNoPreview, decode
 
 // Previewer makes the previews of one server.
 type Previewer struct {
-	// decoding has one element while a picture is decoded. That bounds memory, and leaves the other processors to the chat.
+	// decoding has one element while a picture is decoded. That bounds memory, and leaves the other
+	// processors to the chat.
 	decoding chan struct{}
-	// slow has the keys of the files whose decode took too long, and when it ended. The machine's load may have been the cause, so
-	// that is not kept with the file. Only the holder of decoding uses it.
+	// slow has the keys of the files whose decode took too long, and when it ended. The machine's load may have been
+	// the cause, so that is not kept with the file. Only the holder of decoding uses it.
 	slow map[string]time.Time
 }
 
@@ -72,8 +74,9 @@ type File interface {
 	Preview(kind string, draw func() ([]byte, error)) ([]byte, error)
 }
 
-// Preview gives a small upright PNG or JPEG of a picture, or of the first frame of an animation. Of the metadata it has only the colour profile.
-// It is made once, and kept with the file; so is a lasting reason why there is none. Preview waits for its turn until ctx ends.
+// Preview gives a small upright PNG or JPEG of a picture, or of the first frame of an animation. Of the metadata it has
+// only the colour profile. It is made once, and kept with the file; so is a lasting reason why there is none. Preview
+// waits for its turn until ctx ends.
 func (p *Previewer) Preview(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
 	kept, err := f.Preview(shape.kind(), func() ([]byte, error) { return nil, fs.ErrNotExist })
 	if err != nil {
@@ -124,9 +127,11 @@ func makePreview(file *io.SectionReader, shape Shape) ([]byte, error) {
 	case !known:
 		return nil, errors.New("the file is no PNG, JPEG, GIF or WebP")
 	case !info.IsPicture():
-		return nil, fmt.Errorf("the picture has %d×%d pixels, and the limit is %d million", info.Width, info.Height, MaxPixels/1_000_000)
+		return nil, fmt.Errorf("the picture has %d×%d pixels, and the limit is %d million",
+			info.Width, info.Height, MaxPixels/1_000_000)
 	case need > maxDecodeBytes:
-		return nil, fmt.Errorf("decoding the picture takes %d MiB, and the limit is %d MiB", need>>20, maxDecodeBytes>>20)
+		return nil, fmt.Errorf("decoding the picture takes %d MiB, and the limit is %d MiB",
+			need>>20, maxDecodeBytes>>20)
 	case need > releaseAbove:
 		defer debug.FreeOSMemory()
 	}
@@ -174,7 +179,8 @@ func shrink(picture image.Image, o orientation, w, h int, shape Shape) *image.RG
 		m[3+i] *= float64(to.Y) / float64(part.Y)
 	}
 	small := image.NewRGBA(image.Rectangle{Max: to})
-	draw.BiLinear.Transform(small, m, picture, picture.Bounds(), draw.Src, nil) // Scale would need 150 MB more for a large photo
+	// Scale would need 150 MB more for a large photo
+	draw.BiLinear.Transform(small, m, picture, picture.Bounds(), draw.Src, nil)
 	return small
 }
 
@@ -190,7 +196,8 @@ func encode(small *image.RGBA, kind string) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// source is a file while it is decoded. It tells a failed disk from a bad picture, and ends a decode that takes too long.
+// source is a file while it is decoded. It tells a failed disk from a bad picture, and ends a decode that
+// takes too long.
 type source struct {
 	r        io.ReaderAt
 	deadline time.Time
@@ -210,7 +217,8 @@ func (s *source) ReadAt(p []byte, at int64) (int, error) {
 	return n, err
 }
 
-// streamed makes a decoder come back to its source often: a few bytes of a progressive JPEG can make it visit every pixel.
+// streamed makes a decoder come back to its source often: a few bytes of a progressive JPEG can make it
+// visit every pixel.
 func streamed(decode func(io.Reader) (image.Image, error)) func(*io.SectionReader) (image.Image, error) {
 	return func(file *io.SectionReader) (image.Image, error) { return decode(shortReads{file}) }
 }

@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// An ICC profile says which colours the numbers in a picture mean. Phones use Display P3, and without its profile such a picture looks
-// pale. Go's codecs drop profiles, so this file copies one from a picture to its preview.
+// An ICC profile says which colours the numbers in a picture mean. Phones use Display P3, and without its profile such
+// a picture looks pale. Go's codecs drop profiles, so this file copies one from a picture to its preview.
 
 const (
 	jpegProfile = "ICC_PROFILE\x00\x01\x01"    // part 1 of 1
@@ -18,7 +18,8 @@ const (
 	maxSegments = 1000                         // that are searched for it
 )
 
-// readProfile returns nil unless the picture has a whole profile for RGB. One for grey or CMYK would not fit the preview.
+// readProfile returns nil unless the picture has a whole profile for RGB. One for grey or CMYK would not
+// fit the preview.
 func readProfile(file *io.SectionReader, kind string) []byte {
 	var r io.Reader
 	switch kind {
@@ -71,7 +72,8 @@ func findPNGProfile(file *io.SectionReader) io.Reader {
 		case "IDAT":
 			return nil
 		case "iCCP":
-			r, err := zlib.NewReader(io.NewSectionReader(file, at+8+int64(bytes.IndexByte(b[8:], 0))+2, 2*int64(maxProfile)))
+			r, err := zlib.NewReader(io.NewSectionReader(file, at+8+int64(bytes.IndexByte(b[8:], 0))+2,
+				2*int64(maxProfile)))
 			if err != nil {
 				return nil
 			}

@@ -23,14 +23,18 @@ func TestPreviewKeepsColourProfile(t *testing.T) {
 	good := someProfile("RGB ", 504)
 	for kind, picture := range map[string][]byte{"image/jpeg": turnedJPEG(6), "image/png": turnedPNG(6)} {
 		plain, _ := previewOf(picture, Fitted)
-		for _, c := range [][2][]byte{{good, good}, {someProfile("CMYK", 504), nil}, {someProfile("RGB ", 505), nil}, {good[:9], nil}} {
+		for _, c := range [][2][]byte{
+			{good, good}, {someProfile("CMYK", 504), nil}, {someProfile("RGB ", 505), nil}, {good[:9], nil},
+		} {
 			preview, err := previewOf(withProfile(picture, c[0]), Fitted)
 			if err != nil || !bytes.Equal(profileOf(preview, kind), c[1]) || look(t, preview) != look(t, plain) {
 				t.Errorf("%s with %.20q: %v, and the profile %.20q", kind, c[0], err, profileOf(preview, kind))
 			}
 		}
 	}
-	if got := profileOf(slices.Concat(make([]byte, 30), []byte("ICCP\xf8\x01\x00\x00"), good, []byte("VP8 ")), "image/webp"); !bytes.Equal(got, good) {
+	if got := profileOf(
+		slices.Concat(make([]byte, 30), []byte("ICCP\xf8\x01\x00\x00"), good, []byte("VP8 ")), "image/webp",
+	); !bytes.Equal(got, good) {
 		t.Errorf("a WebP has the profile %.20q", got)
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/image/webp"
 )
 
-// decodeWebP adds what package webp lacks: the first frame of an animation, and the range of colours of a lossy picture.
+// decodeWebP adds what package webp lacks: the first frame of an animation, and the range of colours of a
+// lossy picture.
 func decodeWebP(file *io.SectionReader) (m image.Image, err error) {
 	const animated = 1 << 1
 	var still io.Reader = file
@@ -34,7 +35,8 @@ func decodeWebP(file *io.SectionReader) (m image.Image, err error) {
 	return m, err
 }
 
-// firstFrame gives the first frame of an animation as a file of its own, and its place on the canvas (RFC 9649, section 2.7.1.1).
+// firstFrame gives the first frame of an animation as a file of its own, and its place on the canvas (RFC
+// 9649, section 2.7.1.1).
 func firstFrame(file io.Reader, canvas image.Point) (io.Reader, image.Point, error) {
 	_, chunks, err := riff.NewReader(file)
 	var id riff.FourCC
@@ -51,7 +53,8 @@ func firstFrame(file io.Reader, canvas image.Point) (io.Reader, image.Point, err
 		return nil, image.Point{}, err
 	}
 	offset := image.Pt(2*uint24(head[0:]), 2*uint24(head[3:]))
-	if end := offset.Add(sizeAt(head[6:])); end.X > canvas.X || end.Y > canvas.Y { // only the canvas was checked against MaxPixels
+	// only the canvas was checked against MaxPixels
+	if end := offset.Add(sizeAt(head[6:])); end.X > canvas.X || end.Y > canvas.Y {
 		return nil, offset, errors.New("webp: a frame is larger than its animation")
 	}
 	var flags byte
@@ -68,8 +71,8 @@ func uint24(b []byte) int { return int(b[0]) | int(b[1])<<8 | int(b[2])<<16 }
 
 func sizeAt(b []byte) image.Point { return image.Pt(uint24(b)+1, uint24(b[3:])+1) }
 
-// widenRange converts video's range of values (16 to 235, and to 240 for colours) to JPEG's, which package image assumes.
-// Without it, white is grey.
+// widenRange converts video's range of values (16 to 235, and to 240 for colours) to JPEG's, which package image
+// assumes. Without it, white is grey.
 func widenRange(m *image.YCbCr) {
 	stretch := func(plane []byte, from, to, span int) {
 		var table [256]byte

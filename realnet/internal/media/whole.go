@@ -11,12 +11,13 @@ import (
 	"github.com/gabriel-vasile/mimetype"
 )
 
-// maxScans bounds the time that a progressive JPEG takes: a scan of 14 bytes can make the decoder visit every pixel. Encoders write
-// about ten.
+// maxScans bounds the time that a progressive JPEG takes: a scan of 14 bytes can make the decoder visit every pixel.
+// Encoders write about ten.
 const maxScans = 100
 
 // CheckWhole says why a small file is no PNG, GIF, JPEG or WebP of at most side×side pixels that is all there.
-// It decodes the first frame. Of an animation's other frames it reads only the lengths, since a few bytes can hold millions of pixels.
+// It decodes the first frame. Of an animation's other frames it reads only the lengths, since a few bytes can hold
+// millions of pixels.
 func CheckWhole(file []byte, side uint32) error {
 	const kinds = "PNG, GIF, JPEG or WebP"
 	found := mimetype.Detect(file)

@@ -21,7 +21,9 @@ func animatedGIF() []byte {
 func wholePictures() map[string][]byte {
 	m := quarters(64, 32, "RGBW")
 	all := map[string][]byte{"png": asPNG(m), "jpeg": asJPEG(m), "gif": asGIF(m), "animated gif": animatedGIF()}
-	for _, name := range []string{"animated.webp", "lossless.webp", "lossy-transparent.webp", "lossy.webp", "turned.webp"} {
+	for _, name := range []string{
+		"animated.webp", "lossless.webp", "lossy-transparent.webp", "lossy.webp", "turned.webp",
+	} {
 		all[name] = testdata(name)
 	}
 	return all
@@ -37,7 +39,8 @@ func emptyScans(side, scans int) []byte {
 		scan     = "\xff\xda\x00\x08\x01\x01\x00\x01\x3f\x10\x00\x00\x00\x00"
 		end      = "\xff\xd9"
 	)
-	return []byte(start + quantize + strings.Repeat("\x01", 64) + fmt.Sprintf(frame, []byte{byte(side >> 8), byte(side)}) +
+	return []byte(start + quantize + strings.Repeat("\x01", 64) + fmt.Sprintf(frame,
+		[]byte{byte(side >> 8), byte(side)}) +
 		fmt.Sprintf(huffman, make([]byte, 15)) + strings.Repeat(scan, scans) + end)
 }
 

@@ -45,8 +45,8 @@ type Directory struct {
 type View struct {
 	Notes map[uint64]*wire.PageNote // of the members, by id
 
-	// LoopbackOrigins are the addresses on loopback that members have or had, oldest first. A page keeps its origin when its
-	// server is removed.
+	// LoopbackOrigins are the addresses on loopback that members have or had, oldest first. A page keeps its origin
+	// when its server is removed.
 	LoopbackOrigins []string
 
 	self     uint64
@@ -166,11 +166,12 @@ func (v *View) Own() *wire.PageNote { return v.Notes[v.self] }
 // Tell is the note for the other servers.
 func (v *View) Tell() *wire.PageNote {
 	own := v.Own()
-	return &wire.PageNote{Address: own.GetAddress(), Shared: own.GetShared(), TicketKey: own.GetTicketKey(), LoopbackOrigins: v.LoopbackOrigins}
+	return &wire.PageNote{Address: own.GetAddress(), Shared: own.GetShared(), TicketKey: own.GetTicketKey(),
+		LoopbackOrigins: v.LoopbackOrigins}
 }
 
-// FromAfar is what counts of the note of a server on another machine. Its loopback is not that of this machine's browsers: here,
-// any program may listen on those ports.
+// FromAfar is what counts of the note of a server on another machine. Its loopback is not that of this machine's
+// browsers: here, any program may listen on those ports.
 func FromAfar(note *wire.PageNote) *wire.PageNote {
 	kept := &wire.PageNote{Shared: note.GetShared(), TicketKey: note.GetTicketKey()}
 	if !IsLoopback(note.GetAddress()) {
@@ -213,5 +214,6 @@ func DNSAdvice(server string, note *wire.PageNote) string {
 	if note.GetAddress() != "" {
 		records += ", and all of " + Host(note.GetAddress())
 	}
-	return "delete " + records + ": whoever gets its IP address next could pass for the page. Keep those that a new server uses"
+	return "delete " + records +
+		": whoever gets its IP address next could pass for the page. Keep those that a new server uses"
 }

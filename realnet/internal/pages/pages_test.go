@@ -12,12 +12,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// Addresses outlast a restart, and keys do not. Of a removed server only an origin on loopback stays, and its late notes are dropped.
+// Addresses outlast a restart, and keys do not. Of a removed server only an origin on loopback stays, and its late
+// notes are dropped.
 func TestDirectoryAcrossRemovalAndRestart(t *testing.T) {
 	dir := t.TempDir()
 	d, _ := Open(dir, 1)
 	d.Hear(1, &wire.PageNote{Address: "https://n1.chat.test", TicketKey: []byte("key")})
-	d.Hear(2, &wire.PageNote{Address: "http://127.0.0.1:2", LoopbackOrigins: []string{"http://[::1]:9", "https://localhost.evil.test"}})
+	d.Hear(2, &wire.PageNote{Address: "http://127.0.0.1:2",
+		LoopbackOrigins: []string{"http://[::1]:9", "https://localhost.evil.test"}})
 	d.Hear(3, &wire.PageNote{Address: "https://n3.chat.test"})
 	if dropped := d.Forget(func(id uint64) bool { return id > 1 }); len(dropped) != 2 {
 		t.Errorf("dropped %v", dropped)
@@ -57,12 +59,14 @@ func TestDamagedFile(t *testing.T) {
 // A server on another machine cannot make this one trust ports of its own loopback.
 func TestLoopbackOfAnotherMachine(t *testing.T) {
 	at := func(address string) net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address)) }
-	if !OneMachine(at("127.0.0.2:1"), at("127.0.0.1:2")) || !OneMachine(at("10.0.0.1:1"), at("10.0.0.1:2")) || OneMachine(at("10.0.0.1:1"), at("10.0.0.2:2")) {
+	if !OneMachine(at("127.0.0.2:1"), at("127.0.0.1:2")) || !OneMachine(at("10.0.0.1:1"), at("10.0.0.1:2")) ||
+		OneMachine(at("10.0.0.1:1"), at("10.0.0.2:2")) {
 		t.Error("machines are mistaken for each other")
 	}
 	d, _ := Open(t.TempDir(), 1)
 	d.Hear(2, FromAfar(&wire.PageNote{Address: "http://127.0.0.1:2", LoopbackOrigins: []string{"http://localhost:9"}}))
-	d.Hear(3, FromAfar(&wire.PageNote{Address: "https://n3.chat.test", Shared: "https://chat.test", TicketKey: []byte("key")}))
+	d.Hear(3, FromAfar(&wire.PageNote{Address: "https://n3.chat.test", Shared: "https://chat.test",
+		TicketKey: []byte("key")}))
 	v := d.View()
 	n3 := v.Notes[3]
 	keptPublicNote := n3.GetAddress() != "" && n3.GetShared() != "" && n3.GetTicketKey() != nil

@@ -90,7 +90,8 @@ const (
 	verifyPresence = true
 )
 
-// Register verifies a new passkey, as navigator.credentials.create gives it. It fills Factor.Passkey, Counter and Challenge.
+// Register verifies a new passkey, as navigator.credentials.create gives it. It fills Factor.Passkey,
+// Counter and Challenge.
 func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error) {
 	a, err := protocol.ParseCredentialCreationResponseBytes(answer)
 	if err != nil {
@@ -106,7 +107,8 @@ func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error
 	object.Format = string(protocol.AttestationFormatNone)
 	object.AttStatement = nil
 	if _, err := a.Verify(c.Challenge, host, []string{c.Origin}, nil, nil, protocol.TopOriginExplicitVerificationMode,
-		allowFrames, verifyUser, verifyPresence, nil, algorithms, protocol.AttestationPolicy{}, protocol.SignaturePolicy{}); err != nil {
+		allowFrames, verifyUser, verifyPresence, nil, algorithms, protocol.AttestationPolicy{},
+		protocol.SignaturePolicy{}); err != nil {
 		return proof, explain(err)
 	}
 	key := object.AuthData.AttData.CredentialPublicKey
@@ -126,8 +128,8 @@ func Credential(answer []byte) string {
 	return string(a.RawID)
 }
 
-// Verify checks a signature, as navigator.credentials.get gives it. It fills Counter and Challenge. The flags about backups are not
-// compared with earlier ones, because password managers change them.
+// Verify checks a signature, as navigator.credentials.get gives it. It fills Counter and Challenge. The flags about
+// backups are not compared with earlier ones, because password managers change them.
 func (p Party) Verify(answer []byte, key chat.Passkey, now time.Time) (proof chat.Proof, _ error) {
 	a, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {

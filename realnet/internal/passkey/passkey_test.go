@@ -66,7 +66,8 @@ func TestAnswers(t *testing.T) {
 		b, key, challenge := registered(t)
 		a := attempt{b, challenge, party, noon}
 		c.change(&a)
-		if _, err := a.party.Verify(a.Get(a.challenge), key, a.now); !strings.Contains(fmt.Sprint(err), c.want) || (err == nil) != (c.want == "<nil>") {
+		if _, err := a.party.Verify(a.Get(a.challenge), key, a.now); !strings.Contains(fmt.Sprint(err), c.want) ||
+			(err == nil) != (c.want == "<nil>") {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 		if _, err := a.party.Register(a.Create(a.challenge), a.now); (err == nil) != c.canRegister {
@@ -78,7 +79,8 @@ func TestAnswers(t *testing.T) {
 // A challenge is only for a page at a name, or below it.
 func TestChallengeNeedsAName(t *testing.T) {
 	for page, want := range map[[2]string]bool{
-		{"http://localhost:8080", "localhost"}: true, {"http://127.0.0.1", "127.0.0.1"}: false, {"http://[::1]", "[::1]"}: false,
+		{"http://localhost:8080", "localhost"}: true, {"http://127.0.0.1", "127.0.0.1"}: false,
+		{"http://[::1]", "[::1]"}:     false,
 		{"https://mychat.test", host}: false, {"", ""}: false,
 	} {
 		if _, err := party.Challenge(page[0], page[1], 1, noon); (err == nil) != want {

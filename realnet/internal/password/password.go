@@ -15,7 +15,8 @@ import (
 const byteOrderMark = "\ufeff"
 
 // typographic undoes what phones and word processors make of quotes and hyphens. They turn two hyphens into an em dash.
-var typographic = strings.NewReplacer("‘", "'", "’", "'", "‚", "'", "‛", "'", "ʼ", "'", "“", `"`, "”", `"`, "„", `"`, "‟", `"`,
+var typographic = strings.NewReplacer("‘", "'", "’", "'", "‚", "'", "‛", "'", "ʼ", "'", "“", `"`, "”",
+	`"`, "„", `"`, "‟", `"`,
 	"‐", "-", "‒", "-", "–", "-", "−", "-", "—", "--")
 
 // Canonical gives one text for all that look the same. It applies NFKC (NIST SP 800-63B) and maps spaces as RFC 8265,
@@ -39,12 +40,15 @@ func bare(typed string) string {
 	return strings.TrimRight(strings.TrimPrefix(typed, byteOrderMark), "\r\n")
 }
 
-// Forms lists the texts to try against a hash: two for ASCII, and at most five. The first fits every hash that this version
-// makes. The others are for hashes of 0.1 and 0.2, which hold the password as it arrived, even with a file's byte-order mark.
-// The list does not depend on the hash, so the time that a wrong guess takes says nothing about the account.
+// Forms lists the texts to try against a hash: two for ASCII, and at most five. The first fits every hash that this
+// version makes. The others are for hashes of 0.1 and 0.2, which hold the password as it arrived, even with a file's
+// byte-order mark. The list does not depend on the hash, so the time that a wrong guess takes says nothing about the
+// account.
 func Forms(typed string) (forms []string) {
 	text := bare(typed)
-	for _, form := range []string{Canonical(typed), typed, norm.NFC.String(text), norm.NFD.String(text), byteOrderMark + text} {
+	for _, form := range []string{
+		Canonical(typed), typed, norm.NFC.String(text), norm.NFD.String(text), byteOrderMark + text,
+	} {
 		if !slices.Contains(forms, form) {
 			forms = append(forms, form)
 		}

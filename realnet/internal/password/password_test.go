@@ -8,7 +8,8 @@ import (
 // What looks the same has one canonical form, and what looks different does not.
 func TestCanonical(t *testing.T) {
 	for want, same := range map[string][]string{
-		"café au lait": {"cafe\u0301 au lait", "café\u00a0au\u3000lait", "\ufeffcafé au lait\r\n", "ca\u00adfe\u200b\u0301 au lait\u200e"},
+		"café au lait": {"cafe\u0301 au lait", "café\u00a0au\u3000lait", "\ufeffcafé au lait\r\n",
+			"ca\u00adfe\u200b\u0301 au lait\u200e"},
 		"Pass1!":       {"Ｐａｓｓ１！"},
 		`it's "a"--b-`: {"it’s “a”—b‑", "it‘s „a“--b–"},
 		"한ガ❤":          {"\u1112\u1161\u11abｶﾞ❤\ufe0f"},
@@ -19,7 +20,9 @@ func TestCanonical(t *testing.T) {
 			}
 		}
 	}
-	for _, pair := range [][2]string{{"a", "A"}, {"e", "é"}, {"a", "a "}, {"a", " a"}, {"a b", "a  b"}, {"a", "а"}, {"\u200b", "\u200c"}} {
+	for _, pair := range [][2]string{
+		{"a", "A"}, {"e", "é"}, {"a", "a "}, {"a", " a"}, {"a b", "a  b"}, {"a", "а"}, {"\u200b", "\u200c"},
+	} {
 		if Canonical(pair[0]) == Canonical(pair[1]) {
 			t.Errorf("%+q are one password", pair)
 		}

@@ -16,7 +16,8 @@ const (
 	link   = "https://chat.example/join#" + code
 )
 
-var tokens = []string{invite, noCode, link, "https://chat.example/join", "parleyd://a.example:2056/#" + keys + "." + code,
+var tokens = []string{invite, noCode, link, "https://chat.example/join",
+	"parleyd://a.example:2056/#" + keys + "." + code,
 	"parley2-" + base64.RawURLEncoding.EncodeToString([]byte(`{"name":"a}","peers":{"n1":"a:1"}}sum!`)),
 	"parley3-" + base64.RawURLEncoding.EncodeToString([]byte(`{"settings":{}}sum!`))}
 
@@ -32,7 +33,8 @@ func wrap(text string, width int, between string) string {
 func TestTokenInMail(t *testing.T) {
 	t.Parallel()
 	for _, token := range tokens {
-		for _, around := range []string{"%", "%.", "<%>.", `"%"`, "“%”,", "(%)", "`%`", "> %\n> \n> Ada", "[join](%)", "parley join '%' --name bob",
+		for _, around := range []string{"%", "%.", "<%>.", `"%"`, "“%”,", "(%)", "`%`", "> %\n> \n> Ada", "[join](%)",
+			"parley join '%' --name bob",
 			"Hello,\r\nsee https://example.org/help and use %. It lasts a week.\r\n", "\ufeff%\n\nRegards"} {
 			for _, between := range []string{"\n", "\r\n  ", "\n> > ", " ", "=\r\n", " \\\n", "\u200b"} {
 				for _, width := range []int{1, 7, 20, 25, 30, 60, 84, 85, 200} {
@@ -44,7 +46,8 @@ func TestTokenInMail(t *testing.T) {
 			}
 		}
 	}
-	for _, text := range []string{"Https" + link[5:], "https://scanner.example/?url=https%3A%2F%2Fchat.example%2Fjoin%23" + code + "&data=1",
+	for _, text := range []string{"Https" + link[5:],
+		"https://scanner.example/?url=https%3A%2F%2Fchat.example%2Fjoin%23" + code + "&data=1",
 		"<" + link + "|" + link + ">", link + "\nRegards"} {
 		if got := Token(text); got != link {
 			t.Errorf("%q is read as %q", text, got)
@@ -54,7 +57,9 @@ func TestTokenInMail(t *testing.T) {
 
 // A code that is too short or too long is not taken for a whole one, nor for none.
 func TestDamagedTokenStaysDamaged(t *testing.T) {
-	for _, text := range []string{invite[:len(invite)-1], invite + "A", link[:len(link)-1], noCode + "\n." + code[:9], noCode[:len(noCode)-1]} {
+	for _, text := range []string{
+		invite[:len(invite)-1], invite + "A", link[:len(link)-1], noCode + "\n." + code[:9], noCode[:len(noCode)-1],
+	} {
 		if token, found := Find(text); found != Partial {
 			t.Errorf("%q is read as %q", text, token)
 		}

@@ -15,8 +15,8 @@ import (
 	"unicode"
 )
 
-// Token returns the first complete token in a text, as it was printed. If there is none, it returns the nearest thing to one, so
-// that a parser can say what is wrong with it.
+// Token returns the first complete token in a text, as it was printed. If there is none, it returns the nearest thing
+// to one, so that a parser can say what is wrong with it.
 func Token(text string) string {
 	token, _ := Find(text)
 	return token
@@ -42,8 +42,10 @@ const (
 var (
 	start = regexp.MustCompile(`(?i)parleyd?://|https?://|parley\d-`)
 
-	withCode    = regexp.MustCompile(`^(?:parleyd?://[^/#]+/?#[\w-]+\.|https?://[^/#]+/join(?:\?[^#]*)?#)[\w-]{22}`)
-	resetLink   = regexp.MustCompile(`^(?:parley://[^/#]+/reset#[\w-]+\.|https?://[^/#]+/reset(?:\?[^#]*)?#)[\w.-]{1,32}?\.[\w-]{21}[AQgw]`)
+	withCode  = regexp.MustCompile(`^(?:parleyd?://[^/#]+/?#[\w-]+\.|https?://[^/#]+/join(?:\?[^#]*)?#)[\w-]{22}`)
+	resetLink = regexp.MustCompile(
+		`^(?:parley://[^/#]+/reset#[\w-]+\.|https?://[^/#]+/reset(?:\?[^#]*)?#)[\w.-]{1,32}?\.[\w-]{21}[AQgw]`,
+	)
 	withoutCode = regexp.MustCompile(`^(?:parley://[^/#]+/?#([\w-]+)|https?://[^/#]+/join)`)
 	founder     = regexp.MustCompile(`^(parley\d-)([\w-]*)`)
 	extent      = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?") // up to where no token can go on
@@ -125,7 +127,8 @@ func (j joined) tokenAt(offset int, rest string) (string, State) {
 	return strings.TrimRight(rest, "."), Partial
 }
 
-// codelessLens lists the lengths at which the beginning of a text is an invite without a code: a link, or any number of keys.
+// codelessLens lists the lengths at which the beginning of a text is an invite without a code: a link, or
+// any number of keys.
 func codelessLens(text string) (lens []int) {
 	m := withoutCode.FindStringSubmatch(text)
 	switch {

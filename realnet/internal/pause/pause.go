@@ -60,8 +60,8 @@ func (w *Watch) Note(of string, took time.Duration) {
 	}
 }
 
-// Deposed takes that this server has lost the lead while it had a Crowd. A short delay is enough for that, but its clients must then
-// connect anew, which is a long pause for them. It never waits.
+// Deposed takes that this server has lost the lead while it had a Crowd. A short delay is enough for that, but its
+// clients must then connect anew, which is a long pause for them. It never waits.
 func (w *Watch) Deposed() {
 	w.add(pause{"a long pause: this server has lost the lead, and its clients move to the next leader", nil})
 }
@@ -94,7 +94,9 @@ func (w *Watch) Run(ctx context.Context) {
 func (w *Watch) record(on bool) {
 	switch {
 	case on && w.recorder == nil:
-		if r := trace.NewFlightRecorder(trace.FlightRecorderConfig{MinAge: keptTime, MaxBytes: keptBytes}); r.Start() == nil {
+		if r := trace.NewFlightRecorder(
+			trace.FlightRecorderConfig{MinAge: keptTime, MaxBytes: keptBytes},
+		); r.Start() == nil {
 			w.recorder = r // else another server in this process has the only one
 		}
 	case !on && w.recorder != nil:

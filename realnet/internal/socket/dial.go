@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// ackWithin is how long the other machine may take to acknowledge anything, the first packet included. For that packet
-	// it does not grow: the system retransmits ever more rarely, so a new attempt reaches a restarted machine sooner.
-	// For established connections between servers, see Timeout.
+	// ackWithin is how long the other machine may take to acknowledge anything, the first packet included. For that
+	// packet it does not grow: the system retransmits ever more rarely, so a new attempt reaches a restarted machine
+	// sooner. For established connections between servers, see Timeout.
 	ackWithin = 3 * time.Second
 	// nextAddressAfter is the head start of each address of a name over the next (RFC 8305, section 5).
 	nextAddressAfter = 250 * time.Millisecond
@@ -36,13 +36,14 @@ func systemLookup(ctx context.Context, name string) (list []netip.Addr, err erro
 	return list, err
 }
 
-// Dial connects to whichever address of a host answers first, through the network of ctx. A name is looked up each time, for as long
-// as the system's resolver and ctx allow: it asks its second name server only after some seconds. If that resolver fails or
-// is slow, Dial tries the addresses that it returned last.
+// Dial connects to whichever address of a host answers first, through the network of ctx. A name is looked up each
+// time, for as long as the system's resolver and ctx allow: it asks its second name server only after some seconds. If
+// that resolver fails or is slow, Dial tries the addresses that it returned last.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
 	began := time.Now()
 	conn, err := dialHost(ctx, address)
-	if report, ok := ctx.Value(dialTimeKey{}).(func(time.Duration)); ok && (err == nil || errors.Is(err, syscall.ECONNREFUSED)) {
+	if report, ok := ctx.Value(dialTimeKey{}).(func(time.Duration)); ok &&
+		(err == nil || errors.Is(err, syscall.ECONNREFUSED)) {
 		report(time.Since(began))
 	}
 	if t, ok := ctx.Value(timeoutKey{}).(*Timeout); ok && err == nil {
@@ -53,18 +54,22 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 
 type dialTimeKey struct{}
 
-// WithDialTime makes Dial report its duration, including the lookup, if the other machine accepts or refuses the connection.
+// WithDialTime makes Dial report its duration, including the lookup, if the other machine accepts or
+// refuses the connection.
 func WithDialTime(ctx context.Context, report func(time.Duration)) context.Context {
 	return context.WithValue(ctx, dialTimeKey{}, report)
 }
 
 func dialHost(ctx context.Context, address string) (net.Conn, error) {
 	if n := host.From(ctx).Network; n != nil {
-		return namesOf(n).dial(ctx, address, n.Lookup, func(ctx context.Context, network, address string) (net.Conn, error) {
+		return namesOf(n).dial(ctx, address, n.Lookup, func(
+			ctx context.Context, network, address string,
+		) (net.Conn, error) {
 			return n.Dial(ctx, network, address, ackWithin)
 		})
 	}
-	conn, err := systemNames.dial(ctx, address, systemLookup, (&net.Dialer{Timeout: ackWithin, Control: endWithoutAcks}).DialContext)
+	conn, err := systemNames.dial(ctx, address, systemLookup,
+		(&net.Dialer{Timeout: ackWithin, Control: endWithoutAcks}).DialContext)
 	return Raw(conn), err
 }
 
@@ -75,7 +80,8 @@ func endWithoutAcks(_, _ string, c syscall.RawConn) error {
 	return nil
 }
 
-// dialAny differs from net.Dialer, which tries the addresses of one family one after the other, and gives each at least 2 s.
+// dialAny differs from net.Dialer, which tries the addresses of one family one after the other, and gives
+// each at least 2 s.
 func dialAny(ctx context.Context, address string, find lookup, dial dialFunc) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || !hostport.IsName(host) {

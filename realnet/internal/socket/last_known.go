@@ -15,8 +15,9 @@ import (
 // lookupWithin is how long a dial waits for DNS before it tries the last known addresses.
 const lookupWithin = time.Second
 
-// lastKnown stores the result of each name's last successful lookup, so that a process can reconnect during a DNS outage.
-// Callers authenticate the server, as they must for any address from DNS. The names are those of a cluster's servers, so there are few.
+// lastKnown stores the result of each name's last successful lookup, so that a process can reconnect during a DNS
+// outage. Callers authenticate the server, as they must for any address from DNS. The names are those of a cluster's
+// servers, so there are few.
 type lastKnown struct {
 	byName      sync.Map
 	prefetching sync.Map // names
@@ -27,8 +28,8 @@ var systemNames lastKnown
 // simulatedProcess is a host.Network that has its own package variables.
 type simulatedProcess interface{ Globals() *sync.Map }
 
-// Prefetch resolves the name in address in the background, unless it is already known. The first dial may come during a DNS
-// outage. A nil network is the system's.
+// Prefetch resolves the name in address in the background, unless it is already known. The first dial may come during a
+// DNS outage. A nil network is the system's.
 func Prefetch(n host.Network, address string) {
 	switch n.(type) {
 	case nil:
@@ -105,7 +106,9 @@ func (k *lastKnown) dial(ctx context.Context, address string, find lookup, dial 
 }
 
 // listen has the same fallback as dial. The listener keeps following the name in DNS.
-func (k *lastKnown) listen(ctx context.Context, address string, find lookup, again <-chan time.Time) (net.Listener, error) {
+func (k *lastKnown) listen(
+	ctx context.Context, address string, find lookup, again <-chan time.Time,
+) (net.Listener, error) {
 	find = k.storing(find)
 	name, _, _ := net.SplitHostPort(address) // listen reports a malformed address
 	known, ok := k.byName.Load(name)
@@ -143,8 +146,8 @@ func (k *lastKnown) storing(find lookup) lookup {
 	}
 }
 
-// startLookup returns a function that waits for the result. The lookup may outlive the dial, until the resolver's own timeout.
-// Otherwise a slow resolver could never correct a stored address that now belongs to another machine.
+// startLookup returns a function that waits for the result. The lookup may outlive the dial, until the resolver's own
+// timeout. Otherwise a slow resolver could never correct a stored address that now belongs to another machine.
 func startLookup(ctx context.Context, find lookup, name string) lookup {
 	var ips []netip.Addr
 	var err error

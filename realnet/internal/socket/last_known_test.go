@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// During a DNS outage a server is reached at its last known address. A server that has moved is still found, even by a slow resolver.
+// During a DNS outage a server is reached at its last known address. A server that has moved is still found, even by a
+// slow resolver.
 func TestDialFallsBackToLastKnownAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const slow = 5 * time.Second
@@ -27,7 +28,8 @@ func TestDialFallsBackToLastKnownAddress(t *testing.T) {
 			{name: "lookup hangs", listens: "192.0.2.1", delay: slow, wantAfter: lookupWithin},
 			{name: "moved during the outage", listens: "192.0.2.2", fails: true},
 			{name: "moved, slow resolver", resolves: "192.0.2.2", listens: "192.0.2.2", delay: slow, wantAfter: slow},
-			{name: "old address reused", resolves: "192.0.2.3", listens: "192.0.2.2", delay: slow, wantAfter: lookupWithin},
+			{name: "old address reused", resolves: "192.0.2.3", listens: "192.0.2.2", delay: slow,
+				wantAfter: lookupWithin},
 			{name: "late result was stored", listens: "192.0.2.3"},
 		} {
 			find := func(ctx context.Context, name string) ([]netip.Addr, error) {

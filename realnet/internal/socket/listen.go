@@ -20,8 +20,9 @@ import (
 // lookAgainAfter is how often the name that a server listens at is looked up.
 const lookAgainAfter = 5 * time.Second
 
-// Listen listens at an address. For a name that means all of its addresses that this machine has, also those that either gets later.
-// ctx bounds the first lookup only. If that lookup fails or is slow, Listen tries the name's last known addresses.
+// Listen listens at an address. For a name that means all of its addresses that this machine has, also those that
+// either gets later. ctx bounds the first lookup only. If that lookup fails or is slow, Listen tries the name's last
+// known addresses.
 func Listen(ctx context.Context, address string) (net.Listener, error) {
 	find := systemLookup
 	n := host.From(ctx).Network
@@ -31,7 +32,8 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	return namesOf(n).listen(ctx, address, find, time.Tick(lookAgainAfter))
 }
 
-// Missing says that Listen has failed for want of an address, a name or a network interface. Any of these may come later.
+// Missing says that Listen has failed for want of an address, a name or a network interface. Any of these
+// may come later.
 func Missing(err error) bool {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Addr != nil && strings.Contains(op.Addr.String(), "%") { // the zone names no interface
@@ -39,7 +41,8 @@ func Missing(err error) bool {
 			return true
 		}
 	}
-	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) || errors.As(err, new(*net.DNSError))
+	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) ||
+		errors.As(err, new(*net.DNSError))
 }
 
 // nameListener takes the connections of all addresses of a name.
@@ -88,8 +91,8 @@ func listen(ctx context.Context, address string, find lookup, again <-chan time.
 	return l, nil
 }
 
-// bind listens at the addresses that are new, IPv4 first. If the port is taken at the first that this machine has, it tries no other:
-// the same server may run there already.
+// bind listens at the addresses that are new, IPv4 first. If the port is taken at the first that this machine has, it
+// tries no other: the same server may run there already.
 func (l *nameListener) bind(ctx context.Context) error {
 	ips, err := l.find(ctx, l.name)
 	if err != nil {

@@ -100,7 +100,9 @@ func TestListenFollowsName(t *testing.T) {
 		answers <- list
 	}
 	close(answers)
-	l, err := listen(t.Context(), "chat.test:0", func(ctx context.Context, name string) ([]netip.Addr, error) { return resolvesTo(<-answers)(ctx, name) }, again)
+	l, err := listen(t.Context(), "chat.test:0", func(ctx context.Context, name string) ([]netip.Addr, error) {
+		return resolvesTo(<-answers)(ctx, name)
+	}, again)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +116,8 @@ func TestListenFollowsName(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer out.Close()
-		if in, err := l.Accept(); err != nil || in.LocalAddr().String() != out.RemoteAddr().String() || in.Close() != nil {
+		if in, err := l.Accept(); err != nil || in.LocalAddr().String() != out.RemoteAddr().String() ||
+			in.Close() != nil {
 			t.Fatalf("at %s: %v, %v", host, in, err)
 		}
 	}

@@ -17,9 +17,10 @@ const (
 	maxPoll = targetDelay / 4
 )
 
-// Pacer keeps a bulk transfer from filling the network's queues, where heartbeats on other connections would wait behind
-// it. TCP alone fills a queue of any depth. A Pacer allows only as many unacknowledged bytes as were acknowledged during
-// the last one and a half round trips plus targetDelay. That window grows exponentially until the link is saturated.
+// Pacer keeps a bulk transfer from filling the network's queues, where heartbeats on other connections would wait
+// behind it. TCP alone fills a queue of any depth. A Pacer allows only as many unacknowledged bytes as were
+// acknowledged during the last one and a half round trips plus targetDelay. That window grows exponentially until the
+// link is saturated.
 type Pacer struct {
 	tcp host.TCP
 

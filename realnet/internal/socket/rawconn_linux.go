@@ -11,9 +11,9 @@ import (
 	"unsafe"
 )
 
-// rawConn is a TCP connection that reads and writes without telling Go's scheduler. The socket never blocks, so the scheduler
-// need not know. If it does know, a busy machine pays for it: the kernel often preempts a thread whose write has woken a reader, and
-// the scheduler then moves that thread's goroutines to another.
+// rawConn is a TCP connection that reads and writes without telling Go's scheduler. The socket never blocks, so the
+// scheduler need not know. If it does know, a busy machine pays for it: the kernel often preempts a thread whose write
+// has woken a reader, and the scheduler then moves that thread's goroutines to another.
 type rawConn struct {
 	net.Conn
 	socket syscall.RawConn
@@ -60,7 +60,8 @@ func (c *rawConn) Read(b []byte) (int, error) {
 
 func (c *rawConn) Write(b []byte) (int, error) { return c.do("write", &c.out, c.socket.Write, b) }
 
-// writeAtOnce writes as much as the socket takes without waiting. It has no error: a write of the rest meets that again.
+// writeAtOnce writes as much as the socket takes without waiting. It has no error: a write of the rest
+// meets that again.
 func writeAtOnce(conn net.Conn, b []byte) int {
 	c, ok := conn.(*rawConn)
 	if !ok || !c.out.mu.TryLock() {
@@ -89,7 +90,8 @@ func (c *rawConn) do(op string, t *transfer, poll func(func(uintptr) bool) error
 	if failed, ok := err.(*net.OpError); ok {
 		failed.Op = op
 	} else if t.errno != 0 {
-		err = &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, t.errno)}
+		err = &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(),
+			Err: os.NewSyscallError(op, t.errno)}
 	}
 	return t.count, err
 }
@@ -111,7 +113,8 @@ func (t *transfer) write(fd uintptr) (done bool) {
 // call makes one system call for the bytes that are left.
 func (t *transfer) call(trap, fd uintptr) {
 	for {
-		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&t.bytes[t.count])), uintptr(len(t.bytes)-t.count))
+		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&t.bytes[t.count])),
+			uintptr(len(t.bytes)-t.count))
 		t.errno = errno
 		if errno == 0 {
 			t.count += int(n)

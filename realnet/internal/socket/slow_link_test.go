@@ -145,7 +145,8 @@ func TestPacerKeepsQueueShort(t *testing.T) {
 					worst = max(worst, q.write())
 				}
 				if took := q.idleAt.Sub(begin); worst > rtt/2+250*time.Millisecond || took > ideal*5/4 {
-					t.Errorf("%d Mbit/s, round trip %v: queue of %v, took %v instead of %v", mbits, rtt, worst, took, ideal)
+					t.Errorf("%d Mbit/s, round trip %v: queue of %v, took %v instead of %v",
+						mbits, rtt, worst, took, ideal)
 				}
 			})
 		}

@@ -5,8 +5,9 @@ import (
 	"sync"
 )
 
-// Spiller is a connection whose writes can be told not to wait, so that one goroutine can write to thousands. What the socket does
-// not take at once is kept, and a goroutine of the connection's own writes it. That one ends with the connection or its write deadline.
+// Spiller is a connection whose writes can be told not to wait, so that one goroutine can write to thousands. What the
+// socket does not take at once is kept, and a goroutine of the connection's own writes it. That one ends with the
+// connection or its write deadline.
 type Spiller struct {
 	net.Conn
 	hold func(bytes int) // is told of the memory that spilled bytes take and give back

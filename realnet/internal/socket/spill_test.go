@@ -43,7 +43,8 @@ func fill(t *testing.T, s *Spiller) (written []byte) {
 	return written
 }
 
-// Writes do not wait for a reader that lags. What they spill is counted, and arrives in order, also before a write that waits again.
+// Writes do not wait for a reader that lags. What they spill is counted, and arrives in order, also
+// before a write that waits again.
 func TestSpilledBytesArriveInOrder(t *testing.T) {
 	s, reader, held := spillerPair(t)
 	want := append(fill(t, s), "end"...)

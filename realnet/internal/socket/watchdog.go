@@ -29,7 +29,8 @@ type Watchdog struct {
 	grown    growth      // when Adapt was called, so that an outage that ends several connections counts once
 	setsAcks bool        // the timeout also applies to TCP's acknowledgements
 	timeout  time.Duration
-	pinged   time.Duration // when the last silence was noticed, so that a pause of this process isn't blamed on the peer
+	// when the last silence was noticed, so that a pause of this process isn't blamed on the peer
+	pinged time.Duration
 }
 
 // NewWatchdog starts to watch conn. expire must close the connection.

@@ -29,8 +29,8 @@ type Grant struct {
 	Voucher []byte            `json:"voucher,omitempty"` // for old servers that were away when the signer joined
 	Heir    ed25519.PublicKey `json:"heir"`
 
-	// InPlace is how far the signer's store had come when its own directory was recovered. Nil: the new cluster was made of
-	// a backup or a copy, so the signer may live on.
+	// InPlace is how far the signer's store had come when its own directory was recovered. Nil: the new cluster was
+	// made of a backup or a copy, so the signer may live on.
 	InPlace *Position `json:"in_place,omitempty"`
 }
 
@@ -92,7 +92,8 @@ type Claim struct {
 
 // Sign gives the claim a grant. It fills in the grant's keys.
 func (c *Claim) Sign(g Grant, member ed25519.PrivateKey) {
-	// Derived from the grant, so that two backups of the same rows are the same bytes, and no backup has the key of a recovery.
+	// Derived from the grant, so that two backups of the same rows are the same bytes, and no backup has
+	// the key of a recovery.
 	terms, _ := json.Marshal(g)
 	mac := hmac.New(sha256.New, member.Seed())
 	mac.Write(slices.Concat([]byte(ofGrant), terms))
@@ -139,7 +140,8 @@ func (c *Claim) Prove(s Successor) []byte {
 	return text
 }
 
-// Proof is a grant and a successor whose signatures are right. Whether the signer is a member is for the old server to say.
+// Proof is a grant and a successor whose signatures are right. Whether the signer is a member is for the
+// old server to say.
 type Proof struct {
 	Grant     Grant
 	Successor Successor

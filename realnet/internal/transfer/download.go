@@ -11,13 +11,13 @@ import (
 	"parley/realnet/internal/blob"
 )
 
-// Download is a file that somebody may read. It never gives a wrong byte: where the copy is damaged, it waits for a good one and goes
-// on. Its reads fail with io.EOF or a *Refusal. It is for one goroutine, but for ReadAt.
+// Download is a file that somebody may read. It never gives a wrong byte: where the copy is damaged, it waits for a
+// good one and goes on. Its reads fail with io.EOF or a *Refusal. It is for one goroutine, but for ReadAt.
 type Download struct {
 	File chat.File
 
-	// SetDeadline makes writes to the client fail after the given time. If it is set, each Read moves that deadline, so that a client
-	// that reads too slowly is cut off.
+	// SetDeadline makes writes to the client fail after the given time. If it is set, each Read moves that deadline, so
+	// that a client that reads too slowly is cut off.
 	SetDeadline func(time.Time) error
 
 	source  Source
@@ -87,7 +87,8 @@ func (d *Download) readAt(b []byte, at int64) (n int, err error) {
 			d.source.Fetch = nil
 			continue
 		}
-		if d.repairs++; d.repairs > mostRepairs || (!errors.Is(err, blob.ErrDamaged) && !errors.Is(err, fs.ErrNotExist)) {
+		if d.repairs++; d.repairs > mostRepairs ||
+			(!errors.Is(err, blob.ErrDamaged) && !errors.Is(err, fs.ErrNotExist)) {
 			return 0, d.source.Refuse(err)
 		}
 		if err := d.source.Repair(); err != nil {

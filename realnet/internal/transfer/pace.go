@@ -10,8 +10,9 @@ import (
 // SlowestRate is how many bytes a second a transfer has to move, on average.
 const SlowestRate = 4 << 10
 
-// Pace gives the deadlines of a transfer. Waiting for the other end uses up time, and each byte earns some back, but there is never
-// more than Pause in hand. So a transfer ends if it stops for that long, or stays below SlowestRate. The server's own delays are free.
+// Pace gives the deadlines of a transfer. Waiting for the other end uses up time, and each byte earns some back, but
+// there is never more than Pause in hand. So a transfer ends if it stops for that long, or stays below SlowestRate. The
+// server's own delays are free.
 type Pace struct {
 	Pause time.Duration
 	used  time.Duration

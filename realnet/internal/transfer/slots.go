@@ -8,7 +8,8 @@ import (
 	"parley/core/chat"
 )
 
-// Slots bounds the transfers in progress, in all and for each person. Who finds none free waits, in the order of arrival.
+// Slots bounds the transfers in progress, in all and for each person. Who finds none free waits, in the
+// order of arrival.
 type Slots struct {
 	ofOne int
 	all   chan struct{}

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// Throttle slows the files of one server down while they delay the chat, with which they share the disk and the processors.
-// All transfers take turns, a mebibyte each. A slow save doubles the gap between two turns, and time shrinks it again, as TCP
-// finds the speed of a line. Times are those of any clock that does not go back. The zero value is ready, and delays nothing.
+// Throttle slows the files of one server down while they delay the chat, with which they share the disk and the
+// processors. All transfers take turns, a mebibyte each. A slow save doubles the gap between two turns, and time
+// shrinks it again, as TCP finds the speed of a line. Times are those of any clock that does not go back. The zero
+// value is ready, and delays nothing.
 type Throttle struct {
 	mu      sync.Mutex
 	saving  bool

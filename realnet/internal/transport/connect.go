@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/backoff"
 )
 
-// A connection is made in four steps: the name is looked up, TCP connects, TLS shakes hands, and the server begins HTTP/2. Package
-// socket bounds the first two. Each of the others has a deadline of its own, which is short at first, so that a server that hangs is
-// noticed, and grows after each time-out, so that a slow one is reached.
+// A connection is made in four steps: the name is looked up, TCP connects, TLS shakes hands, and the server begins
+// HTTP/2. Package socket bounds the first two. Each of the others has a deadline of its own, which is short at first,
+// so that a server that hangs is noticed, and grows after each time-out, so that a slow one is reached.
 const (
 	firstDeadline   = 2 * time.Second
 	deadlineGrowth  = 4
@@ -52,8 +52,8 @@ func TimedOut(err error) bool {
 
 type deadlineKey struct{}
 
-// WithGrowingDeadline is for who tries again and again: StartTLS gives up early at first, and later after each time-out.
-// Without it, only the context ends a handshake.
+// WithGrowingDeadline is for who tries again and again: StartTLS gives up early at first, and later after each
+// time-out. Without it, only the context ends a handshake.
 func WithGrowingDeadline(ctx context.Context) context.Context {
 	return context.WithValue(ctx, deadlineKey{}, new(deadline))
 }
@@ -116,7 +116,8 @@ func newClient(address string, dial dialer, options ...grpc.DialOption) (*grpc.C
 	target := url.URL{Scheme: "passthrough", Path: "/" + address} // which escapes the % of an IPv6 zone
 	return grpc.NewClient(target.String(), append(options, grpc.WithContextDialer(dial),
 		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: MinBackoff, Multiplier: 1.6, Jitter: 0.2, MaxDelay: MaxBackoff},
+			Backoff: backoff.Config{BaseDelay: MinBackoff, Multiplier: 1.6, Jitter: 0.2,
+				MaxDelay: MaxBackoff},
 			MinConnectTimeout: ConnectWithin,
 		}),
 		// Static windows: gRPC would otherwise ping to estimate them.

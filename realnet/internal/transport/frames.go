@@ -2,8 +2,8 @@ package transport
 
 import "google.golang.org/protobuf/proto"
 
-// Copy gives a frame, or a part of one, that shares nothing with it. It is for frames that pass within a process, where no
-// encoding makes a copy.
+// Copy gives a frame, or a part of one, that shares nothing with it. It is for frames that pass within a process, where
+// no encoding makes a copy.
 func Copy[M proto.Message](m M) M { return proto.CloneOf(m) }
 
 // Size is how many bytes a frame would have on the wire.

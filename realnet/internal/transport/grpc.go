@@ -17,8 +17,8 @@ import (
 
 // gRPC's defaults were made for someone else's network; these are ours. (docs: dependencies)
 
-// Each of a thousand connections holds a buffer to read, and after a commit one to write. Most frames are short, long ones are read
-// past the buffer, and TLS has buffers of its own.
+// Each of a thousand connections holds a buffer to read, and after a commit one to write. Most frames are short, long
+// ones are read past the buffer, and TLS has buffers of its own.
 const (
 	readBuffer  = 1 << 10
 	writeBuffer = 8 << 10
@@ -41,7 +41,8 @@ func ServerOptions(idle time.Duration) []grpc.ServerOption {
 		// Static windows: gRPC would otherwise ping to estimate them.
 		grpc.InitialWindowSize(1 << 20), grpc.InitialConnWindowSize(4 << 20),
 		grpc.ReadBufferSize(readBuffer), grpc.WriteBufferSize(writeBuffer),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: socket.PingAfter, Timeout: socket.MaxTimeout, MaxConnectionIdle: idle}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: socket.PingAfter, Timeout: socket.MaxTimeout,
+			MaxConnectionIdle: idle}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
 			MinTime: 5 * time.Second, PermitWithoutStream: true,
 		}),

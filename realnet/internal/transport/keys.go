@@ -7,8 +7,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Keys is the side of a trust.Keyring that connections use, and users do not see. Package trust imports this one, so the
-// keyring cannot be named here.
+// Keys is the side of a trust.Keyring that connections use, and users do not see. Package trust imports this one, so
+// the keyring cannot be named here.
 type Keys interface {
 	// Dial connects to a server, with TLS unless it may have no key.
 	Dial(ctx context.Context, address string, insecure bool) (*Conn, error)
@@ -23,7 +23,8 @@ type Keys interface {
 	SpeakClearOnLoopback()
 }
 
-// Handle carries Keys inside a trust.Keyring, which embeds it. It has no exported field or method, so the keyring gains none.
+// Handle carries Keys inside a trust.Keyring, which embeds it. It has no exported field or method, so the
+// keyring gains none.
 type Handle struct{ keys Keys }
 
 // NewHandle wraps keys.

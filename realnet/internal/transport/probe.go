@@ -9,16 +9,18 @@ import (
 	"parley/realnet/wire"
 )
 
-// probeDevice is the device that probes name. If somebody signs in with it, probes still are not theirs: the secret differs.
+// probeDevice is the device that probes name. If somebody signs in with it, probes still are not theirs:
+// the secret differs.
 const probeDevice = "parley:the probe"
 
-// NewProbe makes the call by which a client learns whether a server is current. It is a linearizable read by a device that does
-// not exist, so it counts for no account. A server of any version answers E_NO_SESSION once it has applied all that was
-// acknowledged before, or E_UNAVAILABLE or E_NOT_LEADER if it cannot within a second.
+// NewProbe makes the call by which a client learns whether a server is current. It is a linearizable read by a device
+// that does not exist, so it counts for no account. A server of any version answers E_NO_SESSION once it has applied
+// all that was acknowledged before, or E_UNAVAILABLE or E_NOT_LEADER if it cannot within a second.
 func NewProbe(id uint64) *wire.Call {
 	secret := make([]byte, wire.SecretLen)
 	_, _ = rand.Read(secret) // never fails
-	return &wire.Call{Id: id, Device: []byte(probeDevice), Secret: secret, What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
+	return &wire.Call{Id: id, Device: []byte(probeDevice), Secret: secret,
+		What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
 }
 
 // IsProbe says whether a call is one of NewProbe.
@@ -26,8 +28,8 @@ func IsProbe(w *wire.Call) bool {
 	return w.GetWhoami() != nil && !w.GetStale() && string(w.GetDevice()) == probeDevice
 }
 
-// Freshness answers all probes of a server with one linearizable read at a time. The zero value is ready, and is safe for
-// concurrent use.
+// Freshness answers all probes of a server with one linearizable read at a time. The zero value is ready, and is safe
+// for concurrent use.
 type Freshness struct {
 	mu      sync.Mutex
 	until   time.Duration        // the last read serves probes before this time
@@ -40,7 +42,8 @@ const (
 	readLimit = 1500 * time.Millisecond // for the store: feeds that catch up wait for it, though the replica is current
 )
 
-// Probe has answer called once, now or by Answered. If ask is true, the caller makes a linearizable read and then calls Answered.
+// Probe has answer called once, now or by Answered. If ask is true, the caller makes a linearizable read
+// and then calls Answered.
 func (f *Freshness) Probe(now time.Duration, answer func(current bool)) (ask bool) {
 	f.mu.Lock()
 	stuck := len(f.reads) > 0 && now >= f.reads[0]+readLimit

@@ -26,7 +26,8 @@ func TestFreshness(t *testing.T) {
 	var answers []bool
 	probe := func(now time.Duration, ask bool, want ...bool) {
 		t.Helper()
-		if got := f.Probe(now, func(current bool) { answers = append(answers, current) }); got != ask || !slices.Equal(answers, want) {
+		if got := f.Probe(now, func(current bool) { answers = append(answers, current) }); got != ask ||
+			!slices.Equal(answers, want) {
 			t.Fatalf("at %v: ask %v, answers %v; want %v, %v", now, got, answers, ask, want)
 		}
 		answers = nil

@@ -8,8 +8,8 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 )
 
-// Received counts the bytes that a connection has read. gRPC tells of a message only when all of it is there, and on a slow line
-// that takes long enough to look like silence.
+// Received counts the bytes that a connection has read. gRPC tells of a message only when all of it is there, and on a
+// slow line that takes long enough to look like silence.
 type Received struct{ bytes atomic.Uint64 }
 
 // Bytes is the count so far; 0 for nil.
@@ -36,7 +36,8 @@ type countedConn struct {
 	received Received
 }
 
-// countedAddr carries the count to streams. Whatever the credentials, the addresses are all that gRPC tells them of a connection.
+// countedAddr carries the count to streams. Whatever the credentials, the addresses are all that gRPC
+// tells them of a connection.
 type countedAddr struct {
 	net.Addr
 	received *Received
@@ -50,7 +51,8 @@ func (c *countedConn) Read(b []byte) (int, error) {
 
 func (c *countedConn) LocalAddr() net.Addr { return countedAddr{c.Conn.LocalAddr(), &c.received} }
 
-// counted puts a count on a connection, unless it has one below its TLS. That is the better place: TLS hands on whole records only.
+// counted puts a count on a connection, unless it has one below its TLS. That is the better place: TLS hands on whole
+// records only.
 func counted(conn net.Conn) net.Conn {
 	if _, ok := conn.LocalAddr().(countedAddr); ok {
 		return conn

@@ -63,9 +63,12 @@ func (t Target) newClient(dial dialer, more ...grpc.DialOption) (*grpc.ClientCon
 }
 
 // AskStatus asks the server how it is, and learns the keys that it tells.
-func (t Target) AskStatus(ctx context.Context, cc *grpc.ClientConn, options ...grpc.CallOption) (*wire.StatusReply, error) {
+func (t Target) AskStatus(
+	ctx context.Context, cc *grpc.ClientConn, options ...grpc.CallOption,
+) (*wire.StatusReply, error) {
 	var server grpcpeer.Peer
-	r, err := wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{TestDisk: t.TestDisk}, append(options, grpc.Peer(&server))...)
+	r, err := wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{TestDisk: t.TestDisk},
+		append(options, grpc.Peer(&server))...)
 	if err != nil {
 		return nil, t.Explain(err)
 	}

@@ -21,8 +21,8 @@ func TLSConfig(own ...tls.Certificate) *tls.Config {
 	}
 }
 
-// StartTLS encrypts a connection to a server whose certificates accept takes, or closes it. noTLS is the error for a server that
-// speaks clear text.
+// StartTLS encrypts a connection to a server whose certificates accept takes, or closes it. noTLS is the error for a
+// server that speaks clear text.
 func StartTLS(ctx context.Context, conn net.Conn, address string, noTLS error, accept func([]*x509.Certificate) error,
 	own ...tls.Certificate) (*Conn, error) {
 	cfg := TLSConfig(own...)
@@ -64,7 +64,9 @@ type dialerCredentials struct {
 	credentials.TransportCredentials
 }
 
-func (dialerCredentials) ClientHandshake(_ context.Context, _ string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (dialerCredentials) ClientHandshake(
+	_ context.Context, _ string, conn net.Conn,
+) (net.Conn, credentials.AuthInfo, error) {
 	return counted(conn), conn.(*Conn), nil
 }
 

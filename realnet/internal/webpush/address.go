@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// refusePrivate runs before each connect, with the address that the name has resolved to. A check of an earlier look-up would not
-// hold if the name changed its address in between.
+// refusePrivate runs before each connect, with the address that the name has resolved to. A check of an earlier look-up
+// would not hold if the name changed its address in between.
 func refusePrivate(_, address string, _ syscall.RawConn) error {
 	if to, err := netip.ParseAddrPort(address); err != nil || !isPublic(to.Addr()) {
 		return privateAddressError{}
@@ -50,11 +50,15 @@ func isPublic(ip netip.Addr) bool {
 	if ip = ip.Unmap(); nat64.Contains(ip) {
 		ip = netip.AddrFrom4([4]byte(ip.AsSlice()[12:]))
 	}
-	return (ip.Is4() || globalIPv6.Contains(ip)) && !slices.ContainsFunc(notPublic, func(p netip.Prefix) bool { return p.Contains(ip) })
+	return (ip.Is4() || globalIPv6.Contains(ip)) && !slices.ContainsFunc(notPublic, func(p netip.Prefix) bool {
+		return p.Contains(ip)
+	})
 }
 
 // localDomains are top-level domains that are reserved, or common in private networks.
-var localDomains = strings.Fields("localhost localdomain local internal intranet private corp home lan arpa test example invalid onion alt")
+var localDomains = strings.Fields(
+	"localhost localdomain local internal intranet private corp home lan arpa test example invalid onion alt",
+)
 
 // isPublicName says whether host looks like a name in the public DNS. An IP address does not, however it is written.
 func isPublicName(host string) bool {

@@ -34,7 +34,8 @@ func FuzzPublicAddress(f *testing.F) {
 		if (isPublic(ip) && (!ip.IsGlobalUnicast() || ip.IsPrivate())) || isPublicName(ip.String()) {
 			t.Errorf("%v passes as public", ip)
 		}
-		if ip.Is4() && (isPublic(netip.MustParseAddr("::ffff:"+ip.String())) != isPublic(ip) || isPublic(netip.MustParseAddr("64:ff9b::"+ip.String())) != isPublic(ip)) {
+		if ip.Is4() && (isPublic(netip.MustParseAddr("::ffff:"+ip.String())) != isPublic(ip) ||
+			isPublic(netip.MustParseAddr("64:ff9b::"+ip.String())) != isPublic(ip)) {
 			t.Errorf("%v is judged differently inside IPv6", ip)
 		}
 	})

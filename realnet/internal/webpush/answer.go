@@ -24,8 +24,8 @@ const (
 	maxRetryAfter   = time.Hour
 )
 
-// readAnswer says what became of a request. Why ends up in logs and in the status, and a service may quote the endpoint in its
-// answer. So no free text of the service is passed on.
+// readAnswer says what became of a request. Why ends up in logs and in the status, and a service may quote the endpoint
+// in its answer. So no free text of the service is passed on.
 func readAnswer(host string, resp *http.Response, now time.Time) replica.NotificationDone {
 	// The status counts even if the body breaks off. Reading the body frees the connection for the next request.
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBody))
@@ -33,13 +33,16 @@ func readAnswer(host string, resp *http.Response, now time.Time) replica.Notific
 	if status/100 == 2 {
 		return replica.NotificationDone{Outcome: replica.Accepted}
 	}
-	done := failed("%s answered %s%s", host, strings.TrimSpace(fmt.Sprint(status, " ", http.StatusText(status))), errorCode(body))
+	done := failed("%s answered %s%s", host, strings.TrimSpace(fmt.Sprint(status, " ", http.StatusText(status))),
+		errorCode(body))
 	switch {
 	case status == http.StatusNotFound, status == http.StatusGone:
 		done.Outcome = replica.Gone
 	case status == http.StatusRequestEntityTooLarge:
 		done.Outcome = replica.TooLong
-	case status == http.StatusTooManyRequests, status == http.StatusServiceUnavailable, status == http.StatusNotAcceptable: // Microsoft's 429
+	case status == http.StatusTooManyRequests, status == http.StatusServiceUnavailable,
+		status == http.StatusNotAcceptable:
+		// Microsoft's 429
 		done.RetryAfter = retryAfter(resp.Header.Get("Retry-After"), now)
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		done.Why += "; check the server's clock, or turn notifications off and on again on the device"
@@ -81,8 +84,8 @@ func retryAfter(header string, now time.Time) time.Duration {
 	return 0
 }
 
-// whyUnanswered completes a sentence that begins with the service's host. It does not pass on the text of err, in which net/http
-// quotes a malformed answer.
+// whyUnanswered completes a sentence that begins with the service's host. It does not pass on the text of err, in which
+// net/http quotes a malformed answer.
 func whyUnanswered(err error) string {
 	var (
 		private     privateAddressError

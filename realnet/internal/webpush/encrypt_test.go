@@ -36,10 +36,14 @@ func encryptForRFCBrowser(text string) []byte {
 // The sender writes the RFC's example byte for byte, and the mock reads it.
 func TestRFC8291Vector(t *testing.T) {
 	browser := must(ecdh.P256().NewPublicKey(decode(rfcBrowserPublic)))
-	if got := base64url.EncodeToString(seal([]byte(rfcText), 0, browser, decode(rfcAuth), privateKey(rfcServerPrivate), decode(rfcSalt))); got != rfcBody {
+	if got := base64url.EncodeToString(
+		seal([]byte(rfcText), 0, browser, decode(rfcAuth), privateKey(rfcServerPrivate), decode(rfcSalt)),
+	); got != rfcBody {
 		t.Errorf("got\n%s, want\n%s", got, rfcBody)
 	}
-	if got, err := pushtest.Decrypt(decode(rfcBody), privateKey(rfcBrowserPrivate), decode(rfcAuth)); string(got) != rfcText {
+	if got, err := pushtest.Decrypt(
+		decode(rfcBody), privateKey(rfcBrowserPrivate), decode(rfcAuth),
+	); string(got) != rfcText {
 		t.Errorf("the mock reads %q, %v", got, err)
 	}
 }
@@ -51,7 +55,8 @@ func TestBodies(t *testing.T) {
 		a := encryptForRFCBrowser(text)
 		b := encryptForRFCBrowser(text)
 		if len(a) != want || bytes.Equal(a[:16], b[:16]) || bytes.Equal(a[21:86], b[21:86]) {
-			t.Errorf("%d bytes: the body has %d, want %d; the headers are %x and %x", size, len(a), want, a[:86], b[:86])
+			t.Errorf("%d bytes: the body has %d, want %d; the headers are %x and %x",
+				size, len(a), want, a[:86], b[:86])
 		}
 		if got, err := pushtest.Decrypt(a, privateKey(rfcBrowserPrivate), decode(rfcAuth)); string(got) != text {
 			t.Errorf("%d bytes: the mock reads %d, %v", size, len(got), err)

@@ -22,7 +22,8 @@ const (
 	ellipsis  = "…"
 )
 
-// declarative is a declarative push message of the Push API. Safari shows it by itself. Other browsers give it to worker.js.
+// declarative is a declarative push message of the Push API. Safari shows it by itself. Other browsers
+// give it to worker.js.
 type declarative struct {
 	WebPush      int          `json:"web_push"`
 	Badge        *uint64      `json:"app_badge,omitempty"`
@@ -81,7 +82,8 @@ func tag(c replica.Content) string {
 	return fmt.Sprintf("c%d", c.Conversation)
 }
 
-// link names the account, because Safari opens it without asking the worker, and somebody else may have logged in since.
+// link names the account, because Safari opens it without asking the worker, and somebody else may have
+// logged in since.
 func link(n replica.Notification) string {
 	page := fmt.Sprintf("%s/?account=%d", n.Page, n.Account)
 	switch c := n.Content; {
@@ -123,7 +125,8 @@ func wording(c replica.Content) (title, body string) {
 	return title, body
 }
 
-// lastText holds a message and its plain text. The notifications of an @channel follow each other, and parsing costs more than encrypting.
+// lastText holds a message and its plain text. The notifications of an @channel follow each other, and parsing costs
+// more than encrypting.
 var lastText atomic.Pointer[[2]string]
 
 func plainText(message string) string {
@@ -142,7 +145,8 @@ func count(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// author keeps the end of "Ada (@ada2)" whole and in its place: only the account's name tells people with one display name apart.
+// author keeps the end of "Ada (@ada2)" whole and in its place: only the account's name tells people with
+// one display name apart.
 func author(label string) string {
 	if i := strings.LastIndex(label, " (@"); i >= 0 {
 		return name(label[:i]) + " " + name(label[i+1:])
@@ -150,7 +154,8 @@ func author(label string) string {
 	return name(label)
 }
 
-// name prepares a name for the title. One that is written from right to left is isolated, or it would reorder the words around it.
+// name prepares a name for the title. One that is written from right to left is isolated, or it would
+// reorder the words around it.
 func name(s string) string {
 	s = shorten(strings.Join(strings.Fields(readable(s)), " "), maxName)
 	if strings.ContainsFunc(s, isRightToLeft) {
@@ -176,8 +181,8 @@ func readable(s string) string {
 	}, s))
 }
 
-// shorten returns s, or its beginning and an ellipsis, so that it takes at most limit bytes in JSON. It asks the encoder, because
-// an escaped character takes up to six bytes. s is valid UTF-8, and limit has room for the ellipsis.
+// shorten returns s, or its beginning and an ellipsis, so that it takes at most limit bytes in JSON. It asks the
+// encoder, because an escaped character takes up to six bytes. s is valid UTF-8, and limit has room for the ellipsis.
 func shorten(s string, limit int) string {
 	size := func(s string) int { return len(marshal(s)) - len(`""`) }
 	escapes := size(s) - len(s)
@@ -196,8 +201,8 @@ func runeStart(s string, i int) int {
 	return i
 }
 
-// characterStart moves a cut back so that it parts no accent from its letter, and splits no emoji or flag. It gives up on a
-// character that is longer than any real one.
+// characterStart moves a cut back so that it parts no accent from its letter, and splits no emoji or flag. It gives up
+// on a character that is longer than any real one.
 func characterStart(s string, cut int) int {
 	const (
 		joiner  = '\u200d'
@@ -210,7 +215,8 @@ func characterStart(s string, cut int) int {
 		isSkinTone := 0x1f3fb <= after && after <= 0x1f3ff
 		isTag := 0xe0020 <= after && after <= 0xe007f
 		modifies := unicode.IsMark(after) || isSkinTone || isTag
-		endsFlag := isFlagHalf(after) && utf8.RuneCountInString(s[len(strings.TrimRightFunc(s[:i], isFlagHalf)):i])%2 == 1
+		endsFlag := isFlagHalf(after) &&
+			utf8.RuneCountInString(s[len(strings.TrimRightFunc(s[:i], isFlagHalf)):i])%2 == 1
 		isJoined := before == joiner || after == joiner
 		if i == 0 || (!modifies && !endsFlag && !isJoined) {
 			return i

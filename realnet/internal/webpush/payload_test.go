@@ -32,7 +32,8 @@ func TestWording(t *testing.T) {
 		{func(c *content) { c.Room = "ada,bob,cy" }, "Ada in ada, bob, cy|@bob look|#/c/7/42|c7"},
 		{func(c *content) { c.Root = 40 }, "Ada replied in #ops|@bob look|#/c/7/t/40/42|c7"},
 		{func(c *content) { c.Messages = 3 }, "Ada in #ops (3 new)|@bob look|#/c/7/42|c7"},
-		{func(c *content) { c.Text = "*out* ~now~ :tada:\n1. [a](https://a.example)" }, "Ada in #ops|out ~now~ 🎉\n1. a|#/c/7/42|c7"},
+		{func(c *content) { c.Text = "*out* ~now~ :tada:\n1. [a](https://a.example)" },
+			"Ada in #ops|out ~now~ 🎉\n1. a|#/c/7/42|c7"},
 		{func(c *content) { c.Text = "" }, "Ada in #ops|New message|#/c/7/42|c7"},
 		{func(c *content) {
 			c.Text = ""
@@ -43,7 +44,8 @@ func TestWording(t *testing.T) {
 			c.Room = ""
 		}, "Somebody|@bob look|#/c/7/42|c7"},
 		{func(c *content) { c.Author = "עדה (@ada)" }, "\u2068עדה\u2069 (@ada) in #ops|@bob look|#/c/7/42|c7"},
-		{func(c *content) { c.Author = strings.Repeat("😀", 64) + " (@ada)" }, strings.Repeat("😀", 39) + "… (@ada) in #ops|@bob look|#/c/7/42|c7"},
+		{func(c *content) { c.Author = strings.Repeat("😀", 64) + " (@ada)" },
+			strings.Repeat("😀", 39) + "… (@ada) in #ops|@bob look|#/c/7/42|c7"},
 		{func(c *content) {
 			c.Author = "A\nda"
 			c.Text = " <b>\x1b\r\n\xff"
@@ -53,13 +55,16 @@ func TestWording(t *testing.T) {
 			c.Messages = 9
 			c.Conversations = 4
 		}, "Unread messages|9 new messages in 4 conversations||summary"},
-		{func(c *content) { c.Kind = replica.OfTest }, "Test notification|Notifications from Parley reach this device.||test"},
+		{func(c *content) { c.Kind = replica.OfTest },
+			"Test notification|Notifications from Parley reach this device.||test"},
 	} {
 		n := mentionAt("")
 		c.change(&n.Content)
 		d, _ := read(t, n)
 		shown := d.Notification
-		if got := strings.Join([]string{shown.Title, shown.Body, strings.TrimPrefix(shown.Navigate, n.Page+"/?account=3"), shown.Tag}, "|"); got != c.want {
+		if got := strings.Join(
+			[]string{shown.Title, shown.Body, strings.TrimPrefix(shown.Navigate, n.Page+"/?account=3"), shown.Tag}, "|",
+		); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 		if (d.Badge == nil) != (n.Content.Kind == replica.OfTest) {
@@ -73,14 +78,16 @@ func TestShortenKeepsCharactersWhole(t *testing.T) {
 	for _, character := range []string{"a", `"`, "\u2028", "é", "e\u0301", "😀", "👍🏽", "❤️", "👩‍👩‍👧", "🇩🇪"} {
 		size := len(marshal(character)) - 2
 		for limit := len(ellipsis); limit < 60; limit++ {
-			if got, want := shorten(strings.Repeat(character, 60), limit), strings.Repeat(character, (limit-len(ellipsis))/size)+ellipsis; got != want {
+			if got, want := shorten(strings.Repeat(character, 60), limit),
+				strings.Repeat(character, (limit-len(ellipsis))/size)+ellipsis; got != want {
 				t.Errorf("%d bytes: got %q, want %q", limit, got, want)
 			}
 		}
 	}
 }
 
-// Any content gives valid JSON that fits. The body is the text, or a beginning that uses the room; with Short it is much shorter.
+// Any content gives valid JSON that fits. The body is the text, or a beginning that uses the room; with Short it is
+// much shorter.
 func FuzzPayload(f *testing.F) {
 	for _, s := range []string{"a", `"\`, "\u2028a", "<&>", "\x00\xff", "😀", "\u0301", "\u200d", "🇩", "ع"} {
 		f.Add(s, s, s, uint16(4000), false)
@@ -103,7 +110,8 @@ func FuzzPayload(f *testing.F) {
 		if whole == "" || body == whole {
 			return
 		}
-		if start, ok := strings.CutSuffix(body, ellipsis); !ok || !strings.HasPrefix(whole, start) || (!short && size < maxPayload-150) {
+		if start, ok := strings.CutSuffix(body, ellipsis); !ok || !strings.HasPrefix(whole, start) ||
+			(!short && size < maxPayload-150) {
 			t.Errorf("in %d bytes, %q became %q", size, whole, body)
 		}
 	})

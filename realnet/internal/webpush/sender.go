@@ -28,7 +28,8 @@ const (
 	messageTTL = 3 * 24 * time.Hour
 	testTTL    = time.Minute
 
-	// maxConnections to one host is as many as the replica has notifications under way. HTTP/2 needs only one or two of them.
+	// maxConnections to one host is as many as the replica has notifications under way. HTTP/2 needs only
+	// one or two of them.
 	maxConnections = 128
 )
 
@@ -40,7 +41,8 @@ type Sender struct {
 	tokens   tokenCache
 }
 
-// NewSender returns a Sender that uses the proxy named by HTTPS_PROXY and NO_PROXY, if any. It connects to nothing until Send.
+// NewSender returns a Sender that uses the proxy named by HTTPS_PROXY and NO_PROXY, if any. It connects
+// to nothing until Send.
 func NewSender() *Sender {
 	s := &Sender{public: newTransport(refusePrivate), anywhere: newTransport(nil)}
 	s.anywhere.Proxy = http.ProxyFromEnvironment
@@ -62,7 +64,8 @@ func newTransport(control func(network, address string, c syscall.RawConn) error
 
 		ForceAttemptHTTP2: true,
 		// Without pings, all requests would go on waiting on a connection that a firewall has dropped.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: connectTimeout, PingTimeout: connectTimeout / 2, MaxReceiveBufferPerStream: 64 << 10},
+		HTTP2: &http.HTTP2Config{SendPingTimeout: connectTimeout, PingTimeout: connectTimeout / 2,
+			MaxReceiveBufferPerStream: 64 << 10},
 	}
 }
 
@@ -104,8 +107,8 @@ func failed(format string, args ...any) replica.NotificationDone {
 	return replica.NotificationDone{Outcome: replica.Failed, Why: fmt.Sprintf(format, args...)}
 }
 
-// transport chooses the pool. A proxy resolves the name itself, so there is no address to check. What remains then is that the
-// replica allows only the names of known services, and that the service must have a certificate for its name.
+// transport chooses the pool. A proxy resolves the name itself, so there is no address to check. What remains then is
+// that the replica allows only the names of known services, and that the service must have a certificate for its name.
 func (s *Sender) transport(req *http.Request, trusted bool) (*http.Transport, error) {
 	if trusted {
 		return s.anywhere, nil
@@ -166,8 +169,9 @@ func (s *Sender) request(ctx context.Context, n replica.Notification) (*http.Req
 	return req, nil
 }
 
-// isGoogle says that a service takes a topic for a collapse key. It keeps only four of those for a device that is offline, and slows
-// such messages down. The host decides, because the service has another name if an operator lists it in push-hosts.
+// isGoogle says that a service takes a topic for a collapse key. It keeps only four of those for a device that is
+// offline, and slows such messages down. The host decides, because the service has another name if an operator lists it
+// in push-hosts.
 func isGoogle(host string) bool {
 	host = strings.ToLower(host)
 	return strings.HasSuffix(host, ".googleapis.com") || strings.HasSuffix(host, ".google.com")
@@ -175,8 +179,9 @@ func isGoogle(host string) bool {
 
 var errBadEndpoint = errors.New("the endpoint is not a valid URL")
 
-// topic lets a notification replace an older one that still waits at the service (RFC 8030, section 5.4). It is keyed with the
-// subscription's secret, so the service cannot tell which devices share a conversation. Apple decodes it, so it is real base64url.
+// topic lets a notification replace an older one that still waits at the service (RFC 8030, section 5.4). It is keyed
+// with the subscription's secret, so the service cannot tell which devices share a conversation. Apple decodes it, so
+// it is real base64url.
 func topic(tag, auth string) string {
 	mac := hmac.New(sha256.New, []byte(auth))
 	mac.Write([]byte("Parley topic\x00" + tag))

@@ -32,14 +32,17 @@ func newSender(t testing.TB) *Sender {
 
 func mention(d *pushtest.Device) replica.Notification {
 	return replica.Notification{
-		ID: 9, Account: 3, Endpoint: d.Endpoint, PublicKey: d.PublicKey, Auth: d.Auth, Page: "https://chat.example.org", Key: clusterKey, Trusted: true,
-		Content: replica.Content{Kind: replica.OfMessage, Conversation: 7, Seq: 42, Date: 1700000000000, Room: "#ops", Author: "Ada", Text: "@bob look", Messages: 1, Conversations: 1, Badge: 5},
+		ID: 9, Account: 3, Endpoint: d.Endpoint, PublicKey: d.PublicKey, Auth: d.Auth, Page: "https://chat.example.org",
+		Key: clusterKey, Trusted: true,
+		Content: replica.Content{Kind: replica.OfMessage, Conversation: 7, Seq: 42, Date: 1700000000000, Room: "#ops",
+			Author: "Ada", Text: "@bob look", Messages: 1, Conversations: 1, Badge: 5},
 	}
 }
 
 // mentionAt is for servers that do not decrypt.
 func mentionAt(endpoint string) replica.Notification {
-	return mention(&pushtest.Device{Endpoint: endpoint, PublicKey: string(decode(rfcBrowserPublic)), Auth: string(decode(rfcAuth))})
+	return mention(&pushtest.Device{Endpoint: endpoint, PublicKey: string(decode(rfcBrowserPublic)),
+		Auth: string(decode(rfcAuth))})
 }
 
 // startTLS runs a service that speaks HTTP/2, and makes s trust its certificate.
@@ -76,7 +79,9 @@ func wantFailure(t *testing.T, done replica.NotificationDone, why string) {
 // A strict service accepts a notification, and the device can read it.
 func TestSend(t *testing.T) {
 	d := pushtest.Start(t).NewDevice(clusterKey.Public)
-	if done := newSender(t).Send(t.Context(), mention(d)); done != (replica.NotificationDone{ID: 9, Outcome: replica.Accepted}) {
+	if done := newSender(t).Send(t.Context(), mention(d)); done != (replica.NotificationDone{
+		ID: 9, Outcome: replica.Accepted,
+	}) {
 		t.Fatalf("got %+v", done)
 	}
 	push := d.Next(t)
@@ -85,7 +90,8 @@ func TestSend(t *testing.T) {
 	if push.Payload != want {
 		t.Errorf("the payload is\n%s, want\n%s", push.Payload, want)
 	}
-	if h := push.Header; h.Get("TTL") != "259200" || h.Get("Urgency") != "high" || len(h.Get("Topic")) != 32 || push.Subject != "https://chat.example.org" {
+	if h := push.Header; h.Get("TTL") != "259200" || h.Get("Urgency") != "high" || len(h.Get("Topic")) != 32 ||
+		push.Subject != "https://chat.example.org" {
 		t.Errorf("the headers are %v, and the subject is %q", h, push.Subject)
 	}
 }
@@ -107,14 +113,17 @@ func TestTopic(t *testing.T) {
 	elsewhere := mention(phone).Content
 	second.Seq++
 	elsewhere.Conversation++
-	if topic := topicOf(phone, first); topic != topicOf(phone, second) || topic == topicOf(phone, elsewhere) || topic == topicOf(laptop, first) {
+	if topic := topicOf(phone, first); topic != topicOf(phone, second) || topic == topicOf(phone, elsewhere) ||
+		topic == topicOf(laptop, first) {
 		t.Error("the topic does not depend on just the conversation and the device")
 	}
 }
 
 // Google gets no topic. These requests are only made, and not sent.
 func TestNoTopicForGoogle(t *testing.T) {
-	for host, want := range map[string]bool{"fcm.googleapis.com": false, "jmt17.google.com:443": false, "web.push.apple.com": true} {
+	for host, want := range map[string]bool{
+		"fcm.googleapis.com": false, "jmt17.google.com:443": false, "web.push.apple.com": true,
+	} {
 		req, err := newSender(t).request(t.Context(), mentionAt("https://"+host+"/x"))
 		if err != nil || (req.Header.Get("Topic") != "") != want {
 			t.Errorf("%s: %v, %v", host, req, err)
@@ -136,15 +145,21 @@ func TestStatuses(t *testing.T) {
 		{pushtest.Answer{Status: 200}, replica.NotificationDone{Outcome: replica.Accepted}},
 		{pushtest.Answer{Status: 202}, replica.NotificationDone{Outcome: replica.Accepted}},
 		{pushtest.Answer{Status: 400, Body: `{"reason":"no such ` + path + `"}`}, failed("400 Bad Request")},
-		{pushtest.Answer{Status: 403, Body: `{"reason":"BadJwtToken"}`}, failed("403 Forbidden (BadJwtToken); check the server's clock")},
-		{pushtest.Answer{Status: 404, Body: d.Endpoint}, replica.NotificationDone{Outcome: replica.Gone, Why: "404 Not Found"}},
-		{pushtest.Answer{Status: 406, Header: wait}, replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "406"}},
-		{pushtest.Answer{Status: 410, Body: `{"errno":106}`}, replica.NotificationDone{Outcome: replica.Gone, Why: "410 Gone (errno 106)"}},
+		{pushtest.Answer{Status: 403, Body: `{"reason":"BadJwtToken"}`},
+			failed("403 Forbidden (BadJwtToken); check the server's clock")},
+		{pushtest.Answer{Status: 404, Body: d.Endpoint},
+			replica.NotificationDone{Outcome: replica.Gone, Why: "404 Not Found"}},
+		{pushtest.Answer{Status: 406, Header: wait},
+			replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "406"}},
+		{pushtest.Answer{Status: 410, Body: `{"errno":106}`},
+			replica.NotificationDone{Outcome: replica.Gone, Why: "410 Gone (errno 106)"}},
 		{pushtest.Answer{Status: 413}, replica.NotificationDone{Outcome: replica.TooLong, Why: "413"}},
-		{pushtest.Answer{Status: 429, Header: wait}, replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "429"}},
+		{pushtest.Answer{Status: 429, Header: wait},
+			replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "429"}},
 		{pushtest.Answer{Status: 429}, failed("429")},
 		{pushtest.Answer{Status: 500}, failed("500")},
-		{pushtest.Answer{Status: 503, Header: wait}, replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "503"}},
+		{pushtest.Answer{Status: 503, Header: wait},
+			replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "503"}},
 	} {
 		d.Answer(c.answer)
 		got := s.Send(t.Context(), mention(d))
@@ -179,7 +194,9 @@ func TestPrivateAddressIsNotDialled(t *testing.T) {
 		t.Fatalf("a trusted host: %+v", done)
 	}
 	dial := s.public.DialContext // over IPv6, localhost would not be this test's server
-	s.public.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, "tcp4", address) }
+	s.public.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+		return dial(ctx, "tcp4", address)
+	}
 	_, port, _ := net.SplitHostPort(server.Listener.Addr().String())
 	for origin, why := range map[string]string{
 		"https://127.0.0.1":          "not public",
@@ -211,7 +228,8 @@ func TestProxy(t *testing.T) {
 	n.Trusted = false
 	wantFailure(t, s.Send(t.Context(), n), "not public")
 
-	s.public.DialContext = func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF } // so a mistake looks up no name
+	// so a mistake looks up no name
+	s.public.DialContext = func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF }
 	n.Endpoint = "https://push.example.org/secret"
 	wantFailure(t, s.Send(t.Context(), n), "a proxy refused")
 	if len(asked) != 1 || <-asked != "CONNECT push.example.org:443" {
@@ -229,17 +247,24 @@ func TestBadInput(t *testing.T) {
 		change(&n)
 		return s.Send(t.Context(), n)
 	}
-	for _, key := range []string{"", "\x00", good.PublicKey[:33], "\x04" + strings.Repeat("\x01", 64), good.PublicKey + "x"} {
-		if done := with(func(n *replica.Notification) { n.PublicKey = key }); done.Outcome != replica.Gone || ValidKey(key) {
+	for _, key := range []string{
+		"", "\x00", good.PublicKey[:33], "\x04" + strings.Repeat("\x01", 64), good.PublicKey + "x",
+	} {
+		if done := with(func(n *replica.Notification) { n.PublicKey = key }); done.Outcome != replica.Gone ||
+			ValidKey(key) {
 			t.Errorf("key %x: %+v", key, done)
 		}
 	}
-	if done := with(func(n *replica.Notification) { n.Auth = "short" }); done.Outcome != replica.Gone || !ValidKey(good.PublicKey) {
+	if done := with(func(n *replica.Notification) { n.Auth = "short" }); done.Outcome != replica.Gone ||
+		!ValidKey(good.PublicKey) {
 		t.Errorf("a short secret: %+v", done)
 	}
 	host := strings.TrimPrefix(service.Origin, "http://")
-	for _, endpoint := range []string{"", "/secret", "ftp://" + host + "/secret", "http://user:secret@" + host, service.Origin + "/secret%zz"} {
-		if done := with(func(n *replica.Notification) { n.Endpoint = endpoint }); done.Outcome != replica.Gone || strings.Contains(done.Why, "secret") {
+	for _, endpoint := range []string{
+		"", "/secret", "ftp://" + host + "/secret", "http://user:secret@" + host, service.Origin + "/secret%zz",
+	} {
+		if done := with(func(n *replica.Notification) { n.Endpoint = endpoint }); done.Outcome != replica.Gone ||
+			strings.Contains(done.Why, "secret") {
 			t.Errorf("endpoint %q: %+v", endpoint, done)
 		}
 	}
@@ -332,7 +357,8 @@ func TestDeadlines(t *testing.T) {
 	}
 }
 
-// One operation is a burst of 2,000 notifications over HTTP/2 from a new Sender, with as many under way as the replica allows.
+// One operation is a burst of 2,000 notifications over HTTP/2 from a new Sender, with as many under way
+// as the replica allows.
 func BenchmarkBurst(b *testing.B) {
 	for b.Loop() {
 		s := newSender(b)
@@ -342,7 +368,9 @@ func BenchmarkBurst(b *testing.B) {
 		for range maxConnections {
 			sending.Go(func() {
 				for i := next.Add(1); i <= 2000; i = next.Add(1) {
-					if done := s.Send(b.Context(), mentionAt(fmt.Sprint(server.URL, "/", i))); done.Outcome != replica.Accepted {
+					if done := s.Send(
+						b.Context(), mentionAt(fmt.Sprint(server.URL, "/", i)),
+					); done.Outcome != replica.Accepted {
 						b.Error(done.Why)
 					}
 				}

@@ -7,7 +7,8 @@ import (
 	"parley/realnet/emoji"
 )
 
-// withoutMarks returns a message's text as a notification shows it: with its emoji, and without the marks of styles, code and links.
+// withoutMarks returns a message's text as a notification shows it: with its emoji, and without the marks of styles,
+// code and links.
 func withoutMarks(text string) string {
 	var lines []string
 	for _, l := range markup.Parse(text) {

@@ -24,8 +24,8 @@ const (
 	// maxTokens bounds the cache, because members choose their endpoint's host and their page.
 	maxTokens = 1024
 
-	// noContact is the subject for a page without a public name. Apple refuses a token that names localhost or a reserved
-	// top-level domain, and one without a subject.
+	// noContact is the subject for a page without a public name. Apple refuses a token that names localhost or a
+	// reserved top-level domain, and one without a subject.
 	noContact = "mailto:parley@example.com"
 )
 
@@ -34,7 +34,8 @@ var base64url = base64.RawURLEncoding
 // NewKey draws a key by which push services know a cluster.
 func NewKey() chat.PushKey {
 	key := must(ecdh.P256().GenerateKey(rand.Reader))
-	return chat.PushKey{Private: base64url.EncodeToString(key.Bytes()), Public: base64url.EncodeToString(key.PublicKey().Bytes())}
+	return chat.PushKey{Private: base64url.EncodeToString(key.Bytes()),
+		Public: base64url.EncodeToString(key.PublicKey().Bytes())}
 }
 
 // tokenCache reuses tokens, because Apple asks for at most one new token an hour.

@@ -30,7 +30,9 @@ func TestMockChecksTokens(t *testing.T) {
 		{key, clusterKey.Public, service, time.Hour},
 		{clusterKey.Public, clusterKey.Public, service, time.Hour},
 	} {
-		if _, err := pushtest.CheckToken("vapid t="+jwt+", k="+c.claimed, c.subscribed, c.origin, expiry.Add(-c.left)); (err == nil) != (i == 0) {
+		if _, err := pushtest.CheckToken(
+			"vapid t="+jwt+", k="+c.claimed, c.subscribed, c.origin, expiry.Add(-c.left),
+		); (err == nil) != (i == 0) {
 			t.Errorf("%+v: got %v", c, err)
 		}
 	}
@@ -53,7 +55,9 @@ func TestTokenIsReused(t *testing.T) {
 		t.Error("the token was not renewed at the right time")
 	}
 	other := NewKey()
-	if _, err := pushtest.CheckToken(must(cache.authorization(other, service, noContact, noon)), other.Public, service, noon); err != nil {
+	if _, err := pushtest.CheckToken(
+		must(cache.authorization(other, service, noContact, noon)), other.Public, service, noon,
+	); err != nil {
 		t.Errorf("with another key: %v", err)
 	}
 }
@@ -73,7 +77,8 @@ func TestTokenCacheIsBounded(t *testing.T) {
 // The audience is an origin. The subject names the page only if it has a public name.
 func TestClaims(t *testing.T) {
 	for endpoint, want := range map[string]string{
-		"https://Push.Example.net:443/a?b": service, service + ":8443/a": service + ":8443", service + ":80": service + ":80", "http://127.0.0.1:80/a": "http://127.0.0.1",
+		"https://Push.Example.net:443/a?b": service, service + ":8443/a": service + ":8443",
+		service + ":80": service + ":80", "http://127.0.0.1:80/a": "http://127.0.0.1",
 	} {
 		if got := audience(must(url.Parse(endpoint))); got != want {
 			t.Errorf("the audience of %s is %s, want %s", endpoint, got, want)
@@ -82,8 +87,10 @@ func TestClaims(t *testing.T) {
 	if got := subject("https://Chat.Example.org.:8443"); got != "https://chat.example.org" {
 		t.Errorf("the subject is %s", got)
 	}
-	for _, page := range []string{"", "%", "http://localhost:8080", "http://a.localhost", "https://127.0.0.1", "https://11.0.0.1", "https://0x7f.0x1", "https://[::1]",
-		"https://nas", "https://nas.local", "https://chat.home.arpa", "https://chat.internal", "https://chat.example.test", "https://a..org"} {
+	for _, page := range []string{"", "%", "http://localhost:8080", "http://a.localhost", "https://127.0.0.1",
+		"https://11.0.0.1", "https://0x7f.0x1", "https://[::1]",
+		"https://nas", "https://nas.local", "https://chat.home.arpa", "https://chat.internal",
+		"https://chat.example.test", "https://a..org"} {
 		if got := subject(page); got != noContact {
 			t.Errorf("the subject for %s is %s", page, got)
 		}

@@ -7,7 +7,8 @@ import (
 	"parley/realnet/emoji"
 )
 
-// People see 🎉 where a text has :tada:. Such a text is indexed twice, as it is typed and as it is shown. A query is taken as it is shown.
+// People see 🎉 where a text has :tada:. Such a text is indexed twice, as it is typed and as it is shown. A query is
+// taken as it is shown.
 
 var (
 	emojiRun  = regexp.MustCompile(`(?::[a-z0-9_+-]+:)+`)

@@ -24,8 +24,8 @@ type Filters struct {
 	NotFrom, NotIn string // as From and In, one on each line
 }
 
-// filterPattern matches a phrase in quotes, which is no filter, or a filter: its minus, its key and its value. A space may follow
-// the colon only before what is plainly a value, so "From: the team" stays words.
+// filterPattern matches a phrase in quotes, which is no filter, or a filter: its minus, its key and its value. A space
+// may follow the colon only before what is plainly a value, so "From: the team" stays words.
 func filterPattern(keys, valuesAfterSpace string) *regexp.Regexp {
 	return regexp.MustCompile(`(?i)"[^"]*"?|(?:^|[\s\pZ])(-?)(` + keys + `):` +
 		`("[^"]*"?| [@#][^\s\pZ"]+| \d{4}[-/][^\s\pZ"]+| (?:` + valuesAfterSpace + `)\b|[^\s\pZ"]+)`)
@@ -92,11 +92,13 @@ func noDayError(given map[string]string) error {
 	if given["on"]+given["during"] != "" {
 		return errors.New("no day fits all the dates of this search: leave one out")
 	}
-	return fmt.Errorf("no day is after %s and before %s: neither filter includes its own day", given["after"], given["before"])
+	return fmt.Errorf("no day is after %s and before %s: neither filter includes its own day",
+		given["after"], given["before"])
 }
 
 var traits = map[string]replica.Traits{
-	"has:link": replica.HasLink, "has:file": replica.HasFile, "has:attachment": replica.HasFile, "is:thread": replica.IsThread,
+	"has:link": replica.HasLink, "has:file": replica.HasFile, "has:attachment": replica.HasFile,
+	"is:thread": replica.IsThread,
 }
 
 func (f *Filters) setTrait(filter string, excludes bool) error {
@@ -155,7 +157,8 @@ func (f *Filters) setDates(key, value string, now time.Time) error {
 		first, next, ok = presentPeriod(strings.ToLower(value), now)
 	}
 	if !ok {
-		return fmt.Errorf("%s: needs a date, not %q. Write it as 2026-03-14, 2026-03, yesterday, friday or march", key, value)
+		return fmt.Errorf("%s: needs a date, not %q. Write it as 2026-03-14, 2026-03, yesterday, friday or march",
+			key, value)
 	}
 	since := startOf(first, now.Location())
 	until := startOf(next, now.Location())
@@ -186,8 +189,9 @@ func presentPeriod(text string, now time.Time) (first, next time.Time, ok bool) 
 	return first, next, false
 }
 
-// period reads a day, a month or a year. It gives the first day and the one that follows the last, as dates in UTC. A weekday or a
-// month without a year is the latest one that has begun. 3/4/2026 is refused, because countries read it differently.
+// period reads a day, a month or a year. It gives the first day and the one that follows the last, as dates in UTC. A
+// weekday or a month without a year is the latest one that has begun. 3/4/2026 is refused, because countries read it
+// differently.
 func period(text string, now time.Time) (first, next time.Time, ok bool) {
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
 	isCalled := func(name string) bool { return strings.EqualFold(text, name) || strings.EqualFold(text, name[:3]) }

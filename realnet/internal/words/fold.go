@@ -13,17 +13,18 @@ import (
 type class uint8
 
 const (
-	separator  class = iota
-	letter           // or a digit: it goes on with a word
-	unspaced         // of a script in which spaces do not tell where a word ends: it is a term of its own
-	symbol           // the same for emoji and other signs
-	mark             // it makes another word, and stays with its letter: the vowels of Hindi, the tones of Thai, the dots of が
-	accent           // people leave it out; also what is invisible and means nothing
-	joiner           // invisible, where some people put a space and some nothing
-	apostrophe       // it parts a word, and people leave it out
-	modifier         // a skin tone: 👍 finds 👍🏽
-	tag              // it makes the flag of a region out of 🏴
-	trademark        // ™ and its like
+	separator class = iota
+	letter          // or a digit: it goes on with a word
+	unspaced        // of a script in which spaces do not tell where a word ends: it is a term of its own
+	symbol          // the same for emoji and other signs
+	// it makes another word, and stays with its letter: the vowels of Hindi, the tones of Thai, the dots of が
+	mark
+	accent     // people leave it out; also what is invisible and means nothing
+	joiner     // invisible, where some people put a space and some nothing
+	apostrophe // it parts a word, and people leave it out
+	modifier   // a skin tone: 👍 finds 👍🏽
+	tag        // it makes the flag of a region out of 🏴
+	trademark  // ™ and its like
 )
 
 // char is one character after folding.
@@ -50,7 +51,8 @@ func foldCached(r rune) []char {
 	return page[r&0xff]
 }
 
-// fold removes differences of case, width and spelling from one character, and takes its marks off as characters of their own.
+// fold removes differences of case, width and spelling from one character, and takes its marks off as
+// characters of their own.
 func fold(r rune) (chars []char) {
 	// Decomposing would turn ‼ into punctuation, ™ into letters, and ㅋㅠ into a syllable.
 	c := classOf(r)
@@ -79,8 +81,10 @@ func fold(r rune) (chars []char) {
 
 // plainLetters are what people type for letters that Unicode does not decompose.
 var plainLetters = map[rune]string{
-	'ı': "i", 'ł': "l", 'ø': "o", 'đ': "d", 'ð': "d", 'þ': "th", 'æ': "ae", 'œ': "oe", 'ħ': "h", 'ŧ': "t", 'ŋ': "n", 'ǥ': "g", 'ĸ': "k",
-	'ə': "e", 'ǝ': "e", 'ɛ': "e", 'ɔ': "o", 'ɓ': "b", 'ɗ': "d", 'ɖ': "d", 'ƙ': "k", 'ƴ': "y", 'ƒ': "f", 'ɲ': "n", 'ɨ': "i", 'ʉ': "u",
+	'ı': "i", 'ł': "l", 'ø': "o", 'đ': "d", 'ð': "d", 'þ': "th", 'æ': "ae", 'œ': "oe", 'ħ': "h", 'ŧ': "t",
+	'ŋ': "n", 'ǥ': "g", 'ĸ': "k",
+	'ə': "e", 'ǝ': "e", 'ɛ': "e", 'ɔ': "o", 'ɓ': "b", 'ɗ': "d", 'ɖ': "d", 'ƙ': "k", 'ƴ': "y", 'ƒ': "f",
+	'ɲ': "n", 'ɨ': "i", 'ʉ': "u",
 	'ґ': "г",
 	// Arabic, Persian and Urdu. The forms of alef with hamza or madda decompose.
 	'ٱ': "ا", 'ى': "ي", 'ی': "ي", 'ک': "ك", 'ة': "ه", 'ە': "ه", 'ہ': "ه", 'ۃ': "ه",
@@ -105,7 +109,8 @@ func plainOf(r rune) string {
 	return string(r)
 }
 
-// makesLetter reports whether an accent makes a Cyrillic letter that nobody writes without it: мой is not мои. ё is not among them.
+// makesLetter reports whether an accent makes a Cyrillic letter that nobody writes without it: мой is not
+// мои. ё is not among them.
 func makesLetter(base, accent rune) bool {
 	switch accent {
 	case '\u0306':
@@ -135,9 +140,11 @@ func classOf(r rune) class {
 		return accent
 	case isEmoji(r) || unicode.Is(unicode.So, r):
 		return symbol
-	case unicode.IsMark(r) || (0x1160 <= r && r <= 0x11ff): // with the vowels and final consonants of a decomposed Hangul syllable
+	case unicode.IsMark(r) || (0x1160 <= r && r <= 0x11ff):
+		// with the vowels and final consonants of a decomposed Hangul syllable
 		return mark
-	case r == 'ー' || unicode.In(r, unspacedScripts...) || (0x20000 <= r && r <= 0x3ffff): // two planes are reserved for Han
+	case r == 'ー' || unicode.In(r, unspacedScripts...) || (0x20000 <= r && r <= 0x3ffff):
+		// two planes are reserved for Han
 		return unspaced
 	case unicode.IsLetter(r) || unicode.IsNumber(r):
 		return letter
@@ -147,7 +154,8 @@ func classOf(r rune) class {
 
 func isAccent(r rune) bool {
 	switch {
-	case 0x300 <= r && r <= 0x36f, 0x1ab0 <= r && r <= 0x1aff, 0x1dc0 <= r && r <= 0x1dff, 0x20d0 <= r && r <= 0x20ff, 0xfe20 <= r && r <= 0xfe2f:
+	case 0x300 <= r && r <= 0x36f, 0x1ab0 <= r && r <= 0x1aff, 0x1dc0 <= r && r <= 0x1dff, 0x20d0 <= r && r <= 0x20ff,
+		0xfe20 <= r && r <= 0xfe2f:
 		return true
 	case 0x483 <= r && r <= 0x74f, 0x898 <= r && r <= 0x8ff: // Cyrillic, Hebrew, Arabic and Syriac
 		return r == 'ـ' || unicode.IsMark(r) || unicode.Is(unicode.Cf, r)
@@ -155,8 +163,8 @@ func isAccent(r rune) bool {
 	return unicode.In(r, unicode.Cf, unicode.Variation_Selector)
 }
 
-// isEmoji covers Extended_Pictographic where category So does not: the blocks that Unicode reserves for future emoji, and the
-// emoji that are punctuation or have a decomposition.
+// isEmoji covers Extended_Pictographic where category So does not: the blocks that Unicode reserves for future emoji,
+// and the emoji that are punctuation or have a decomposition.
 func isEmoji(r rune) bool {
 	const (
 		squaredLetters    = 0x1f100

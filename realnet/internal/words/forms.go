@@ -1,7 +1,8 @@
 package words
 
-// A forgiving search finds the forms of a word. The index has words as they are written, so the query is widened instead: a word's
-// ending is exchanged for each other ending of a language, and that language's Snowball stemmer says which results are the same word.
+// A forgiving search finds the forms of a word. The index has words as they are written, so the query is widened
+// instead: a word's ending is exchanged for each other ending of a language, and that language's Snowball stemmer says
+// which results are the same word.
 
 import (
 	"slices"
@@ -37,7 +38,8 @@ func endingsOf(list string) []ending {
 // minRoot is how many letters a word keeps without its ending, as "us" in "using".
 const minRoot = 2
 
-// forms lists the other forms of a folded word, as far as mayExist lets them pass. It is asked first, because stemming is slower.
+// forms lists the other forms of a folded word, as far as mayExist lets them pass. It is asked first,
+// because stemming is slower.
 func (l *language) forms(word string, mayExist func(term string) bool) (forms []string) {
 	if l.more != nil {
 		forms = slices.DeleteFunc(l.more(word), func(form string) bool { return !mayExist(form) })
@@ -77,8 +79,8 @@ func spellingsOf(root string) []string {
 	return []string{root, root + last}
 }
 
-// WithForms lets the words of a forgiving query find their other forms. mayExist spares the query the terms that no text has.
-// Excluded words get no forms, so that forgiving never costs a hit.
+// WithForms lets the words of a forgiving query find their other forms. mayExist spares the query the terms that no
+// text has. Excluded words get no forms, so that forgiving never costs a hit.
 func (q Query) WithForms(mayExist func(term string) bool) Query {
 	q.phrases = slices.Clone(q.phrases)
 	for i := range q.phrases {

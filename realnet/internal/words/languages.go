@@ -12,15 +12,17 @@ import (
 	"github.com/blevesearch/snowballstem/spanish"
 )
 
-// languages has those whose forms a search knows. English comes first, so a form that it shares with another language counts in all
-// texts. An ending too many does no harm, because the stemmer has the last word.
+// languages has those whose forms a search knows. English comes first, so a form that it shares with another language
+// counts in all texts. An ending too many does no harm, because the stemmer has the last word.
 var languages = sync.OnceValue(func() []language {
 	return []language{
 		{script: unicode.Latin, stemmer: english.Stem, endings: endingsOf(englishEndings)},
-		{script: unicode.Latin, stemmer: german.Stem, endings: endingsOf(germanEndings), notInEnglish: true, more: germanVerbForms},
+		{script: unicode.Latin, stemmer: german.Stem, endings: endingsOf(germanEndings), notInEnglish: true,
+			more: germanVerbForms},
 		{script: unicode.Latin, stemmer: french.Stem, endings: endingsOf(frenchEndings), notInEnglish: true},
 		{script: unicode.Latin, stemmer: spanish.Stem, endings: endingsOf(spanishEndings), notInEnglish: true},
-		{script: unicode.Cyrillic, stemmer: russian.Stem, endings: endingsOf(russianEndings + russianVerbEndings + reflexive(russianVerbEndings))},
+		{script: unicode.Cyrillic, stemmer: russian.Stem,
+			endings: endingsOf(russianEndings + russianVerbEndings + reflexive(russianVerbEndings))},
 	}
 })
 

@@ -138,7 +138,8 @@ func parsePhrase(text string, longerForms bool) (p phrase, err error) {
 	return p, nil
 }
 
-// WithAliases lets some words of a query find a second word too. aliases is replica.Search.Aliases. Excluded words get none.
+// WithAliases lets some words of a query find a second word too. aliases is replica.Search.Aliases.
+// Excluded words get none.
 func (q Query) WithAliases(aliases string) Query {
 	q.phrases = slices.Clone(q.phrases)
 	lines := strings.Split(aliases, "\n")
@@ -257,7 +258,9 @@ func (p phrase) find(terms []term) (spans []Span) {
 	for i := 0; i+last < len(terms); i++ {
 		end := terms[i+last]
 		if (end.text == p.words[last] || (p.prefix && strings.HasPrefix(end.text, p.words[last]))) &&
-			slices.EqualFunc(terms[i:i+last], p.words[:last], func(t term, word string) bool { return t.text == word }) {
+			slices.EqualFunc(terms[i:i+last], p.words[:last], func(t term, word string) bool {
+				return t.text == word
+			}) {
 			spans = append(spans, Span{terms[i].Start, end.End})
 		}
 	}

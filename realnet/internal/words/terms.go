@@ -11,15 +11,15 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Version names the rules. An index that was made by other rules is of no use, so any change to the terms needs a new number.
-// It has the versions of Unicode, because another Go may bring other tables.
+// Version names the rules. An index that was made by other rules is of no use, so any change to the terms needs a new
+// number. It has the versions of Unicode, because another Go may bring other tables.
 const Version = "3/" + unicode.Version + "/" + norm.Version
 
 // Span is a part of a text, in bytes.
 type Span struct{ Start, End int }
 
-// term is a folded word, or one character of an unspaced script, or one emoji. Of ASCII it has only letters and digits, so it
-// means nothing to FTS5's query syntax.
+// term is a folded word, or one character of an unspaced script, or one emoji. Of ASCII it has only letters and digits,
+// so it means nothing to FTS5's query syntax.
 type term struct {
 	text string
 	Span
@@ -150,7 +150,8 @@ func (s *scanner) take(c char, at Span) {
 		s.span.End = at.End
 	case joiner:
 		if s.open == letter &&
-			(len(s.parts) == 0 || (s.parts[len(s.parts)-1].inTerm < len(s.buf) && s.parts[len(s.parts)-1].End < at.Start)) {
+			(len(s.parts) == 0 ||
+				(s.parts[len(s.parts)-1].inTerm < len(s.buf) && s.parts[len(s.parts)-1].End < at.Start)) {
 			s.parts = append(s.parts, cut{len(s.buf), at})
 		}
 	case unspaced, symbol:
@@ -248,8 +249,8 @@ func (s *scanner) addElided(w term) {
 	s.aliases = append(s.aliases, s.elided)
 }
 
-// addNames adds the word with the signs that touch it. Where a sign stands between two words, as in ASP.NET or issue#12, it may
-// be mere punctuation: then the name finds the text, but a query does not demand it.
+// addNames adds the word with the signs that touch it. Where a sign stands between two words, as in ASP.NET or
+// issue#12, it may be mere punctuation: then the name finds the text, but a query does not demand it.
 func (s *scanner) addNames(w term) {
 	add := func(name term, beyond char) {
 		if beyond.class == letter {

@@ -49,7 +49,9 @@ func TestEveryLetterFolds(t *testing.T) {
 			continue
 		}
 		want := Terms(string(r))
-		for _, same := range []string{string(unicode.ToUpper(r)), string(unicode.ToLower(r)), norm.NFD.String(string(r))} {
+		for _, same := range []string{
+			string(unicode.ToUpper(r)), string(unicode.ToLower(r)), norm.NFD.String(string(r)),
+		} {
 			if got := Terms(same); got != want {
 				t.Errorf("%U has the terms %+q, but %+q has %+q", r, want, same, got)
 			}
@@ -73,15 +75,20 @@ func TestVersionNamesTheRules(t *testing.T) {
 	}
 }
 
-// Any text has terms that are inert in FTS5 and of bounded size. As a query it finds itself, in spans that can be cut out.
+// Any text has terms that are inert in FTS5 and of bounded size. As a query it finds itself, in spans
+// that can be cut out.
 func FuzzTerms(f *testing.F) {
-	for _, seed := range []string{"don’t C++17 .NET* \"a b\"", "a\u200cb²³\u200b\u0301+\xff", "1️⃣🇩🇪🏽™ ﷺ ｶﾞ и\u0306 _u1 ＿"} {
+	for _, seed := range []string{
+		"don’t C++17 .NET* \"a b\"", "a\u200cb²³\u200b\u0301+\xff", "1️⃣🇩🇪🏽™ ﷺ ｶﾞ и\u0306 _u1 ＿",
+	} {
 		f.Add(seed, seed)
 	}
 	f.Fuzz(func(t *testing.T, query, text string) {
 		terms := Terms(text)
 		if !utf8.ValidString(terms) || len(terms) > 40*len(text) || strings.Contains(terms, "  ") ||
-			strings.ContainsFunc(terms, func(r rune) bool { return r < utf8.RuneSelf && r != ' ' && !unicode.IsLower(r) && !unicode.IsDigit(r) }) {
+			strings.ContainsFunc(terms, func(r rune) bool {
+				return r < utf8.RuneSelf && r != ' ' && !unicode.IsLower(r) && !unicode.IsDigit(r)
+			}) {
 			t.Fatalf("%+q has the terms %+q", text, terms)
 		}
 		q, err := ParseQuery(query, false)

@@ -9,7 +9,8 @@ import (
 	"parley/internal/tier"
 )
 
-// Somebody with too many devices gets in. He is asked before he adds a guest, the others see that guest, and he undoes it.
+// Somebody with too many devices gets in. He is asked before he adds a guest, the others see that guest,
+// and he undoes it.
 func TestLostDevicesAndGuests(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -53,7 +54,8 @@ func TestPageTellsConsequences(t *testing.T) {
 	other.do(chat.CreateHook{Room: board, Name: "alerts", Hash: chat.InviteHash{1}})
 	other.do(chat.CreateInvite{Hash: chat.InviteHash{2}, Uses: 50, LifeNs: chat.FirstInviteLifeNs})
 	ada.openConversation("#board")
-	for label, text := range map[string]string{"Archive": "will be refused: alerts", "Leave": "You are its last member", "Add people": "do not see earlier messages"} {
+	for label, text := range map[string]string{"Archive": "will be refused: alerts", "Leave": "You are its last member",
+		"Add people": "do not see earlier messages"} {
 		ada.clicks("Details", label)
 		ada.sees("p", text)
 		ada.click("Close")
@@ -62,7 +64,8 @@ func TestPageTellsConsequences(t *testing.T) {
 	ada.sees("p", "ends 1 open invite")
 	ada.click("Close")
 
-	other.do(chat.SetNotify{Parts: chat.NotifyQuiet, Settings: chat.NotifySettings{QuietFrom: 60, QuietTo: 120, Zone: "Asia/Kathmandu", OffsetMin: 345}})
+	other.do(chat.SetNotify{Parts: chat.NotifyQuiet,
+		Settings: chat.NotifySettings{QuietFrom: 60, QuietTo: 120, Zone: "Asia/Kathmandu", OffsetMin: 345}})
 	ada.sees(".offer", "follow the time in Asia/Kathmandu")
 	ada.look("quiet-hours-elsewhere")
 	ada.click("Use local time")

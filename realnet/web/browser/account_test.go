@@ -12,7 +12,8 @@ import (
 	"parley/internal/tier"
 )
 
-// The link that dev prints makes an administrator. Her links work in a browser and in parley join, and she sees a server fail.
+// The link that dev prints makes an administrator. Her links work in a browser and in parley join, and
+// she sees a server fail.
 func TestInvitesAndTheClusterView(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 3, "--registration", "invite")
@@ -57,7 +58,9 @@ func TestInviteIsALink(t *testing.T) {
 	c := startCluster(t, 1)
 	c.Interrupt()
 	c.restart(1, "--web-proxy", "127.0.0.1", "--web-url", "https://chat.example/")
-	if said := run(t, program(t, "parleyd"), "invite", "--data", c.dir(1)); !strings.HasPrefix(said, "https://chat.example/join#") {
+	if said := run(
+		t, program(t, "parleyd"), "invite", "--data", c.dir(1),
+	); !strings.HasPrefix(said, "https://chat.example/join#") {
 		t.Errorf("got %s", said)
 	}
 }

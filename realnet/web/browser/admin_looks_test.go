@@ -44,7 +44,8 @@ func TestLooksOfAdministration(t *testing.T) {
 	now := time.Now()
 	c.give(chat.Warn{Topic: "n3", Text: "n3 does not answer at 10.0.0.3:2056", Date: now.UnixMilli()})
 	c.give(chat.Warn{Topic: "n3", Date: now.UnixMilli()})
-	c.give(chat.Warn{Topic: "n2", Text: "the disk of n2 is filling up: as leader it refuses messages. Make room there", Date: now.UnixMilli()})
+	c.give(chat.Warn{Topic: "n2", Text: "the disk of n2 is filling up: as leader it refuses messages. Make room there",
+		Date: now.UnixMilli()})
 
 	ada.lookBehind("own-devices", "iPhone", "Settings", "Devices")
 	ada.openConversation("#parley")
@@ -54,9 +55,12 @@ func TestLooksOfAdministration(t *testing.T) {
 	ada.sees(".entries", "No server makes backups")
 	ada.look("admin-cluster")
 	const answerCluster = "((real) => window.fetch = (url, options) => url.endsWith('/api/cluster') ? new Response($[0]) : real(url, options))(fetch)"
-	ada.until(answerCluster, fmt.Sprintf(troubledCluster, now.Add(70*24*time.Hour).UnixMilli(), now.Add(40*24*time.Hour).UnixMilli()))
-	for _, text := range []string{"3 hours old. One is due every 24 hours", "no space left", "<i>no such host</i>", "Create the A record", "Valid until",
-		"1,200 files (4.7 GiB) stored", "2 files lost", "lacks 3 files (3 MiB)", "1 damaged copy", "no room", "has 900 files", "n1: access denied", "12 more files"} {
+	ada.until(answerCluster,
+		fmt.Sprintf(troubledCluster, now.Add(70*24*time.Hour).UnixMilli(), now.Add(40*24*time.Hour).UnixMilli()))
+	for _, text := range []string{"3 hours old. One is due every 24 hours", "no space left", "<i>no such host</i>",
+		"Create the A record", "Valid until",
+		"1,200 files (4.7 GiB) stored", "2 files lost", "lacks 3 files (3 MiB)", "1 damaged copy", "no room",
+		"has 900 files", "n1: access denied", "12 more files"} {
 		ada.sees(".entries", text)
 	}
 	ada.until("all('.entries')[0].scrollIntoView(), true")
@@ -64,10 +68,13 @@ func TestLooksOfAdministration(t *testing.T) {
 	ada.until("all('.entries').at(-1).scrollIntoView(), true")
 	ada.look("admin-cluster-troubled")
 	ada.sees(".health", "It works")
-	ada.until(answerCluster, strings.Replace(fmt.Sprintf(troubledCluster, 0, 0), `"space": "ok"`, `"space": "short"`, 1))
+	ada.until(answerCluster,
+		strings.Replace(fmt.Sprintf(troubledCluster, 0, 0), `"space": "ok"`, `"space": "short"`, 1))
 	ada.sees(".health", "No disk space: nothing can be sent")
 
-	for section, text := range map[string]string{"Invites": "For 10 members", "Rooms": "#lunch", "Settings": "Shortest password"} {
+	for section, text := range map[string]string{
+		"Invites": "For 10 members", "Rooms": "#lunch", "Settings": "Shortest password",
+	} {
 		ada.click(section)
 		ada.sees(".entries", text)
 		ada.look("admin-" + strings.ToLower(section))

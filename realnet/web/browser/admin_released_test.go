@@ -30,7 +30,8 @@ func TestReleasedPageServerLacksAdministration(t *testing.T) {
 	ada.clicks("Close", "Administration")
 	for _, section := range []string{"Accounts", "Invites", "Rooms", "Settings"} {
 		ada.click(section)
-		ada.until("texts('.tabs [aria-current]')[0] === $[0] && texts('.problem')[0].includes('older version')", section)
+		ada.until("texts('.tabs [aria-current]')[0] === $[0] && texts('.problem')[0].includes('older version')",
+			section)
 	}
 	ada.click("Cluster")
 	ada.sees(".health", "One server and no backup")
@@ -44,8 +45,8 @@ func TestReleasedPageServerLacksAdministration(t *testing.T) {
 	ada.sees("#toast", "bob is suspended")
 }
 
-// During an upgrade, today's server shows the lists. What needs the new level is refused, also while a server of 0.2 leads, and
-// holds up no message.
+// During an upgrade, today's server shows the lists. What needs the new level is refused, also while a server of 0.2
+// leads, and holds up no message.
 func TestReleasedPageLeaderLacksAdministration(t *testing.T) {
 	tier.Nightly(t, "promises")
 	c, upgrade := releasedCluster(t, 3)

@@ -34,7 +34,8 @@ func (c *cluster) give(cmd chat.Command) {
 // startTeam gives a cluster that allows several devices, and the page of its administrator ada.
 func startTeam(t *testing.T, size int) (*cluster, *tab) {
 	c := startCluster(t, size)
-	realnettest.Until(t, "a setting to be taken", func() bool { // not before the servers have told each other their versions
+	// not before the servers have told each other their versions
+	realnettest.Until(t, "a setting to be taken", func() bool {
 		_, err := realnet.Operate(t.Context(), c.dir(1), chat.Set{Name: "login-policy", Value: "multi"})
 		return err == nil
 	})
@@ -78,7 +79,8 @@ func (p *tab) lists(titles ...any) {
 	p.until("all('.sheet').length && JSON.stringify(texts('.entries b')) === JSON.stringify($ ?? [])", titles...)
 }
 
-// An administrator finds an account and changes it, revokes an invite, changes a setting, and helps somebody who has forgotten the password.
+// An administrator finds an account and changes it, revokes an invite, changes a setting, and helps somebody who has
+// forgotten the password.
 func TestAdministration(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "firefox")
@@ -136,7 +138,8 @@ func TestAdministration(t *testing.T) {
 	bob.sees("#account", "bob")
 }
 
-// A reset link that is used up or cut off leaves the browser's account alone. A good one signs that account out, in all tabs.
+// A reset link that is used up or cut off leaves the browser's account alone. A good one signs that
+// account out, in all tabs.
 func TestResetLinkInAnothersBrowser(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -183,7 +186,8 @@ func TestResetLinkLosesItsAnswer(t *testing.T) {
 	bob.until("sessionStorage.lost === '200'")
 }
 
-// People end their own devices, and administrators those of others. A label stays text, and the ended browser says who did it.
+// People end their own devices, and administrators those of others. A label stays text, and the ended
+// browser says who did it.
 func TestDevices(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -225,7 +229,8 @@ func TestAllRooms(t *testing.T) {
 	c, ada := startTeam(t, 1)
 	bob := c.person(chat.Signup{Name: "bob"})
 	for i := range 120 {
-		bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#room", i)}, Private: i == 119, Topic: "secret"})
+		bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#room", i)},
+			Private: i == 119, Topic: "secret"})
 	}
 	ada.clicks("Administration", "Rooms")
 	ada.until("all('.row').length === 100")
@@ -243,7 +248,8 @@ func TestAllRooms(t *testing.T) {
 	ada.lists("#general")
 }
 
-// An administrator gives an owner to a private room that has none. The dialog shows the result, and the owner's short name finds the room.
+// An administrator gives an owner to a private room that has none. The dialog shows the result, and the owner's short
+// name finds the room.
 func TestPrivateRoomGetsAnOwner(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -260,14 +266,18 @@ func TestPrivateRoomGetsAnOwner(t *testing.T) {
 	ada.lists("#ops")
 }
 
-// The keyboard alone changes a setting, and keeps its place. Back closes a dialog, then the administration. A reload stays in it.
+// The keyboard alone changes a setting, and keeps its place. Back closes a dialog, then the
+// administration. A reload stays in it.
 func TestAdministrationByKeyboardAndBack(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	ada.write("textarea", "a draft")
 	tabTo := func(text string) {
 		t.Helper()
-		for i := 0; !value[bool](ada, "document.activeElement.matches('a, button') && document.activeElement.textContent.includes($[0])", text); i++ {
+		for i := 0; !value[bool](
+			ada, "document.activeElement.matches('a, button') && document.activeElement.textContent.includes($[0])",
+			text,
+		); i++ {
 			ada.keys("\t")
 			if i == 40 {
 				t.Fatalf("Tab does not reach %q", text)
@@ -283,7 +293,9 @@ func TestAdministrationByKeyboardAndBack(t *testing.T) {
 	tabTo("Longest message")
 	ada.keys("\r")
 	ada.submit("value", "20,000")
-	ada.until("document.activeElement.id === 'setting-max-body' && document.activeElement.textContent.includes('19.5 KiB')")
+	ada.until(
+		"document.activeElement.id === 'setting-max-body' && document.activeElement.textContent.includes('19.5 KiB')",
+	)
 
 	c.person(chat.Signup{Name: "bob"}).say("#general", "not read yet")
 	ada.sees("#rooms .badge", "1")
@@ -340,7 +352,9 @@ func TestAdministrationFiles(t *testing.T) {
 	ada.lists("ada", "bob")
 
 	ada.hasKept()
-	ada.until(wakeUp + ", (await (await caches.open('page')).keys()).some((r) => r.url.endsWith('/parts/admin/admin.js'))")
+	ada.until(
+		wakeUp + ", (await (await caches.open('page')).keys()).some((r) => r.url.endsWith('/parts/admin/admin.js'))",
+	)
 	ada.onlyInChromium()
 	devtools(ada, network.ClearBrowserCache, "{}")
 	f.answer(badGateway)

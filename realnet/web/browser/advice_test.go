@@ -18,7 +18,8 @@ func (c *cluster) personalInvite(name string) string {
 	return name + "." + code
 }
 
-// Whoever writes to an unclaimed account is told. Its owner is led to it from each wrong form, and from a second account.
+// Whoever writes to an unclaimed account is told. Its owner is led to it from each wrong form, and from a
+// second account.
 func TestUnclaimedAccountIsPointedOut(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -51,7 +52,8 @@ func TestUnclaimedAccountIsPointedOut(t *testing.T) {
 		bob.is("(await importFile('chat/invite.js')).personalCode($[0]) === $[1]", text, want)
 	}
 	bob.click("Create an account")
-	bob.until("((e) => (e.value = $[0], setTimeout(() => e.dispatchEvent(new Event('input')), 50)))(all('[name=code]')[0])", "parley://a:1/reset#keys."+code)
+	bob.until("((e) => (e.value = $[0], setTimeout(() => e.dispatchEvent(new Event('input')), 50)))(all('[name=code]')[0])",
+		"parley://a:1/reset#keys."+code)
 	bob.sees(".card", "are here already")
 	bob.submit("password", password)
 	bob.sees(".body", "are you there?")
@@ -59,7 +61,8 @@ func TestUnclaimedAccountIsPointedOut(t *testing.T) {
 	ada.until("texts('.person').filter((text) => text.includes('not here yet')).join() === 'cy not here yet'")
 }
 
-// Somebody who uses the provider before linking, or before opening their personal invite, is led back to their first account.
+// Somebody who uses the provider before linking, or before opening their personal invite, is led back to
+// their first account.
 func TestSecondAccountLeadsBackToTheFirst(t *testing.T) {
 	tier.Nightly(t, "signin")
 	servers := startCluster(t, 1)
@@ -102,7 +105,8 @@ func TestSecondAccountLeadsBackToTheFirst(t *testing.T) {
 	ada.sees(".primary", "Continue with Acme")
 
 	bob := open(t, c.url).joinAs("bob")
-	c.provider.Add("bob", oidctest.Claims{"auth_time": 1}) // an old session, so deleting takes another trip to the provider
+	// an old session, so deleting takes another trip to the provider
+	c.provider.Add("bob", oidctest.Claims{"auth_time": 1})
 	check(t, bob.window.navigate(c.url+"/reset#"+c.personalInvite("bob")+"/welcome"))
 	bob.continueAs("Continue with Acme", "bob")
 	bob.click("Use bob instead")
@@ -117,7 +121,8 @@ func TestSecondAccountLeadsBackToTheFirst(t *testing.T) {
 	bob.sees("#account", "Bob Okafor")
 }
 
-// A guest is led to the password. When an administrator leaves, the page names the provider and the contact, which offboarding does not change.
+// A guest is led to the password. When an administrator leaves, the page names the provider and the contact, which
+// offboarding does not change.
 func TestComingAndGoingWithCompanySignIn(t *testing.T) {
 	tier.Nightly(t, "signin")
 	servers, ada := startTeam(t, 1)
@@ -166,7 +171,8 @@ func TestMentionAmongManyUnread(t *testing.T) {
 	ada.seesNo("#hidden-mentions p")
 }
 
-// After a restore the page says what to repeat. One click sends all lost messages again, in their order, or discards them.
+// After a restore the page says what to repeat. One click sends all lost messages again, in their order,
+// or discards them.
 func TestRestoreNoticeOffersAllLostMessages(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -226,11 +232,13 @@ func TestPolicyIsRefreshedOnlyForPeople(t *testing.T) {
 	ada.look("offboard-with-bot")
 	ada.is("((real) => window.fetch = (url, options) => (window.asked ||= `${url}`.endsWith('/api/session'), real(url, options)))(fetch)")
 	for name, want := range map[string]bool{"digest": false, "lea": true} {
-		ada.is("window.asked = false, await (await importFile('parts/directory/belongings.js')).tryBelongings($[0]) && asked === $[1]", name, want)
+		ada.is("window.asked = false, await (await importFile('parts/directory/belongings.js')).tryBelongings($[0]) && asked === $[1]",
+			name, want)
 	}
 }
 
-// "Further down" is about the conversation itself. Replies in threads do not count as its unread messages, nor as its mentions.
+// "Further down" is about the conversation itself. Replies in threads do not count as its unread
+// messages, nor as its mentions.
 func TestFurtherDownLeavesOutThreads(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -249,7 +257,8 @@ func TestFurtherDownLeavesOutThreads(t *testing.T) {
 	ada.until("texts('#hidden-mentions p').join() === 'bob mentioned you further down. Show it'")
 }
 
-// At an address to which the provider does not return, the page names the right one, and has a way back to the password.
+// At an address to which the provider does not return, the page names the right one, and has a way back
+// to the password.
 func TestOtherAddressLeadsToTheMainOne(t *testing.T) {
 	tier.Nightly(t, "signin")
 	servers := startCluster(t, 1)

@@ -68,11 +68,15 @@ const makers = `
 	};`
 
 // billionPixels is the beginning of a PNG of 40,000 by 25,000 pixels.
-var billionPixels = sample{"huge.png", fmt.Sprintf("Uint8Array.from(%q.match(/../g), (x) => parseInt(x, 16))", pngHeader(40000, 25000))}
+var billionPixels = sample{"huge.png", fmt.Sprintf("Uint8Array.from(%q.match(/../g), (x) => parseInt(x, 16))",
+	pngHeader(40000, 25000))}
 
 func pngHeader(width, height uint32) string {
-	chunk := append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32([]byte("IHDR"), width), height), 8, 2, 0, 0, 0)
-	return fmt.Sprintf("%x", binary.BigEndian.AppendUint32(append([]byte("\x89PNG\r\n\x1a\n\x00\x00\x00\x0d"), chunk...), crc32.ChecksumIEEE(chunk)))
+	chunk := append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32([]byte("IHDR"), width), height),
+		8, 2, 0, 0, 0)
+	return fmt.Sprintf("%x",
+		binary.BigEndian.AppendUint32(append([]byte("\x89PNG\r\n\x1a\n\x00\x00\x00\x0d"), chunk...),
+			crc32.ChecksumIEEE(chunk)))
 }
 
 // sharer uploads in a browser, and sends from a program, so that these tests do not depend on the composer.
@@ -144,16 +148,20 @@ func TestPicturesKeepTheirPlaceAndOpenLarge(t *testing.T) {
 	tier.Nightly(t, "page")
 	_, ada := startSharing(t, 1)
 	root, _ := ada.share("Before and after", sample{"chart.png", "chart()"})
-	ada.share("", sample{"dawn.png", "hills(1600, 1000, 20)"}, sample{"tower.png", "hills(300, 900, 200)"}, sample{"notes.txt", "'notes'"}, sample{"hum.wav", "hum(1)"})
+	ada.share("", sample{"dawn.png", "hills(1600, 1000, 20)"}, sample{"tower.png", "hills(300, 900, 200)"},
+		sample{"notes.txt", "'notes'"}, sample{"hum.wav", "hum(1)"})
 	last, _ := ada.share("", sample{"dot.png", "hills(16, 16, 100)"})
-	ada.shareAs(chat.Send{To: "#general", ReplyTo: root.Seq, Placement: chat.InThread}, sample{"wide.png", "hills(2000, 100, 300)"})
+	ada.shareAs(chat.Send{To: "#general", ReplyTo: root.Seq, Placement: chat.InThread},
+		sample{"wide.png", "hills(2000, 100, 300)"})
 
 	devtools(ada.tab, page.AddScriptToEvaluateOnNewDocument, `{"source":%q}`, holdFileViews)
 	const layout = "JSON.stringify(all('article, .files > li').map((e) => e.getBoundingClientRect()))"
 	for _, width := range []int64{360, 1280} {
 		check(t, ada.window.resize(width, 760))
 		ada.beginReload()
-		ada.until(hasReloaded + " && all('.files > li').length === 6 && all('a.replies').length && !all('.line.new').length")
+		ada.until(
+			hasReloaded + " && all('.files > li').length === 6 && all('a.replies').length && !all('.line.new').length",
+		)
 		ada.sees(".files > li", "notes.txt")
 		ada.seesNo(".files img")
 		ada.until("all('.attach').length && " + twoFrames) // the composer has its size
@@ -190,7 +198,8 @@ func TestPicturesKeepTheirPlaceAndOpenLarge(t *testing.T) {
 	check(t, ada.window.resize(360, 760))
 	ada.until("all('.file-picture')[2].click(), true")
 	showsLarge("tower.png", "3 of 4")
-	for _, touch := range []string{`"touchStart","touchPoints":[{"x":250,"y":300}]`, `"touchMove","touchPoints":[{"x":100,"y":300}]`, `"touchEnd","touchPoints":[]`} {
+	for _, touch := range []string{`"touchStart","touchPoints":[{"x":250,"y":300}]`,
+		`"touchMove","touchPoints":[{"x":100,"y":300}]`, `"touchEnd","touchPoints":[]`} {
 		devtools(ada.tab, input.DispatchTouchEvent, `{"type":%s}`, touch)
 	}
 	showsLarge("dot.png", "4 of 4")
@@ -240,9 +249,11 @@ func TestFileCardsListAndSearch(t *testing.T) {
 	ada.sees(".hint", "Nobody has shared a file in #general")
 	ada.click("Close")
 	const html = "<script>window.pwned = 1</script>"
-	hostile := []sample{{`"><img src=x onerror=alert(1)> *a* @ada ` + "`b`.txt", "'a'"}, {"../../evil\u202efdp\n.exe", "'b'"},
+	hostile := []sample{{`"><img src=x onerror=alert(1)> *a* @ada ` + "`b`.txt", "'a'"},
+		{"../../evil\u202efdp\n.exe", "'b'"},
 		{"דוח שנתי 2026.pdf", "'c'"}, {strings.Repeat("long", 60) + ".zip", "'d'"}}
-	ada.share("", sample{"cat.png", fmt.Sprintf("%q", html)}, billionPixels, sample{"cut.png", "hills(300, 200, 0).slice(0, 100)"})
+	ada.share("", sample{"cat.png", fmt.Sprintf("%q", html)}, billionPixels,
+		sample{"cut.png", "hills(300, 200, 0).slice(0, 100)"})
 	_, named := ada.share("", hostile...)
 	report, _ := ada.share("The *numbers*", sample{"__budget__ plan.png", "chart()"})
 	ada.client.do(chat.Send{To: "#general", ReplyTo: report.Seq, Body: "Thanks"})
@@ -265,7 +276,8 @@ func TestFileCardsListAndSearch(t *testing.T) {
 	ada.look("files-cards")
 
 	saved := t.TempDir()
-	devtools(ada.tab, cdpbrowser.SetDownloadBehavior, `{"behavior":"allow","downloadPath":%q,"browserContextId":%q}`, saved, chromedp.FromContext(ada.ctx).BrowserContextID)
+	devtools(ada.tab, cdpbrowser.SetDownloadBehavior, `{"behavior":"allow","downloadPath":%q,"browserContextId":%q}`,
+		saved, chromedp.FromContext(ada.ctx).BrowserContextID)
 	ada.click("Download cat.png")
 	realnettest.Until(t, "the download", func() bool {
 		got, _ := os.ReadFile(filepath.Join(saved, "cat.png"))
@@ -290,7 +302,8 @@ func TestFileCardsListAndSearch(t *testing.T) {
 	ada.lookIfAsked("files-search")
 }
 
-// A file of which no server has a copy is shown as lost, and the administration counts it. There the limits can be set, too.
+// A file of which no server has a copy is shown as lost, and the administration counts it. There the
+// limits can be set, too.
 func TestLostFileAndAdministrationOfFiles(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startSharing(t, 1)
@@ -341,13 +354,16 @@ func TestPhotosAndFilesOutliveTheirServer(t *testing.T) {
 	ada.until("player.currentTime > 100")
 
 	dead := value[string](ada.tab, "new URL(player.src).origin + '/'")
-	c.kill(1 + slices.IndexFunc([]int{1, 2, 3}, func(node int) bool { return strings.HasPrefix(c.pageOf(node)+"/", dead) }))
+	c.kill(1 + slices.IndexFunc([]int{1, 2, 3}, func(node int) bool {
+		return strings.HasPrefix(c.pageOf(node)+"/", dead)
+	}))
 	ada.until("!player.currentSrc.startsWith($[0]) && player.readyState > 2", dead)
 	ada.until("player.currentTime > 100")
 	ada.until("!player.paused")
 	ada.until("location.hash = '#/to/ada'")
 	ada.seesPictures(".files img, article .avatar img", 2)
-	ada.until("((e) => e.src = $[0] + new URL(e.src).pathname.slice(1))(all('.files img')[0])", dead) // as if it had been on its way
+	// as if it had been on its way
+	ada.until("((e) => e.src = $[0] + new URL(e.src).pathname.slice(1))(all('.files img')[0])", dead)
 	ada.until("all('.files img').some((e) => !e.src.startsWith($[0]) && e.complete && e.naturalWidth)", dead)
 
 	ada.clickAmong("#account", "Settings")
@@ -375,7 +391,8 @@ func TestLooksOfFiles(t *testing.T) {
 	bob.client.do(chat.SetPhoto{File: bob.store(sample{"me.png", "hills(300, 300, 190)"}).id()})
 	ada.share("The new cache has halved our response time.", sample{"response-time.png", "chart()"})
 	bob.share("Nice! Which of these for the announcement?",
-		sample{"dawn.png", "hills(900, 600, 10)"}, sample{"noon.png", "hills(900, 600, 130)"}, sample{"dusk.png", "hills(900, 600, 250)"})
+		sample{"dawn.png", "hills(900, 600, 10)"}, sample{"noon.png", "hills(900, 600, 130)"},
+		sample{"dusk.png", "hills(900, 600, 250)"})
 	last, _ := ada.share("The first. Here are the notes.", sample{"Release notes 2.4.pdf", "new Uint8Array(245760)"})
 	ada.sees(".file", "Release notes")
 	ada.client.do(chat.MarkRead{In: chat.Where{Name: "#general"}, Seq: last.Seq})

@@ -14,9 +14,11 @@ import (
 	"parley/internal/tier"
 )
 
-var axePath = flag.String("axe", os.Getenv("PARLEY_AXE"), "axe-core's axe.min.js, which TestLooks then runs on every screen")
+var axePath = flag.String("axe", os.Getenv("PARLEY_AXE"),
+	"axe-core's axe.min.js, which TestLooks then runs on every screen")
 
-// axeFindings runs axe-core's default and experimental rules, or only those about colours. Without axe-core it finds nothing.
+// axeFindings runs axe-core's default and experimental rules, or only those about colours. Without
+// axe-core it finds nothing.
 func (p *tab) axeFindings(onlyColours bool) []string {
 	p.t.Helper()
 	if *axePath == "" {
@@ -44,8 +46,12 @@ func TestAxeFindsPlantedFaults(t *testing.T) {
 	ada := open(t, startCluster(t, 1).url)
 	ada.sees("h1", "Create")
 	ada.until("all('img')[0].removeAttribute('alt'), all('.primary')[0].ariaLabel = 'Other words', all('.hint')[0].style.color = '#888'")
-	for rule, onlyColours := range map[string]bool{"image-alt": false, "label-content-name-mismatch": false, "color-contrast": true} {
-		if found := ada.axeFindings(onlyColours); !slices.ContainsFunc(found, func(f string) bool { return strings.HasPrefix(f, rule) }) {
+	for rule, onlyColours := range map[string]bool{
+		"image-alt": false, "label-content-name-mismatch": false, "color-contrast": true,
+	} {
+		if found := ada.axeFindings(onlyColours); !slices.ContainsFunc(found, func(f string) bool {
+			return strings.HasPrefix(f, rule)
+		}) {
 			t.Errorf("%s is not among %q", rule, found)
 		}
 	}

@@ -19,7 +19,8 @@ import (
 	"parley/internal/proctest"
 )
 
-// slowLine returns an address that leads to url with round trips of 150 ms, and 1.6 Mbit/s for each connection. Connecting costs nothing.
+// slowLine returns an address that leads to url with round trips of 150 ms, and 1.6 Mbit/s for each connection.
+// Connecting costs nothing.
 func slowLine(b *testing.B, url string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(b, err)

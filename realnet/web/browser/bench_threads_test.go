@@ -30,12 +30,14 @@ func (p person) fillThreads(room string, threads, replies int) {
 	for range threads / round {
 		last := p.fill(room, round).Seq
 		p.submit(round*replies, func(i int) chat.Command {
-			return chat.Send{To: room, Body: fmt.Sprint("answer ", i), ReplyTo: last - uint64(i%round), Placement: chat.InThread}
+			return chat.Send{To: room, Body: fmt.Sprint("answer ", i), ReplyTo: last - uint64(i%round),
+				Placement: chat.InThread}
 		})
 	}
 }
 
-// timeOpeningThread gives the time from a click on the last count of replies to the frame after the one that shows a text.
+// timeOpeningThread gives the time from a click on the last count of replies to the frame after the one
+// that shows a text.
 const timeOpeningThread = `await (async () => {
 	const begin = performance.now();
 	all('a.replies').at(-1).click();
@@ -44,7 +46,8 @@ const timeOpeningThread = `await (async () => {
 	return performance.now() - begin;
 })()`
 
-// Half of a room's messages are replies, and the last 5,000 of those are in one thread. The room and that thread are opened 21 times each.
+// Half of a room's messages are replies, and the last 5,000 of those are in one thread. The room and that thread are
+// opened 21 times each.
 func BenchmarkLongThreads(b *testing.B) {
 	const long = 5000
 	c := startCluster(b, 3)
@@ -71,8 +74,8 @@ func BenchmarkLongThreads(b *testing.B) {
 	}
 }
 
-// A server's live heap when it is new, when it has taken half of the messages, and when it has all. The second half has the threads,
-// which a tenth of all messages begin. Then three tenths get a reaction.
+// A server's live heap when it is new, when it has taken half of the messages, and when it has all. The second half has
+// the threads, which a tenth of all messages begin. Then three tenths get a reaction.
 func BenchmarkActivityMemory(b *testing.B) {
 	c := startCluster(b, 1)
 	metrics := realnettest.FreeAddresses(b, 1)[0]

@@ -135,7 +135,8 @@ func TestChoicesFollowTheAccount(t *testing.T) {
 	other.until("(await import('/chat/choices.js')).savedMessages().length === 0")
 }
 
-// An account without room for another choice opens a room to which it was added. The sign stays, and the page shows no error.
+// An account without room for another choice opens a room to which it was added. The sign stays, and the
+// page shows no error.
 func TestAddedRoomOpensWhenChoicesAreFull(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -184,7 +185,8 @@ func TestThreadsViewTakesAnswers(t *testing.T) {
 	ada.until("all('#thread textarea')[0].value === 'unfinished'")
 }
 
-// A group says that it is one before any name can be cut off. After a forced sign-out, nothing of it stays in the document.
+// A group says that it is one before any name can be cut off. After a forced sign-out, nothing of it
+// stays in the document.
 func TestGroupHeaderAndForcedSignOut(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -217,7 +219,8 @@ func TestForcedSignOutWithoutStorage(t *testing.T) {
 	ada.sees(".card", "Sign in")
 }
 
-// timeCounting notes the time from each summary's arrival until the list has its count and is laid out, and how many frames begin meanwhile.
+// timeCounting notes the time from each summary's arrival until the list has its count and is laid out, and how many
+// frames begin meanwhile.
 const timeCounting = `await (async () => {
 	const { on } = await import('/lib/state.js');
 	let frames = 0, arrived = null;

@@ -24,9 +24,12 @@ func startChromium(t testing.TB, path string) (func(testing.TB) profile, func())
 		names += ", EXCLUDE *.example.test"
 	}
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(path), chromedp.StartTimeout(2*realnettest.Patience), chromedp.DisableGPU, chromedp.Flag("no-sandbox", os.Geteuid() == 0),
-		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true),
-		chromedp.Env(zoneAtNoon()), chromedp.Flag("lang", "en-US"), chromedp.Flag("host-resolver-rules", names), chromedp.Flag("ignore-certificate-errors", isolated()))...)
+		chromedp.ExecPath(path), chromedp.StartTimeout(2*realnettest.Patience), chromedp.DisableGPU,
+		chromedp.Flag("no-sandbox", os.Geteuid() == 0),
+		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+		chromedp.Flag("no-proxy-server", true),
+		chromedp.Env(zoneAtNoon()), chromedp.Flag("lang", "en-US"), chromedp.Flag("host-resolver-rules", names),
+		chromedp.Flag("ignore-certificate-errors", isolated()))...)
 	chromium, _ := chromedp.NewContext(allocator)
 	if err := chromedp.Do(chromium); err != nil {
 		stop()
@@ -48,12 +51,13 @@ func chromiumProfile(chromium context.Context) profile {
 }
 
 func chromiumTab(t testing.TB, parent context.Context, options ...chromedp.ContextOption) *tab {
-	ctx, cancel := chromedp.NewContext(parent, append(options, chromedp.WithNewWindow(true), chromedp.WithListener(func(event any) {
-		if e, ok := event.(*runtime.EventExceptionThrown); ok && t.Context().Err() == nil {
-			text, _ := json.Marshal(e.ExceptionDetails)
-			t.Errorf("the page has thrown: %.900s", text)
-		}
-	}))...)
+	ctx, cancel := chromedp.NewContext(parent,
+		append(options, chromedp.WithNewWindow(true), chromedp.WithListener(func(event any) {
+			if e, ok := event.(*runtime.EventExceptionThrown); ok && t.Context().Err() == nil {
+				text, _ := json.Marshal(e.ExceptionDetails)
+				t.Errorf("the page has thrown: %.900s", text)
+			}
+		}))...)
 	t.Cleanup(cancel)
 	return &tab{t: t, ctx: ctx, window: chromiumWindow{ctx}}
 }
@@ -73,7 +77,8 @@ func (w chromiumWindow) press(key rune) error {
 	if key != '\r' {
 		return chromedp.Do(w.ctx, chromedp.KeyEvent(string(key)))
 	}
-	_, err := callDevtools(w.ctx, input.DispatchKeyEvent, `{"type":"keyDown","key":"Enter","text":"\r","windowsVirtualKeyCode":13}`)
+	_, err := callDevtools(w.ctx, input.DispatchKeyEvent,
+		`{"type":"keyDown","key":"Enter","text":"\r","windowsVirtualKeyCode":13}`)
 	return err
 }
 

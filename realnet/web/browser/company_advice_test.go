@@ -52,18 +52,22 @@ func TestProviderAsksAfterSignOut(t *testing.T) {
 		p.look("company-signed-out")
 		p.follow("button", "Continue with Acme")
 		p.until(asks)
-		check(t, p.window.navigate(strings.Replace(value[string](p, "all('#as-ada')[0].href"), "code=", "error=no&x=", 1)))
+		check(t,
+			p.window.navigate(strings.Replace(value[string](p, "all('#as-ada')[0].href"), "code=", "error=no&x=", 1)))
 		p.follow("button", "Try again")
 		p.until(asks)
 		p.follow("#as-ada", "")
 	}
 }
 
-// The link leads through the provider and the page to the end of the session there. Without a session, the page says so.
+// The link leads through the provider and the page to the end of the session there. Without a session,
+// the page says so.
 func TestSignOutLinkEndsTheSession(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 1), 1)
-	c.provider.Behave(oidctest.Behavior{Discovery: oidctest.Claims{"end_session_endpoint": c.provider.Issuer + oidctest.SignOutPath}})
+	c.provider.Behave(
+		oidctest.Behavior{Discovery: oidctest.Claims{"end_session_endpoint": c.provider.Issuer + oidctest.SignOutPath}},
+	)
 	p := open(t, c.url).joinAs("ada")
 	p.signOut()
 	p.sees(".card a", "Sign out at Acme")

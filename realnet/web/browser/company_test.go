@@ -41,8 +41,11 @@ func startCompany(c *cluster, node int, flags ...string) company {
 	c.awaitLevel()
 	c.url = strings.TrimSuffix(c.pageOf(node), "/")
 	for i := range c.addresses {
-		run(c.t, program(c.t, "parleyd"), append([]string{"sso", "set", "--data", c.dir(i + 1), "--issuer", p.Issuer, "--client-id", oidctest.ClientID,
-			"--client-secret-file", secret, "--name", "Acme", "--allow-domain", "example.com", "--url", c.url}, flags...)...)
+		run(c.t, program(c.t, "parleyd"),
+			append([]string{"sso", "set", "--data", c.dir(i + 1), "--issuer", p.Issuer,
+				"--client-id", oidctest.ClientID,
+				"--client-secret-file", secret, "--name", "Acme", "--allow-domain", "example.com", "--url", c.url},
+				flags...)...)
 	}
 	return company{c, p}
 }
@@ -50,7 +53,8 @@ func startCompany(c *cluster, node int, flags ...string) company {
 // follow clicks a control that leads to another document, and waits for that.
 func (p *tab) follow(css, label string) {
 	p.t.Helper()
-	p.until("((e) => e && (window.isOld = true, setTimeout(() => e.click(), 50)))(all($[0]).find((e) => e.textContent.includes($[1])))", css, label)
+	p.until("((e) => e && (window.isOld = true, setTimeout(() => e.click(), 50)))(all($[0]).find((e) => e.textContent.includes($[1])))",
+		css, label)
 	p.until(hasReloaded)
 }
 
@@ -100,7 +104,8 @@ func TestCompanyAccountInThePage(t *testing.T) {
 	ada.is(`!document.head.querySelector('[href*="/parts/signin/"]')`)
 }
 
-// The leader, which also serves the page, is killed while the person is at the provider. The worker opens the page, and another server signs in.
+// The leader, which also serves the page, is killed while the person is at the provider. The worker opens the page, and
+// another server signs in.
 func TestLeaderKilledBetweenRedirectAndReturn(t *testing.T) {
 	tier.Nightly(t, "signin")
 	servers := startCluster(t, 3)
@@ -131,7 +136,11 @@ func TestSpentCodeIsRepeatedOnce(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 3), 1)
 	c.provider.SignInAs("ada")
-	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(http.StatusBadRequest, "invalid_grant", "")}})
+	c.provider.Behave(oidctest.Behavior{
+		Instead: map[string]http.HandlerFunc{
+			oidctest.TokenPath: oidctest.Refuse(http.StatusBadRequest, "invalid_grant", ""),
+		},
+	})
 	ada := open(t, c.url)
 	ada.follow("button", "Continue with Acme")
 	ada.sees(".error", "interrupted")
@@ -140,7 +149,9 @@ func TestSpentCodeIsRepeatedOnce(t *testing.T) {
 	}
 
 	spent := make(chan struct{}, 1)
-	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: func(w http.ResponseWriter, r *http.Request) {
+	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: func(
+		w http.ResponseWriter, r *http.Request,
+	) {
 		c.provider.Behave(oidctest.Behavior{})
 		c.provider.Answer(httptest.NewRecorder(), r)
 		spent <- struct{}{}
@@ -197,12 +208,15 @@ func TestCompanyRefusalsInThePage(t *testing.T) {
 	second.sees("#title", "#general")
 	p.sees(".card", "which ended this session")
 
-	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(http.StatusBadGateway, "", "")}})
+	c.provider.Behave(oidctest.Behavior{
+		Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(http.StatusBadGateway, "", "")},
+	})
 	p.continueAs("Continue with Acme", "ada")
 	p.sees(".error", "does not work at present")
 	second.say("we talk on")
 	second.shows("we talk on")
-	link := regexp.MustCompile(`ada\.[\w-]{22}`).FindString(run(t, program(t, "parleyd"), "user", "rescue", "ada", "--data", c.dir(1)))
+	link := regexp.MustCompile(`ada\.[\w-]{22}`).FindString(run(t, program(t, "parleyd"), "user", "rescue",
+		"ada", "--data", c.dir(1)))
 	rescued := p.another(c.url + "/rescue#" + link)
 	rescued.sees("h1", "rescue link")
 	rescued.look("rescue")
@@ -213,7 +227,8 @@ func TestCompanyRefusalsInThePage(t *testing.T) {
 	again.sees(".error", "was used")
 }
 
-// A team with passwords moves to its provider: by linking, by a reset link, and by an invite for somebody of another domain.
+// A team with passwords moves to its provider: by linking, by a reset link, and by an invite for somebody
+// of another domain.
 func TestTeamMovesToItsProvider(t *testing.T) {
 	tier.Nightly(t, "signin")
 	servers := startCluster(t, 1)
@@ -276,7 +291,8 @@ func TestTeamMovesToItsProvider(t *testing.T) {
 	kim.sees(".error", "no access")
 }
 
-// Who is removed at the provider is signed out, and the administrator is led to offboarding. If it was a mistake, no text is lost.
+// Who is removed at the provider is signed out, and the administrator is led to offboarding. If it was a mistake, no
+// text is lost.
 func TestRemovalAtTheProviderInThePage(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 1), 1, "--refresh-every", "1s")
@@ -344,7 +360,8 @@ func TestPageApprovesTerminals(t *testing.T) {
 	c.give(chat.Set{Name: "login-policy", Value: "multi"})
 	login := func(parley string, flags ...string) *proctest.Process {
 		t.Setenv("PARLEY_HOME", filepath.Join(t.TempDir(), "parley"))
-		return startCommand(t, exec.Command(parley, append([]string{"login", "ada", "--server", c.addresses[0]}, flags...)...))
+		return startCommand(t,
+			exec.Command(parley, append([]string{"login", "ada", "--server", c.addresses[0]}, flags...)...))
 	}
 	ada := open(t, c.url+"/approve")
 	ada.continueAs("Continue with Acme", "ada")

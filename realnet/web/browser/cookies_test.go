@@ -10,7 +10,8 @@ import (
 	"parley/realnet"
 )
 
-// People sign out and in while the page's own server is frozen. When that is back, it gets the new cookie, so the page can turn to it.
+// People sign out and in while the page's own server is frozen. When that is back, it gets the new cookie, so the page
+// can turn to it.
 func TestSignInAndOutDuringOutage(t *testing.T) {
 	tier.Nightly(t, "failover")
 	onlyIsolated(t)
@@ -25,7 +26,8 @@ func TestSignInAndOutDuringOutage(t *testing.T) {
 			p.until(hasAllCookies)
 
 			heal := frozen.cause(s, 1)
-			p.click("Settings") // with names, only the worker has its files: Chromium caches nothing when it ignores a certificate error
+			// with names, only the worker has its files: Chromium caches nothing when it ignores a certificate error
+			p.click("Settings")
 			value[bool](p, "window.isOld = true")
 			p.click("Sign out")
 			p.until(hasReloaded)
@@ -44,7 +46,8 @@ func TestSignInAndOutDuringOutage(t *testing.T) {
 			p.sees("#title", "#general")
 			p.say("two")
 			p.shows("one", "two")
-			p.until("(await (await fetch($[0] + '/api/session', {credentials: 'include'})).json()).identity.name === 'bob'", s.ownAddress(1))
+			p.until("(await (await fetch($[0] + '/api/session', {credentials: 'include'})).json()).identity.name === 'bob'",
+				s.ownAddress(1))
 		})
 	}
 }

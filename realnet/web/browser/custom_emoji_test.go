@@ -22,7 +22,8 @@ import (
 // dancingGIF is a disc that moves. Each number gives another colour.
 func dancingGIF(n int) []byte {
 	const side = 64
-	colours := color.Palette{color.Transparent, color.RGBA{uint8(230 - 37*n), uint8(80 + 53*n), uint8(40 + n/4), 255}, color.White}
+	colours := color.Palette{color.Transparent, color.RGBA{uint8(230 - 37*n), uint8(80 + 53*n), uint8(40 + n/4), 255},
+		color.White}
 	animation := &gif.GIF{Delay: []int{20, 20}, Disposal: []byte{gif.DisposalBackground, gif.DisposalBackground}}
 	for _, shift := range []int{-3, 3} {
 		frame := image.NewPaletted(image.Rect(0, 0, side, side), colours)
@@ -58,7 +59,8 @@ func (p person) addManyEmoji(n int) {
 	}
 }
 
-// chooseEmojiFiles gives the dialog files, as the browser's own dialog would. files is a list of [name, bytes] that may use makers.
+// chooseEmojiFiles gives the dialog files, as the browser's own dialog would. files is a list of [name,
+// bytes] that may use makers.
 func (p *tab) chooseEmojiFiles(files string) {
 	p.t.Helper()
 	p.sees(".team-emoji button", "Add pictures")
@@ -79,12 +81,14 @@ func (p *tab) prefersMotion(value string) {
 	devtools(p, emulation.SetEmulatedMedia, `{"features":[{"name":"prefers-reduced-motion","value":%q}]}`, value)
 }
 
-// History that is already drawn follows the emoji that come and go, and the setting for reduced motion. No line changes its height.
+// History that is already drawn follows the emoji that come and go, and the setting for reduced motion.
+// No line changes its height.
 func TestCustomEmojiInTexts(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob := c.named("bob", "Bob Okafor")
-	first := bob.say("#general", "We are live :partyparrot: :tada: :了解::+1-ish: and `:partyparrot:` is code, :nothing: is text")
+	first := bob.say("#general",
+		"We are live :partyparrot: :tada: :了解::+1-ish: and `:partyparrot:` is code, :nothing: is text")
 	ada.sees(".body .emoji", "🎉")
 	height := value[float64](ada, "all('.body').at(-1).getBoundingClientRect().height")
 	for i, name := range []string{"partyparrot", "了解", "+1-ish"} {
@@ -117,7 +121,8 @@ func TestCustomEmojiInTexts(t *testing.T) {
 	ada.reactionsAre(":partyparrot: 1 Bob Okafor")
 }
 
-// People add one picture or several, react with them, and remove them. Each refusal says its cause, and names stay text.
+// People add one picture or several, react with them, and remove them. Each refusal says its cause, and
+// names stay text.
 func TestManageCustomEmoji(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, _ := startTeam(t, 1)
@@ -135,7 +140,9 @@ func TestManageCustomEmoji(t *testing.T) {
 		['.DS_Store', 'x'], ['<img src=x>.png', 'words'], ['cut.png', hills(64, 64, 1).slice(0, 99)],
 		['empty.png', ''], ['wide.png', hills(1025, 2, 1)]]`)
 	bob.sees(".team-emoji [role=status]", "Of 7 files, 1 added, 1 unchanged, 5 refused.")
-	for _, cause := range []string{"<img src=x>.pngThe file holds text", "cut off", "is empty", "Another picture", "1025×2 pixels"} {
+	for _, cause := range []string{
+		"<img src=x>.pngThe file holds text", "cut off", "is empty", "Another picture", "1025×2 pixels",
+	} {
 		bob.sees(".team-emoji li", cause)
 	}
 	bob.lookIfAsked("emoji-folder")

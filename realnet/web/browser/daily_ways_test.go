@@ -172,7 +172,8 @@ func TestListFoldsAndShowsStatus(t *testing.T) {
 	c, ada := startTeam(t, 1)
 	bob := c.named("bob", "Zed Okafor")
 	c.named("zoe", "Ábel")
-	bob.do(chat.SetProfile{Parts: chat.ProfileStatus, Status: ":palm_tree: Away until Monday, ask Ábel about the release"})
+	bob.do(chat.SetProfile{Parts: chat.ProfileStatus,
+		Status: ":palm_tree: Away until Monday, ask Ábel about the release"})
 	own := c.person(chat.Login{Name: "ada"})
 	for n := range 25 {
 		own.createRoom(fmt.Sprintf("#project-offline-maps-for-phones-%d", n), "bob")

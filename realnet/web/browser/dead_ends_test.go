@@ -12,7 +12,8 @@ import (
 	"parley/internal/tier"
 )
 
-// A first message to somebody who is then deleted has no conversation to open. Its row still shows the text, and can discard it.
+// A first message to somebody who is then deleted has no conversation to open. Its row still shows the
+// text, and can discard it.
 func TestDraftForDeletedAccount(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -59,7 +60,9 @@ func TestLeavingThreadsWithoutConversation(t *testing.T) {
 func TestListStaysOpenOnReconnect(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	ada := openWith(t, c.url, "window.WebSocket = class extends WebSocket { constructor(url) { super(url); window.lastSocket = this; } };").signUp("ada")
+	ada := openWith(t, c.url,
+		"window.WebSocket = class extends WebSocket { constructor(url) { super(url); window.lastSocket = this; } };").
+		signUp("ada")
 	ada.click("Threads")
 	ada.sees("#title", "Threads")
 	ada.do(chromedp.EmulateViewport(360, 760))
@@ -78,7 +81,8 @@ func TestGroupOfUnclaimedLeavesRoomToWrite(t *testing.T) {
 	group := "bob"
 	for n := range 7 {
 		name := fmt.Sprint("person", n)
-		i.do(chat.ImportAccount{Name: name, Source: name, Role: chat.AsMember, DisplayName: fmt.Sprint("Nora Quist ", n)})
+		i.do(chat.ImportAccount{Name: name, Source: name, Role: chat.AsMember,
+			DisplayName: fmt.Sprint("Nora Quist ", n)})
 		group += "," + name
 	}
 	ada.visit("#/to/%s", group)

@@ -28,9 +28,11 @@ func trustingChromium(t *testing.T, rootFile string) *browser {
 	run(t, "certutil", "-d", "sql:"+store, "-A", "-t", "C,,", "-n", "Pebble", "-i", rootFile)
 	b := &browser{name: browsers[0].name, variable: browsers[0].variable, programs: browsers[0].programs}
 	b.start = func(t testing.TB, path string) (func(testing.TB) profile, func()) {
-		allocator, stop := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
-			chromedp.ExecPath(path), chromedp.StartTimeout(2*realnettest.Patience), chromedp.DisableGPU, chromedp.NoSandbox,
-			chromedp.Flag("no-proxy-server", true), chromedp.Flag("lang", "en-US"), chromedp.Env("HOME="+home))...)
+		allocator, stop := chromedp.NewExecAllocator(context.Background(),
+			append(chromedp.DefaultExecAllocatorOptions[:],
+				chromedp.ExecPath(path), chromedp.StartTimeout(2*realnettest.Patience), chromedp.DisableGPU,
+				chromedp.NoSandbox,
+				chromedp.Flag("no-proxy-server", true), chromedp.Flag("lang", "en-US"), chromedp.Env("HOME="+home))...)
 		chromium, _ := chromedp.NewContext(allocator)
 		t.Cleanup(stop)
 		check(t, chromedp.Do(chromium))
@@ -40,8 +42,8 @@ func trustingChromium(t *testing.T, rootFile string) *browser {
 	return b
 }
 
-// Three empty machines become a team over HTTPS with at most two commands each. People go on talking, and certificates are
-// renewed, while the first machine is dead.
+// Three empty machines become a team over HTTPS with at most two commands each. People go on talking, and certificates
+// are renewed, while the first machine is dead.
 func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	tier.Nightly(t, "domain")
 	n := startInternet(t)
@@ -54,7 +56,8 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 		return []string{" " + teamName + " A " + m.ip, m.name + "." + teamName + " A " + m.ip}
 	}
 
-	out := n1.parleyd(append([]string{"init", "--team", "--domain", teamName, "--advertise", n1.ip + ":2056"}, n.caFlags()...), records(n1)...)
+	out := n1.parleyd(append([]string{"init", "--team", "--domain", teamName, "--advertise", n1.ip + ":2056"},
+		n.caFlags()...), records(n1)...)
 	n.setRecords(teamName, n1.ip, n2.ip, n3.ip)
 	for _, m := range []*machine{n1, n2, n3} {
 		n.setRecords(m.name+"."+teamName, m.ip)
@@ -93,7 +96,8 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	n.setRecords(teamName, n3.ip, n1.ip, n2.ip)
 	run(t, "ip", "link", "set", n1.name, "down")
 	renewed := n2.serves(teamName, shared)
-	if age := renewed.NotBefore.Sub(shared.NotBefore); age < shared.NotAfter.Sub(shared.NotBefore)*2/3-time.Second { // dates are whole seconds
+	// dates are whole seconds
+	if age := renewed.NotBefore.Sub(shared.NotBefore); age < shared.NotAfter.Sub(shared.NotBefore)*2/3-time.Second {
 		t.Errorf("the certificate was renewed at the age of %v", age)
 	}
 	n3.serves(teamName, shared)
@@ -101,7 +105,8 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	phone.say("renewed")
 	laptop.shows("from the laptop", "from the phone", "without n1", "renewed")
 
-	n2.parleyd([]string{"members", "remove", "n1"}, "delete the DNS records of "+teamName+" that point at n1, and all of n1."+teamName)
+	n2.parleyd([]string{"members", "remove", "n1"},
+		"delete the DNS records of "+teamName+" that point at n1, and all of n1."+teamName)
 	n2.status(1, `"`+teamName+" A "+n1.ip+`" belongs to no server`)
 	n2.kill()
 	n3.kill()
@@ -113,8 +118,8 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	n3.serves(teamName, shared)
 }
 
-// A cluster that exists gets a domain. Each mistake has a message with the next step, and the cluster goes on by itself when the
-// cause is gone. It keeps its certificates through a bad change, and through a restore.
+// A cluster that exists gets a domain. Each mistake has a message with the next step, and the cluster goes on by itself
+// when the cause is gone. It keeps its certificates through a bad change, and through a restore.
 func TestDomainWithBadInput(t *testing.T) {
 	tier.Nightly(t, "domain")
 	const (
@@ -131,7 +136,8 @@ func TestDomainWithBadInput(t *testing.T) {
 		return answer != nil
 	})
 	m.serve("serve", "--domain", teamName, "--acme-directory", acmeDirectory, "--metrics", m.ip+":2057")
-	m.status(1, "address already in use", "End the program that has the port", `"`+own+" A "+m.ip+`" is missing: create it`)
+	m.status(1, "address already in use", "End the program that has the port",
+		`"`+own+" A "+m.ip+`" is missing: create it`)
 	other.Interrupt()
 	m.status(1, teamName+" has no certificate: no CA answers at "+acmeDirectory, "connection refused")
 
@@ -139,7 +145,8 @@ func TestDomainWithBadInput(t *testing.T) {
 	m.parleyd([]string{"domain", "renew"})
 	m.status(1, "the CA's own certificate is not trusted", "--acme-root FILE")
 	m.parleyd(append([]string{"domain", "set", teamName}, n.caFlags()...), own+" A "+m.ip)
-	m.status(1, ": "+teamName+" has no certificate: the CA could not validate", own+" has no certificate: the CA could not validate")
+	m.status(1, ": "+teamName+" has no certificate: the CA could not validate",
+		own+" has no certificate: the CA could not validate")
 
 	n.setRecords(teamName, m.ip)
 	n.setRecords(own, routerAddress)
@@ -148,7 +155,9 @@ func TestDomainWithBadInput(t *testing.T) {
 	n.setRecords(own, m.ip)
 	m.status(0, "certificate of "+own+" on n1: ends on")
 	m.parleyd([]string{"status", "--only"}, "certificate of "+own+" on n1: ends on")
-	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(metrics, `parley_certificate_lifetime_seconds{name="`+own+`"} 7.77`) {
+	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(
+		metrics, `parley_certificate_lifetime_seconds{name="`+own+`"} 7.77`,
+	) {
 		t.Errorf("the metrics are:\n%s", metrics)
 	}
 
@@ -159,11 +168,14 @@ func TestDomainWithBadInput(t *testing.T) {
 	ca.Interrupt()
 	m.parleyd([]string{"domain", "renew"})
 	m.status(1, "the certificate of "+teamName+" is not renewed", "no CA answers")
-	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(metrics, `parley_certificate_order_failed{name="`+teamName+`"} 1`) {
+	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(
+		metrics, `parley_certificate_order_failed{name="`+teamName+`"} 1`,
+	) {
 		t.Errorf("the metrics are:\n%s", metrics)
 	}
 	status, _ := m.parleydCommand("status", "--json").CombinedOutput()
-	if log := m.server.Log.String(); !strings.Contains(string(status), `"not_after_ms"`) || strings.Contains(string(status)+log, "PRIVATE KEY") {
+	if log := m.server.Log.String(); !strings.Contains(string(status), `"not_after_ms"`) ||
+		strings.Contains(string(status)+log, "PRIVATE KEY") {
 		t.Errorf("status and log are:\n%s\n%s", status, log)
 	}
 

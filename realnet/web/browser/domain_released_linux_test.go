@@ -12,7 +12,8 @@ import (
 	"parley/internal/tier"
 )
 
-// A server keeps the domain and the certificates that a release got, and serves them while the CA is away. It then renews them.
+// A server keeps the domain and the certificates that a release got, and serves them while the CA is
+// away. It then renews them.
 func TestReleasedDomain(t *testing.T) {
 	tier.Nightly(t, "domain")
 	eachRelease(t, chat.Teams, func(t *testing.T, r proctest.Release) {
@@ -23,7 +24,8 @@ func TestReleasedDomain(t *testing.T) {
 		own := "n1." + teamName
 		n.setRecords(teamName, m.ip)
 		n.setRecords(own, m.ip)
-		m.parleyd(append([]string{"init", "--team", "--domain", teamName, "--advertise", m.ip + ":2056"}, n.caFlags()...))
+		m.parleyd(append([]string{"init", "--team", "--domain", teamName, "--advertise", m.ip + ":2056"},
+			n.caFlags()...))
 		m.serve("serve")
 		shared := m.serves(teamName, nil)
 		its := m.serves(own, nil)
@@ -40,6 +42,8 @@ func TestReleasedDomain(t *testing.T) {
 		}()
 		m.parleyd([]string{"invite"}, "https://"+teamName+"/join#")
 		m.parleyd([]string{"domain", "renew"})
-		n.until("new certificates", func() bool { return !m.serves(teamName, nil).Equal(shared) && !m.serves(own, nil).Equal(its) })
+		n.until("new certificates", func() bool {
+			return !m.serves(teamName, nil).Equal(shared) && !m.serves(own, nil).Equal(its)
+		})
 	})
 }

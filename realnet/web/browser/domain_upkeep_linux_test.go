@@ -21,14 +21,16 @@ const pebbleManagement = "https://ca.chat.example.test:15000"
 
 func (n *internet) post(url string, roots *x509.CertPool, body any) {
 	text, _ := json.Marshal(body)
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots}}}
+	client := http.Client{
+		Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots}},
+	}
 	answer, err := client.Post(url, "application/json", strings.NewReader(string(text)))
 	check(n.t, err)
 	check(n.t, answer.Body.Close())
 }
 
-// A certificate that the CA recalls is replaced. After a change of the domain, the old name and its use are shown. After a theft, all
-// certificates are revoked, but not by a drill.
+// A certificate that the CA recalls is replaced. After a change of the domain, the old name and its use are shown.
+// After a theft, all certificates are revoked, but not by a drill.
 func TestDomainIsRecalledChangedAndRevoked(t *testing.T) {
 	tier.Nightly(t, "domain")
 	const next = "next.example.test"
@@ -51,7 +53,8 @@ func TestDomainIsRecalledChangedAndRevoked(t *testing.T) {
 	n.until("another certificate", func() bool { return !m.serves(teamName, nil).Equal(recalled) })
 	old := m.serves(teamName, nil)
 
-	m.parleyd([]string{"domain", "set", next}, "old name "+teamName+": stops working on", "n1 was started with --domain "+teamName)
+	m.parleyd([]string{"domain", "set", next}, "old name "+teamName+": stops working on",
+		"n1 was started with --domain "+teamName)
 	leaves := []*x509.Certificate{old, m.serves(next, nil), m.serves("n1."+next, nil)}
 	m.status(0, "not used since")
 	n.post("https://"+teamName+"/hooks/x", n.roots, "")
@@ -60,7 +63,9 @@ func TestDomainIsRecalledChangedAndRevoked(t *testing.T) {
 	wantAtCA := func(status string) {
 		t.Helper()
 		for _, leaf := range leaves {
-			if _, got := get(routerAddress, fmt.Sprintf("%s/cert-status-by-serial/%x", pebbleManagement, leaf.SerialNumber), n.caTLS); !strings.Contains(got, `"`+status+`"`) {
+			if _, got := get(
+				routerAddress, fmt.Sprintf("%s/cert-status-by-serial/%x", pebbleManagement, leaf.SerialNumber), n.caTLS,
+			); !strings.Contains(got, `"`+status+`"`) {
 				t.Fatalf("%s is not %s: %s", leaf.DNSNames, status, got)
 			}
 		}

@@ -29,9 +29,9 @@ func (p *tab) hasReceiptOf(text string) {
 	p.until("("+copies+`).split('"receipts":').at(-1).includes($[0])`, text)
 }
 
-// Somebody reports a direct message with a picture. The administrator sees only that, removes it, and finds it in the record.
-// In a room a report is dismissed, and messages are removed in place. The author's closed browser drops its receipt when it is back,
-// and takes an old message back once an operator allows that.
+// Somebody reports a direct message with a picture. The administrator sees only that, removes it, and finds it in the
+// record. In a room a report is dismissed, and messages are removed in place. The author's closed browser drops its
+// receipt when it is back, and takes an old message back once an operator allows that.
 func TestReportAndRemove(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -45,7 +45,8 @@ func TestReportAndRemove(t *testing.T) {
 	bob.lookIfAsked("erasure-report")
 	bob.submit("reason", "<b>rude</b>")
 	bob.sees("#toast", "is reported")
-	_, files := sharer{bob, c.person(chat.Login{Name: "bob"})}.shareAs(chat.Send{To: "carla", Body: "a picture"}, erasedPicture)
+	_, files := sharer{bob, c.person(chat.Login{Name: "bob"})}.shareAs(chat.Send{To: "carla", Body: "a picture"},
+		erasedPicture)
 	carla.do(chat.ReportMessage{In: chat.Where{Name: "bob"}, Seq: 3})
 	ada.sees("#administration", "2 open reports")
 	ada.openConversation("#parley")
@@ -94,7 +95,8 @@ func TestReportAndRemove(t *testing.T) {
 	bob.shows("kept")
 	bob.hasNoCopyOf("spam")
 	bob.hasReceiptOf("kept")
-	bob.until("Date.now = ((real) => () => real() + 2 * 86400000)(Date.now)") // for the page, the message is two days old
+	// for the page, the message is two days old
+	bob.until("Date.now = ((real) => () => real() + 2 * 86400000)(Date.now)")
 	c.give(chat.Set{Name: "take-back", Value: "always"})
 	bob.until("all('.body')[0].parentNode.focus(), texts('.actions button').includes('Copy link') && !texts('.actions button').includes('Edit')")
 	bob.act(value[string](bob, "texts('.body')[0]"), "Delete")
@@ -102,8 +104,8 @@ func TestReportAndRemove(t *testing.T) {
 	bob.hasNoCopyOf("kept")
 }
 
-// A text that is taken back leaves a thread that was closed. It also leaves search hits and lists when no event tells of it, as for a
-// room that the user has not joined.
+// A text that is taken back leaves a thread that was closed. It also leaves search hits and lists when no event tells
+// of it, as for a room that the user has not joined.
 func TestTakenBackLeavesNoCopy(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -137,10 +139,11 @@ func TestTakenBackLeavesNoCopy(t *testing.T) {
 	ada.sees(".hint", "Nothing is pinned")
 }
 
-var erasedPicture = sample{"dot.png", "new Promise((done) => Object.assign(document.createElement('canvas'), {width: 120, height: 80}).toBlob(done))"}
+var erasedPicture = sample{"dot.png",
+	"new Promise((done) => Object.assign(document.createElement('canvas'), {width: 120, height: 80}).toBlob(done))"}
 
-// An erased account's messages and reactions leave the timeline, quotes, hits, drafts and conversations that were left. A deleted room
-// goes while it is open. A wrong name changes nothing, and what the user has written stays.
+// An erased account's messages and reactions leave the timeline, quotes, hits, drafts and conversations that were left.
+// A deleted room goes while it is open. A wrong name changes nothing, and what the user has written stays.
 func TestEraseAccountsAndDeleteRoom(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -222,7 +225,8 @@ func (p *tab) lookAtDraft(text string) {
 	p.click("Close")
 }
 
-// Retention is set after a preview, and bad days change nothing. Members see it. Old messages go from an open room, thread and receipts.
+// Retention is set after a preview, and bad days change nothing. Members see it. Old messages go from an open room,
+// thread and receipts.
 func TestRetention(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)

@@ -24,9 +24,9 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Three people use every feature of a conversation while leaders are killed: Zoë in a wide window with the keyboard alone, Bob on a
-// phone with a finger, and Cy at a terminal. Dora sits in their room with the client of 0.2. In the end all have the same messages
-// and reactions, each once. With -v the log tells the story:
+// Three people use every feature of a conversation while leaders are killed: Zoë in a wide window with the keyboard
+// alone, Bob on a phone with a finger, and Cy at a terminal. Dora sits in their room with the client of 0.2. In the end
+// all have the same messages and reactions, each once. With -v the log tells the story:
 //
 //	go test -tags nightly ./realnet/web/browser -v -run TestEveryFeatureWhileLeadersAreKilled
 func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
@@ -92,13 +92,19 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	})
 	t.Log("presence: Bob and Cy see who is online, and that Zoë is typing")
 
-	zoe.keys(text("*Release 2.4* is _ready_ :tada: run `migrate`, and read [the notes](https://example.com/2.4)") + "\r")
-	for css, shown := range map[string]string{".body b": "Release 2.4", ".body i": "ready", ".body code": "migrate", ".body a": "the notes", ".body": "🎉"} {
+	zoe.keys(
+		text("*Release 2.4* is _ready_ :tada: run `migrate`, and read [the notes](https://example.com/2.4)") + "\r",
+	)
+	for css, shown := range map[string]string{
+		".body b": "Release 2.4", ".body i": "ready", ".body code": "migrate", ".body a": "the notes", ".body": "🎉",
+	} {
 		bob.sees(css, shown)
 	}
 	plan := cysWatch.AwaitMatch(`"seq":(\d+),.*"body":"\*Release 2.4\* is _ready_ :tada:`)
 	cy.run("send", "#launch", text("> checklist\n- ~backup~\n- 2*3*4 hosts\n```make deploy```"))
-	for css, shown := range map[string]string{".body blockquote": "checklist", ".body li s": "backup", ".body li": "2*3*4 hosts", ".body pre": "make deploy"} {
+	for css, shown := range map[string]string{
+		".body blockquote": "checklist", ".body li s": "backup", ".body li": "2*3*4 hosts", ".body pre": "make deploy",
+	} {
 		zoe.sees(css, shown)
 	}
 	bob.sees(".body", "checklist")
@@ -128,7 +134,8 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	bob.fill("#thread textarea", text("Does it need downtime?"))
 	zoe.reach("#talk textarea", "")
 	zoe.keys(text("Questions go into the thread"))
-	c.killLeaderDuring("two replies and a message", cy.command("send", "#launch", "--thread", plan, text("The backup is done")), func() {
+	c.killLeaderDuring("two replies and a message", cy.command("send", "#launch", "--thread", plan,
+		text("The backup is done")), func() {
 		zoe.keys("\r")
 		bob.presses("Send")
 		zoe.sees("#talk .pending", "Questions")
@@ -210,7 +217,8 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	zoe.sees("#title", "Bob Okafor, Cy Young")
 	zoe.reach("#talk textarea", "")
 	zoe.keys("Lunch afterwards?")
-	c.killLeaderDuring("two first messages of one group", cy.command("send", "zoe.muller,bob.okafor", "Cake afterwards?"), func() {
+	c.killLeaderDuring("two first messages of one group", cy.command("send", "zoe.muller,bob.okafor",
+		"Cake afterwards?"), func() {
 		zoe.keys("\r")
 		zoe.sees("#talk .pending", "Lunch")
 	})
@@ -264,7 +272,8 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	t.Log("unarchive: Zoë makes Bob an owner and archives the room; Bob opens it again, and Cy writes there")
 
 	zoe.selects("Open again")
-	zoe.until("(await import('/lib/state.js')).state.open.read === Number(document.activeElement.dataset.seq)") // or Bob's notice is unread too
+	// or Bob's notice is unread too
+	zoe.until("(await import('/lib/state.js')).state.open.read === Number(document.activeElement.dataset.seq)")
 	zoe.presses("More actions", "Mark unread")
 	zoe.sees("[aria-current] .badge", "1")
 	zoe.reach("#talk textarea", "")
@@ -288,7 +297,9 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	sameInAnyOrder(t, "the room", bodiesOf(history), said)
 	root := history[0]
 	inRoom := slices.DeleteFunc(slices.Clone(history), func(m message) bool { return m.Thread != 0 && !m.Also })
-	inThread := slices.DeleteFunc(slices.Clone(history), func(m message) bool { return m.Thread == 0 && m.Seq != root.Seq })
+	inThread := slices.DeleteFunc(slices.Clone(history), func(m message) bool {
+		return m.Thread == 0 && m.Seq != root.Seq
+	})
 	zoe.hasNumbers("#talk", inRoom)
 	bob.hasNumbers("#talk", inRoom)
 	bob.touch("#talk .replies", "3 replies")
@@ -301,7 +312,8 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 		t.Fatalf("Cy's history has the reactions %s", got)
 	}
 	cysWatch.hasPrinted(history)
-	t.Logf("all agree: both pages, Cy's history and his watch have %d messages, each once and in one order, and the reactions 🎉 3 and 👀 1", len(history))
+	t.Logf("all agree: both pages, Cy's history and his watch have %d messages, each once and in one order, and the reactions 🎉 3 and 👀 1",
+		len(history))
 
 	for _, m := range dorasWatch.hasPrinted(history) {
 		isReply := slices.ContainsFunc(inThread[1:], func(r message) bool { return r.Seq == m.Seq })
@@ -309,7 +321,8 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 			t.Fatalf("the released client has printed %+v; a reply in the thread: %v", m, isReply)
 		}
 	}
-	t.Logf("the released client has printed the same %d messages, the %d replies with a quote, and no error", len(history), len(inThread)-1)
+	t.Logf("the released client has printed the same %d messages, the %d replies with a quote, and no error",
+		len(history), len(inThread)-1)
 }
 
 // mortalCluster is three servers that can be killed again and again.
@@ -341,8 +354,9 @@ func (c *mortalCluster) leader() int {
 	return int(leaders[0])
 }
 
-// killLeaderDuring starts a command and acts in the pages. It then kills the leader, and starts it again once the command has succeeded.
-// The followers stand still until the kill, so nothing is answered before it, however slow the machine is.
+// killLeaderDuring starts a command and acts in the pages. It then kills the leader, and starts it again once the
+// command has succeeded. The followers stand still until the kill, so nothing is answered before it, however slow the
+// machine is.
 func (c *mortalCluster) killLeaderDuring(what string, command *exec.Cmd, act func()) {
 	c.t.Helper()
 	leader := c.leader()
@@ -366,7 +380,8 @@ func (c *mortalCluster) killLeaderDuring(what string, command *exec.Cmd, act fun
 		c.t.Fatalf("%v: exit code %d", command.Args[1:], code)
 	}
 	c.servers[leader] = c.restart(leader)
-	c.t.Logf("kill -9 of the leader n%d, with %s unanswered; n%d takes over, and n%d starts again", leader, what, c.leader(), leader)
+	c.t.Logf("kill -9 of the leader n%d, with %s unanswered; n%d takes over, and n%d starts again",
+		leader, what, c.leader(), leader)
 }
 
 // named finds the elements for the selector $[0] whose name has $[1] in it. Those with exactly that name come first.
@@ -476,7 +491,8 @@ func (p *tab) hasNumbers(pane string, messages []message) {
 	for _, m := range messages {
 		numbers = append(numbers, m.Seq)
 	}
-	p.until("all(`${$[0]} :is(article:has(.body), .pending li)`).map((e) => e.dataset.seq).join() === $[1].join()", pane, numbers)
+	p.until("all(`${$[0]} :is(article:has(.body), .pending li)`).map((e) => e.dataset.seq).join() === $[1].join()",
+		pane, numbers)
 }
 
 // terminal is a parley program with a profile of its own.
@@ -491,7 +507,8 @@ func (c *cluster) terminal(path string) terminal {
 	file := filepath.Join(home, "password")
 	check(c.t, os.WriteFile(file, []byte(password), 0o600))
 	return terminal{c.t, path, append(os.Environ(),
-		"PARLEY_HOME="+filepath.Join(home, "parley"), "PARLEY_PASSWORD_FILE="+file, "PARLEY_SERVER="+strings.Join(c.addresses, ","))}
+		"PARLEY_HOME="+filepath.Join(home, "parley"), "PARLEY_PASSWORD_FILE="+file,
+		"PARLEY_SERVER="+strings.Join(c.addresses, ","))}
 }
 
 func (u terminal) command(args ...string) *exec.Cmd {
@@ -532,14 +549,18 @@ func (u terminal) start(args ...string) watcher {
 
 func (w watcher) output() string { return w.Log.String() }
 
-// hasPrinted ends the watch after the last message of a room's history, and gives what it has printed of rooms but #general. That
-// must be the history.
+// hasPrinted ends the watch after the last message of a room's history, and gives what it has printed of rooms but
+// #general. That must be the history.
 func (w watcher) hasPrinted(history []message) []message {
 	w.t.Helper()
 	w.AwaitMatch(fmt.Sprintf(`"t":"msg","pos":(%d),`, history[len(history)-1].Pos))
 	w.Interrupt()
-	printed := slices.DeleteFunc(messagesIn(w.t, w.output()), func(m message) bool { return m.Conv[0] != '#' || m.Conv == "#general" })
-	if !slices.EqualFunc(printed, history, func(a, b message) bool { return a.Seq == b.Seq && a.From == b.From && a.Body == b.Body }) {
+	printed := slices.DeleteFunc(messagesIn(w.t, w.output()), func(m message) bool {
+		return m.Conv[0] != '#' || m.Conv == "#general"
+	})
+	if !slices.EqualFunc(printed, history, func(a, b message) bool {
+		return a.Seq == b.Seq && a.From == b.From && a.Body == b.Body
+	}) {
 		w.t.Fatalf("watch has printed\n%swant %+v", w.output(), history)
 	}
 	return printed
@@ -562,7 +583,8 @@ func messagesIn(t testing.TB, output string) (messages []message) {
 	t.Helper()
 	for line := range strings.Lines(output) {
 		var m message
-		if err := json.Unmarshal([]byte(line), &m); err != nil || !slices.Contains([]string{"msg", "notice", "room", "conn", "activity", "typing"}, m.T) {
+		if err := json.Unmarshal([]byte(line), &m); err != nil ||
+			!slices.Contains([]string{"msg", "notice", "room", "conn", "activity", "typing"}, m.T) {
 			t.Fatalf("the line %q does not belong in\n%s", line, output)
 		}
 		if m.T == "msg" {

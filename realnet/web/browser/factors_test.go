@@ -30,7 +30,8 @@ func (p *tab) shownApp() (code func(steps int64) string) {
 	p.sees(".qr", "")
 	key := value[string](p, "texts('.secret')[0]")
 	return func(steps int64) string {
-		return strings.TrimSpace(run(p.t, oathtool, "--totp", "--base32", fmt.Sprint("--now=@", time.Now().Unix()+30*steps), key))
+		return strings.TrimSpace(run(p.t, oathtool, "--totp", "--base32",
+			fmt.Sprint("--now=@", time.Now().Unix()+30*steps), key))
 	}
 }
 
@@ -61,7 +62,8 @@ func (p *tab) addAuthenticator() (verifies func(bool)) {
 	}
 }
 
-// An app is set up with the keyboard alone. Then neither the password nor a reset link is enough, and each code works once.
+// An app is set up with the keyboard alone. Then neither the password nor a reset link is enough, and
+// each code works once.
 func TestAuthenticatorAppInThePage(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCluster(t, 1)
@@ -125,7 +127,8 @@ func TestAuthenticatorAppInThePage(t *testing.T) {
 	ada.sees("p", "Only your password")
 }
 
-// A passkey signs in without a name, also at another server after the leader's death, but only if it has verified its owner.
+// A passkey signs in without a name, also at another server after the leader's death, but only if it has
+// verified its owner.
 func TestPasskeyInThePage(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCluster(t, 3)

@@ -113,8 +113,8 @@ func (p *tab) step(step string) {
 	}
 }
 
-// waysToAsk has, for each question of the page, the steps of a user of which the last one asks it, and what the answer then shows.
-// A script stands in where the page asks by itself, or where it takes a provider or an authenticator.
+// waysToAsk has, for each question of the page, the steps of a user of which the last one asks it, and what the answer
+// then shows. A script stands in where the page asks by itself, or where it takes a provider or an authenticator.
 var waysToAsk = map[string]struct {
 	steps []string
 	shows string
@@ -155,9 +155,12 @@ var waysToAsk = map[string]struct {
 	"/api/authenticator": {[]string{"request('POST', '/api/authenticator', { name: 'ada' })"}, ""},
 }
 
-// pageQuestions reads the lists by which the page's types allow it to ask: Answers has the queries, and Routes the HTTP requests.
+// pageQuestions reads the lists by which the page's types allow it to ask: Answers has the queries, and
+// Routes the HTTP requests.
 func pageQuestions(t *testing.T) (questions []string) {
-	for _, list := range []struct{ file, name, prefix string }{{"connection.js", "Answers", ""}, {"servers.js", "Routes", "/api/"}} {
+	for _, list := range []struct{ file, name, prefix string }{
+		{"connection.js", "Answers", ""}, {"servers.js", "Routes", "/api/"},
+	} {
 		source, err := os.ReadFile("../page/net/" + list.file)
 		check(t, err)
 		_, typedef, _ := strings.Cut(string(source), "@typedef {object} "+list.name)
@@ -235,8 +238,8 @@ func (c *cluster) askAcrossFailover(p *tab, question, mode string) {
 	p.hasNotComplained()
 }
 
-// A change whose answer is lost with its server takes effect once, and one that is cancelled between two servers not at all.
-// A call that servers cannot recognise is not repeated.
+// A change whose answer is lost with its server takes effect once, and one that is cancelled between two servers not at
+// all. A call that servers cannot recognise is not repeated.
 func TestChangeSurvivesFailoverOnce(t *testing.T) {
 	tier.Nightly(t, "failover")
 	c, ada := startForFailover(t)

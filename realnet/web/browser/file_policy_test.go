@@ -8,8 +8,8 @@ import (
 	"parley/internal/tier"
 )
 
-// Under its sandbox policy, a picture still shows in a tab of its own, and sound still plays there. The page loads both from another
-// server, but only with CORS, which tells that server who asks.
+// Under its sandbox policy, a picture still shows in a tab of its own, and sound still plays there. The page loads both
+// from another server, but only with CORS, which tells that server who asks.
 func TestFilesUnderTheirPolicy(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
@@ -17,7 +17,8 @@ func TestFilesUnderTheirPolicy(t *testing.T) {
 	ada.onlyInChromium()
 	ada.until(`(await fetch('/api/files/check?key=1&size=1', {method: 'POST'})).ok`)
 	upload := func(key int, blob string) string {
-		return "/api/files/" + value[string](ada, `(await (await fetch('/api/files?name=a&key=' + $[0], {method: 'POST', body: `+blob+`})).json()).key`, key)
+		return "/api/files/" + value[string](ada,
+			`(await (await fetch('/api/files?name=a&key=' + $[0], {method: 'POST', body: `+blob+`})).json()).key`, key)
 	}
 	picture := upload(1, `await new OffscreenCanvas(30, 20).getContext('2d').canvas.convertToBlob()`)
 	sound := upload(2, `new Blob(['RIFF', new Uint32Array([8036]), 'WAVEfmt ', new Uint32Array([16, 0x10001, 8000, 8000, 0x80001]),

@@ -37,8 +37,8 @@ func (p *tab) lookIfAsked(scene string) {
 	}
 }
 
-// Ctrl+K jumps, also without a server, and searches with filters in the browser's time zone. Escape marks a conversation as read
-// once it has nothing to close.
+// Ctrl+K jumps, also without a server, and searches with filters in the browser's time zone. Escape marks a
+// conversation as read once it has nothing to close.
 func TestSwitcherFiltersAndEscape(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -51,7 +51,9 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	bob.say("#bobsleigh", "another plan")
 	ada.sees("#rooms .badge", "1")
 	// Enter waits two seconds for a server's names. A busy machine may take longer.
-	ada.until("(later => window.setTimeout = (f, ms) => later(f, ms === 2000 ? 60000 : ms))(setTimeout.bind(window)) && true")
+	ada.until(
+		"(later => window.setTimeout = (f, ms) => later(f, ms === 2000 ? 60000 : ms))(setTimeout.bind(window)) && true",
+	)
 	ada.openSwitcher()
 	ada.keys("bob\r") // before the switcher is loaded, or a server has named anybody
 	ada.sees("#title", "bob")
@@ -80,17 +82,20 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	finds("from:me", "my plan")
 	finds("plan from:@bob in:#dev-ops", "the plan")
 	ada.lookIfAsked("filters")
-	for zone, hours := range map[string]int{"Etc/GMT-14": 14, "Etc/GMT+12": -12} { // in one at least, today is not that of UTC
+	// in one at least, today is not that of UTC
+	for zone, hours := range map[string]int{"Etc/GMT-14": 14, "Etc/GMT+12": -12} {
 		devtools(ada.tab, emulation.SetTimezoneOverride, `{"timezoneId":%q}`, zone)
 		day := time.UnixMilli(bob.say("#general", "dated").Date).In(time.FixedZone(zone, hours*3600))
 		finds(fmt.Sprintf("in:#dev-ops after:%s", day.AddDate(0, 0, 1).Format(time.DateOnly)), "")
-		ada.submit("words", fmt.Sprintf("dated after:%s before:%s", day.AddDate(0, 0, -1).Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly)))
+		ada.submit("words", fmt.Sprintf("dated after:%s before:%s",
+			day.AddDate(0, 0, -1).Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly)))
 		ada.findsInTheEnd("texts('.hits a > bdi').includes('dated')")
 	}
 	ada.submit("words", "before:lunch")
 	ada.sees(".error", "before: needs a date")
 	ada.lookIfAsked("wrong-filter")
-	ada.until("Object.assign((await import('/lib/state.js')).state.hello, { level: 6, levelInForce: 0 }).level") // a server of 0.2 would ignore the filter
+	// a server of 0.2 would ignore the filter
+	ada.until("Object.assign((await import('/lib/state.js')).state.hello, { level: 6, levelInForce: 0 }).level")
 	ada.submit("words", "plan from:me")
 	ada.sees(".error", "older version")
 	ada.click("Close")
@@ -112,7 +117,8 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.openSwitcher()
 	ada.keys(kb.Escape)
 	ada.seesNo(".switcher")
-	ada.until("(await (await import('/net/sender.js')).run({markRead: {in: {name: '#dev-ops'}, seq: 0}})).class") // behind all that the keys have sent
+	// behind all that the keys have sent
+	ada.until("(await (await import('/net/sender.js')).run({markRead: {in: {name: '#dev-ops'}, seq: 0}})).class")
 	ada.is("texts('[aria-current] .badge').join() === '1'")
 
 	ada.hasKept()
@@ -158,7 +164,8 @@ func TestBackReturnsToResults(t *testing.T) {
 	ada.sees("#title", "#general")
 }
 
-// The composer offers members first, rooms and emoji. That works with keys, and with a finger and a keyboard that only composes text.
+// The composer offers members first, rooms and emoji. That works with keys, and with a finger and a keyboard that only
+// composes text.
 func TestComposerOffersNames(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -201,7 +208,9 @@ func TestComposerOffersNames(t *testing.T) {
 	ada.draft("@")
 	devtools(ada.tab, input.ImeSetComposition, `{"text":"be","selectionStart":2,"selectionEnd":2}`)
 	ada.offers("*bea")
-	ada.tap(value[[]float64](ada.tab, "((r) => [r.x + 40, r.y + r.height / 2])(all('[role=option]')[0].getBoundingClientRect())"), float64(time.Now().Unix()))
+	ada.tap(value[[]float64](ada.tab,
+		"((r) => [r.x + 40, r.y + r.height / 2])(all('[role=option]')[0].getBoundingClientRect())"),
+		float64(time.Now().Unix()))
 	ada.composes("@bea ", "")
 	devtools(ada.tab, input.InsertText, `{"text":":s"}`)
 	ada.until("document.activeElement.value === '@bea :s' && all('[role=option]').length === 8 && all('.options')[0].getBoundingClientRect().top >= 0")

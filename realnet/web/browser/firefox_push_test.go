@@ -20,19 +20,21 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// pushFirefox is a Firefox of its own, whose push service is a mock on loopback. As in all tests, it can reach nothing else.
+// pushFirefox is a Firefox of its own, whose push service is a mock on loopback. As in all tests, it can
+// reach nothing else.
 type pushFirefox struct {
 	*browser
 	service *pushtest.Service
 	// desktop runs expressions in Firefox's own window. So a test sees notifications while no page is open.
 	desktop *tab
 
-	socket   atomic.Pointer[websocket.Conn] // the newest on which the service has answered a hello. Firefox cannot subscribe before
-	received atomic.Int64                   // messages that the service has passed to Firefox
+	// the newest on which the service has answered a hello. Firefox cannot subscribe before
+	socket   atomic.Pointer[websocket.Conn]
+	received atomic.Int64 // messages that the service has passed to Firefox
 }
 
-// watchNotifications notes the title and text of each window in which Firefox shows a notification. The service's URL is set
-// before the connection is allowed: remote control starts Firefox without one.
+// watchNotifications notes the title and text of each window in which Firefox shows a notification. The service's URL
+// is set before the connection is allowed: remote control starts Firefox without one.
 const watchNotifications = `(() => {
 	window.shownNotifications = [];
 	Services.obs.addObserver((opened) => opened.addEventListener('load', () => setTimeout(() => {
@@ -53,7 +55,9 @@ func startPushFirefox(t *testing.T) *pushFirefox {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		connections.Add(1)
 		defer connections.Done()
-		if socket, err := websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{"push-notification"}, InsecureSkipVerify: true}); err == nil {
+		if socket, err := websocket.Accept(
+			w, r, &websocket.AcceptOptions{Subprotocols: []string{"push-notification"}, InsecureSkipVerify: true},
+		); err == nil {
 			defer socket.CloseNow()
 			f.serve(t.Context(), socket)
 		}
@@ -76,9 +80,11 @@ func startPushFirefox(t *testing.T) *pushFirefox {
 	return f
 }
 
-// serve speaks the protocol of autopush, Mozilla's push service, as far as Firefox needs it to subscribe and to receive.
+// serve speaks the protocol of autopush, Mozilla's push service, as far as Firefox needs it to subscribe
+// and to receive.
 func (f *pushFirefox) serve(ctx context.Context, socket *websocket.Conn) {
-	send := func(to *websocket.Conn, m object) { _ = wsjson.Write(ctx, to, m) } // the test fails if it needed what is lost
+	// the test fails if it needed what is lost
+	send := func(to *websocket.Conn, m object) { _ = wsjson.Write(ctx, to, m) }
 	for {
 		var m struct{ MessageType, ChannelID, Key string }
 		if wsjson.Read(ctx, socket, &m) != nil {
@@ -86,15 +92,18 @@ func (f *pushFirefox) serve(ctx context.Context, socket *websocket.Conn) {
 		}
 		switch m.MessageType {
 		case "hello":
-			send(socket, object{"messageType": "hello", "status": 200, "uaid": "00000000000000000000000000000001", "use_webpush": true})
+			send(socket, object{"messageType": "hello", "status": 200, "uaid": "00000000000000000000000000000001",
+				"use_webpush": true})
 			f.socket.Store(socket)
 		case "register":
 			device := f.service.NewRelay(strings.TrimRight(m.Key, "="), func(body []byte) {
 				f.received.Add(1)
-				send(f.socket.Load(), object{"messageType": "notification", "channelID": m.ChannelID, "version": rand.Text(),
-					"headers": object{"encoding": "aes128gcm"}, "data": base64.RawURLEncoding.EncodeToString(body)})
+				send(f.socket.Load(),
+					object{"messageType": "notification", "channelID": m.ChannelID, "version": rand.Text(),
+						"headers": object{"encoding": "aes128gcm"}, "data": base64.RawURLEncoding.EncodeToString(body)})
 			})
-			send(socket, object{"messageType": "register", "status": 200, "channelID": m.ChannelID, "pushEndpoint": device.Endpoint})
+			send(socket, object{"messageType": "register", "status": 200, "channelID": m.ChannelID,
+				"pushEndpoint": device.Endpoint})
 		case "unregister":
 			send(socket, object{"messageType": "unregister", "status": 200, "channelID": m.ChannelID})
 		}
@@ -106,7 +115,9 @@ func (f *pushFirefox) close(p *tab) {
 	p.t.Helper()
 	w := p.window.(firefoxWindow)
 	check(p.t, w.call("browsingContext.close", object{"context": w.id}, nil))
-	f.desktop.until(`[...Services.wm.getEnumerator('navigator:browser')].every((w) => w.gBrowser.browsers.every((b) => b.currentURI.schemeIs('about')))`)
+	f.desktop.until(
+		`[...Services.wm.getEnumerator('navigator:browser')].every((w) => w.gBrowser.browsers.every((b) => b.currentURI.schemeIs('about')))`,
+	)
 }
 
 // shown waits until Firefox has shown a notification with this text, and gives all that it has shown, as "title: text".

@@ -27,8 +27,9 @@ import (
 
 type object = map[string]any
 
-// firefoxPreferences keep Firefox on this machine. It switches off most of its own traffic when it is remote-controlled. The rest goes
-// to a proxy that refuses everything, so Firefox need not look up a name either. Loopback addresses never go to a proxy.
+// firefoxPreferences keep Firefox on this machine. It switches off most of its own traffic when it is
+// remote-controlled. The rest goes to a proxy that refuses everything, so Firefox need not look up a name either.
+// Loopback addresses never go to a proxy.
 func firefoxPreferences(proxy *net.TCPAddr) object {
 	return object{
 		"network.proxy.type": 1, "network.proxy.failover_direct": false, "network.proxy.allow_bypass": false,
@@ -58,7 +59,8 @@ func startFirefox(t testing.TB, path string) (func(testing.TB) profile, func()) 
 	}
 	check(t, os.WriteFile(filepath.Join(dir, "user.js"), lines, 0o600))
 
-	cmd := exec.Command(path, "--headless", "--no-remote", "--profile", dir, "--remote-debugging-port", "0", "about:blank")
+	cmd := exec.Command(path, "--headless", "--no-remote", "--profile", dir, "--remote-debugging-port",
+		"0", "about:blank")
 	cmd.Env = append(os.Environ(), "HOME="+dir, zoneAtNoon(), "MOZ_CRASHREPORTER_DISABLE=1",
 		"MOZ_DISABLE_NONLOCAL_CONNECTIONS=1") // it crashes rather than connect to a public address
 	check(t, cmd.Start())
@@ -132,7 +134,8 @@ func (f *firefox) read() {
 		}
 		if answer, ok := f.calls.Load(m.ID); ok {
 			answer.(chan bidiMessage) <- m
-		} else if t, ok := f.tests.Load(m.Params.Source.Context); ok && m.isException() && t.(testing.TB).Context().Err() == nil {
+		} else if t, ok := f.tests.Load(m.Params.Source.Context); ok && m.isException() &&
+			t.(testing.TB).Context().Err() == nil {
 			t.(testing.TB).Errorf("the page has thrown: %s %.900s", m.Params.Text, m.Params.StackTrace)
 		}
 	}
@@ -143,7 +146,9 @@ func (f *firefox) call(method string, params object, result any) error {
 	answer := make(chan bidiMessage, 1)
 	f.calls.Store(id, answer)
 	defer f.calls.Delete(id)
-	if err := wsjson.Write(context.Background(), f.socket, object{"id": id, "method": method, "params": params}); err != nil {
+	if err := wsjson.Write(
+		context.Background(), f.socket, object{"id": id, "method": method, "params": params},
+	); err != nil {
 		return fmt.Errorf("%s: %w", method, err)
 	}
 	select {
@@ -163,7 +168,8 @@ func (f *firefox) call(method string, params object, result any) error {
 func (f *firefox) newProfile(t testing.TB) profile {
 	var user struct{ UserContext string }
 	check(t, f.call("browser.createUserContext", object{}, &user))
-	t.Cleanup(func() { _ = f.call("browser.removeUserContext", object{"userContext": user.UserContext}, nil) }) // and its windows
+	// and its windows
+	t.Cleanup(func() { _ = f.call("browser.removeUserContext", object{"userContext": user.UserContext}, nil) })
 	return func(t testing.TB) *tab {
 		var opened struct{ Context string }
 		check(t, f.call("browsingContext.create", object{"type": "window", "userContext": user.UserContext}, &opened))
@@ -182,7 +188,8 @@ func (w firefoxWindow) evaluate(expression string) (string, error) {
 		Result           struct{ Value string }
 		ExceptionDetails *struct{ Text string }
 	}
-	err := w.call("script.evaluate", object{"expression": expression, "target": object{"context": w.id}, "awaitPromise": true}, &r)
+	err := w.call("script.evaluate",
+		object{"expression": expression, "target": object{"context": w.id}, "awaitPromise": true}, &r)
 	if r.ExceptionDetails != nil {
 		err = errors.New(r.ExceptionDetails.Text)
 	}
@@ -198,7 +205,8 @@ var webDriverKeys = map[rune]rune{'\r': '\uE006', '\t': '\uE004', '\b': '\uE003'
 
 func keyActions(key rune) []object {
 	code := string(cmp.Or(webDriverKeys[key], key))
-	return []object{{"type": "key", "id": "keyboard", "actions": []object{{"type": "keyDown", "value": code}, {"type": "keyUp", "value": code}}}}
+	return []object{{"type": "key", "id": "keyboard",
+		"actions": []object{{"type": "keyDown", "value": code}, {"type": "keyUp", "value": code}}}}
 }
 
 func (w firefoxWindow) press(key rune) error {
@@ -206,7 +214,8 @@ func (w firefoxWindow) press(key rune) error {
 }
 
 func (w firefoxWindow) resize(width, height int64) error {
-	return w.call("browsingContext.setViewport", object{"context": w.id, "viewport": object{"width": width, "height": height}}, nil)
+	return w.call("browsingContext.setViewport",
+		object{"context": w.id, "viewport": object{"width": width, "height": height}}, nil)
 }
 
 func (w firefoxWindow) screenshot() ([]byte, error) {

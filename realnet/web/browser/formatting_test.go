@@ -11,8 +11,8 @@ import (
 	"parley/internal/tier"
 )
 
-// asSeen renders a text, and writes the elements as the table of examples does. It gives a label's whole address, of which the page
-// shows the host.
+// asSeen renders a text, and writes the elements as the table of examples does. It gives a label's whole address, of
+// which the page shows the host.
 const asSeen = `await (async () => {
 	const body = (await import('/chat/text.js')).renderText($[0]), runs = [];
 	await (await import('/chat/emoji.js')).loadEmoji();
@@ -37,7 +37,8 @@ const asSeen = `await (async () => {
 	}).join('\n');
 })()`
 
-// The page shows the examples as the table says. It fetches the emoji when a text needs them, and names lead to their rooms and people.
+// The page shows the examples as the table says. It fetches the emoji when a text needs them, and names lead to their
+// rooms and people.
 func TestPageShowsExamples(t *testing.T) {
 	tier.Nightly(t, "page")
 	ada, bob := withSecret(t, startCluster(t, 1))

@@ -20,13 +20,15 @@ func (p *tab) beginForward(body, to string) {
 	p.keys("\r")
 }
 
-// A forward shows the original with its files and its place, at any address of the cluster, and follows what happens to it.
+// A forward shows the original with its files and its place, at any address of the cluster, and follows
+// what happens to it.
 func TestForwardLooksLikeItsMessage(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startSharing(t, 1)
 	bob := c.named("bob", "Bob Okafor")
 	bob.createRoom("#ops", "ada")
-	original, _ := ada.shareAs(chat.Send{To: "#ops", Body: "*Latency* this week"}, sample{"chart.png", "chart()"}, sample{"run.log", "'ok'"})
+	original, _ := ada.shareAs(chat.Send{To: "#ops", Body: "*Latency* this week"}, sample{"chart.png", "chart()"},
+		sample{"run.log", "'ok'"})
 	ada.openConversation("#ops")
 	ada.beginForward("Latency this week", "gen")
 	ada.sees("dialog .linked", "Latency this week chart.png")
@@ -48,7 +50,8 @@ func TestForwardLooksLikeItsMessage(t *testing.T) {
 	link := value[string](ada.tab, "copied")
 	elsewhere := strings.Replace(link, c.url, "https://old-name.example", 1)
 	otherCluster := strings.Replace(link, "cluster=", "cluster=0", 1)
-	unmarked := fmt.Sprintf("%s/#/c/%d/%d", strings.Replace(c.url, "127.0.0.1", "localhost", 1), original.Conversation, original.Seq)
+	unmarked := fmt.Sprintf("%s/#/c/%d/%d", strings.Replace(c.url, "127.0.0.1", "localhost", 1),
+		original.Conversation, original.Seq)
 	root := ada.client.say("#general", "links")
 	bob.reply("#general", root, elsewhere+"\n"+otherCluster+"\n"+unmarked)
 	ada.click("Threads")

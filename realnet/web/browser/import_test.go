@@ -28,7 +28,8 @@ func startImport(t *testing.T, c *cluster) importer {
 	check(t, err)
 	i := importer{opened, t, map[string]chat.UID{}}
 	for _, a := range []chat.ImportAccount{
-		{Name: "ada", Existing: site.Living[0].UID}, {Name: "bob", Role: chat.AsMember, DisplayName: "Bob Okafor"}, {Name: "cy", Role: chat.AsMember},
+		{Name: "ada", Existing: site.Living[0].UID}, {Name: "bob", Role: chat.AsMember, DisplayName: "Bob Okafor"},
+		{Name: "cy", Role: chat.AsMember},
 		{Name: "gone", Role: chat.AsDeleted}, {Name: "github", Role: chat.AsLabel},
 	} {
 		a.Source = a.Name
@@ -68,14 +69,16 @@ func (i importer) importGeneral() {
 		chat.ImportMessage{Author: i.uids["gone"], Body: "We moved the office", Edited: true, Reactions: []chat.ImportedReaction{
 			{Emoji: ":partyparrot:", By: []chat.UID{bob, cy}}, {Emoji: "🎉", By: []chat.UID{cy}}}},
 		chat.ImportMessage{OpensThread: true},
-		chat.ImportMessage{Author: bob, Body: "A reply to a deleted message", Root: 2, Placement: chat.InThread, EndsThread: true},
+		chat.ImportMessage{Author: bob, Body: "A reply to a deleted message", Root: 2, Placement: chat.InThread,
+			EndsThread: true},
 		chat.ImportMessage{Author: i.uids["github"], Body: "1 new commit"},
 		chat.ImportMessage{Body: "Nobody wrote this"},
 		chat.ImportMessage{Author: bob, Body: "@ada welcome"})
 	i.do(chat.FinishImport{Conversation: id, Name: "#general", Members: []chat.UID{bob, cy}})
 }
 
-// Imported conversations appear in an open page, with nothing unread. The new #general takes the place of the open one, and its draft.
+// Imported conversations appear in an open page, with nothing unread. The new #general takes the place of the open one,
+// and its draft.
 func TestImportAppears(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -93,9 +96,13 @@ func TestImportAppears(t *testing.T) {
 	ada.sees("article small", "edited")
 	ada.sees(".notice", "This message was deleted")
 
-	i.do(chat.FinishImport{Conversation: i.begin(chat.BeginImport{Name: "#direct", Private: true, Pair: [2]chat.UID{me, bob}}, hello)})
-	i.do(chat.FinishImport{Conversation: i.begin(chat.BeginImport{Name: "#group", Private: true}, hello), Members: []chat.UID{me, bob, cy}})
-	i.do(chat.FinishImport{Conversation: i.begin(chat.BeginImport{Name: "#ops", Private: true}, hello), Name: "#ops", Members: []chat.UID{me, bob}})
+	i.do(chat.FinishImport{
+		Conversation: i.begin(chat.BeginImport{Name: "#direct", Private: true, Pair: [2]chat.UID{me, bob}}, hello),
+	})
+	i.do(chat.FinishImport{Conversation: i.begin(chat.BeginImport{Name: "#group", Private: true}, hello),
+		Members: []chat.UID{me, bob, cy}})
+	i.do(chat.FinishImport{Conversation: i.begin(chat.BeginImport{Name: "#ops", Private: true}, hello), Name: "#ops",
+		Members: []chat.UID{me, bob}})
 	ada.until("all('.lists a').map((a) => a.title).join('|') === '#general|#ops|Bob Okafor, cy|Bob Okafor'")
 	ada.until("document.title === '#general · Parley' && !all('.badge, .new').length && !document.getElementById('toast').textContent.includes('deleted')")
 
@@ -109,7 +116,8 @@ func TestImportAppears(t *testing.T) {
 	ada.sees("#thread .body", "A reply to a deleted message")
 }
 
-// An administrator sees who has not come yet, and makes a personal invite, which welcomes. An unfinished import can be deleted.
+// An administrator sees who has not come yet, and makes a personal invite, which welcomes. An unfinished
+// import can be deleted.
 func TestPersonalInvite(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)

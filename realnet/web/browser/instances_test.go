@@ -41,7 +41,8 @@ func (p pane) endsWith(body string) {
 // composes waits until the composer has this text, and this line above it.
 func (p pane) composes(text, context string) {
 	p.t.Helper()
-	p.until("all($[0] + ' textarea')[0].value === $[1] && texts($[0] + ' .context b').join() === $[2]", p.css, text, context)
+	p.until("all($[0] + ' textarea')[0].value === $[1] && texts($[0] + ' .context b').join() === $[2]",
+		p.css, text, context)
 }
 
 func (p pane) draft(text string) {

@@ -57,7 +57,8 @@ func TestFlicksAndKeyboard(t *testing.T) {
 	ada.until("talk.offsetHeight === 740")
 }
 
-// A lost connection to IndexedDB is opened again. If that does not help, the page offers to reload, and keeps the draft.
+// A lost connection to IndexedDB is opened again. If that does not help, the page offers to reload, and
+// keeps the draft.
 func TestLostDatabaseOffersReload(t *testing.T) {
 	tier.Nightly(t, "page")
 	ada := open(t, startCluster(t, 1).url).signUp("ada")

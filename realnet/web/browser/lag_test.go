@@ -11,9 +11,11 @@ import (
 	"github.com/chromedp/cdproto/page"
 )
 
-var lag = flag.Duration("lag", 0, "delay the page's frames and requests by up to this long, and pause some steps of a test, to find its races")
+var lag = flag.Duration("lag", 0,
+	"delay the page's frames and requests by up to this long, and pause some steps of a test, to find its races")
 
-// laggingNetwork delays each frame of a WebSocket, in order, and each answer to a fetch. Its argument is the longest delay in ms.
+// laggingNetwork delays each frame of a WebSocket, in order, and each answer to a fetch. Its argument is
+// the longest delay in ms.
 const laggingNetwork = `((ms, later, { send }, { set }, fetch) => {
 	const delay = () => new Promise((done) => later(done, ms * Math.random() ** 2));
 	const queue = (last) => (step) => { last = Promise.allSettled([last, delay()]).then(step); };
@@ -29,7 +31,8 @@ const laggingNetwork = `((ms, later, { send }, { set }, fetch) => {
 // slowDownPage shows the steps that do not wait for the page.
 func (p *tab) slowDownPage() {
 	if *lag > 0 && p.ctx != nil {
-		devtools(p, page.AddScriptToEvaluateOnNewDocument, `{"source":%q}`, fmt.Sprintf(laggingNetwork, lag.Milliseconds()))
+		devtools(p, page.AddScriptToEvaluateOnNewDocument, `{"source":%q}`,
+			fmt.Sprintf(laggingNetwork, lag.Milliseconds()))
 	}
 }
 

@@ -36,9 +36,11 @@ func TestKeysInOtherLanguages(t *testing.T) {
 	ada.hasDraft("1. eins")
 	const isTaken = "!all('#text')[0].dispatchEvent(new KeyboardEvent('keydown', {bubbles: true, cancelable: true, ...$[0]}))"
 	type key = map[string]any
-	ada.is("!"+isTaken, key{"key": "-", "code": "Slash", "ctrlKey": true})                                  // German zooms out
-	ada.is("!"+isTaken, key{"key": "Ć", "code": "KeyC", "ctrlKey": true, "altKey": true, "shiftKey": true}) // Polish types
-	ada.is(isTaken, key{"key": "С", "code": "KeyC", "ctrlKey": true, "altKey": true, "shiftKey": true})     // Russian
+	// German zooms out
+	ada.is("!"+isTaken, key{"key": "-", "code": "Slash", "ctrlKey": true})
+	// Polish types
+	ada.is("!"+isTaken, key{"key": "Ć", "code": "KeyC", "ctrlKey": true, "altKey": true, "shiftKey": true})
+	ada.is(isTaken, key{"key": "С", "code": "KeyC", "ctrlKey": true, "altKey": true, "shiftKey": true}) // Russian
 	for _, help := range []key{{"key": ".", "code": "Slash", "ctrlKey": true}, {"key": "F1", "code": "F1"}} {
 		ada.is(isTaken, help)
 		ada.sees(".help", "F1")
@@ -71,7 +73,8 @@ func TestTimesFollowTheZone(t *testing.T) {
 		devtools(ada, emulation.SetTimezoneOverride, `{"timezoneId":%q}`, zone)
 		m := bob.say("#secret", zone)
 		ada.sees(".body", zone)
-		ada.until("texts('.messages time').includes(new Date($[0]).toLocaleTimeString([], {timeStyle: 'short'}))", m.Date)
+		ada.until("texts('.messages time').includes(new Date($[0]).toLocaleTimeString([], {timeStyle: 'short'}))",
+			m.Date)
 		ada.sees(".messages h2", "Today")
 	}
 	before := value[string](ada, shown)

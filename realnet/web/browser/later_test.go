@@ -226,7 +226,8 @@ func TestReleasedTabSharesScheduledLines(t *testing.T) {
 	serveAgain := c.serveAlone()
 	old := open(t, c.url).signUp("ada")
 	old.hasKept()
-	old.is("document.documentElement.classList.add('uploading'), true") // so that it does not update, even if it is hidden
+	// so that it does not update, even if it is hidden
+	old.is("document.documentElement.classList.add('uploading'), true")
 	released := old.version()
 	c.Interrupt()
 	upgrade()
@@ -258,8 +259,8 @@ func TestReleasedTabSharesScheduledLines(t *testing.T) {
 	today.hasSent("the plan " + plan.String())
 }
 
-// A first message to somebody is scheduled for a picked date, after the composer's usual questions. A change swaps a file.
-// Below feature level 10, nothing of this is offered.
+// A first message to somebody is scheduled for a picked date, after the composer's usual questions. A change swaps a
+// file. Below feature level 10, nothing of this is offered.
 func TestScheduledTextIsTreatedAsASentOne(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -330,7 +331,8 @@ func TestReminderFollowsRights(t *testing.T) {
 	ada.until("texts('.linked').length === 2 && !document.body.textContent.includes('budget')")
 }
 
-// On a phone, the dialogs lead back to the list. A reminder for a room repeats in the browser's zone, and a status ends by itself.
+// On a phone, the dialogs lead back to the list. A reminder for a room repeats in the browser's zone, and
+// a status ends by itself.
 func TestLaterOnAPhone(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -376,7 +378,8 @@ func TestLaterOnAPhone(t *testing.T) {
 	ada.until("(await importFile('chat/people.js')).personOf('ada').status === ''")
 }
 
-// After a restore, the page offers again what was scheduled since the backup. What the backup has is held, and says why.
+// After a restore, the page offers again what was scheduled since the backup. What the backup has is
+// held, and says why.
 func TestLaterListAfterARestore(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)

@@ -11,7 +11,8 @@ import (
 	"parley/internal/tier"
 )
 
-// The page names the limit that refuses something. It leaves the rooms of one inviter, and archives those of one creator.
+// The page names the limit that refuses something. It leaves the rooms of one inviter, and archives those
+// of one creator.
 func TestPageLimitsAndCleaning(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -31,7 +32,8 @@ func TestPageLimitsAndCleaning(t *testing.T) {
 	ada.say("hello")
 	ada.sees("body", "the setting daily-bytes")
 	for _, step := range []struct{ button, name, where, text string }{
-		{"Create a room", "mine", ".error", "There are 3 active rooms here. Somebody must archive one first. The limit is the setting cluster-rooms"},
+		{"Create a room", "mine", ".error",
+			"There are 3 active rooms here. Somebody must archive one first. The limit is the setting cluster-rooms"},
 		{"Leave many", "eve", "#toast", "You have left 2 rooms."},
 		{"Clean up", "eve", "#toast", "Archived 2 rooms."},
 	} {

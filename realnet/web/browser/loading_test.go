@@ -74,7 +74,9 @@ func (f *fileProxy) edited(edit func([]byte) []byte) http.HandlerFunc {
 		r.Header.Del("If-None-Match")
 		got := httptest.NewRecorder()
 		f.server.ServeHTTP(got, r)
-		for _, name := range []string{"Content-Type", "Content-Security-Policy", "Cache-Control", "X-Content-Type-Options"} {
+		for _, name := range []string{
+			"Content-Type", "Content-Security-Policy", "Cache-Control", "X-Content-Type-Options",
+		} {
 			w.Header().Set(name, got.Header().Get(name))
 		}
 		w.WriteHeader(got.Code)
@@ -154,7 +156,8 @@ const wakeUp = `((now) => {
 	return Date.now = now, true;
 })(Date.now)`
 
-// While a file fails, the page names it and does not reload. When the file is back, the page starts, with its address whole.
+// While a file fails, the page names it and does not reload. When the file is back, the page starts, with
+// its address whole.
 func TestFileFailsToLoad(t *testing.T) {
 	tier.Nightly(t, "page")
 	cluster := startCluster(t, 1)
@@ -171,7 +174,9 @@ func TestFileFailsToLoad(t *testing.T) {
 			f.edited(func(body []byte) []byte { return body })(wrongType{w}, r)
 		}},
 		{"page.css", "still waiting for page.css", hang},
-		{"join", "waiting for the rest", f.edited(func(body []byte) []byte { return body[:bytes.Index(body, []byte(`<main id="app"`))] })},
+		{"join", "waiting for the rest", f.edited(func(body []byte) []byte {
+			return body[:bytes.Index(body, []byte(`<main id="app"`))]
+		})},
 	} {
 		t.Run(c.says, func(t *testing.T) {
 			if strings.Contains(c.says, "waiting") { // for eight seconds
@@ -235,7 +240,8 @@ func TestBrowserCannotRunThePage(t *testing.T) {
 	})
 }
 
-// With its files kept, the page opens under any of its addresses while they cannot be fetched. Without any server it says so.
+// With its files kept, the page opens under any of its addresses while they cannot be fetched. Without
+// any server it says so.
 func TestReloadNeedsNoFiles(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -258,8 +264,8 @@ func TestReloadNeedsNoFiles(t *testing.T) {
 	ada.sees("#rooms", "general")
 }
 
-// A worker that the browser stops or replaces may drop a request. The page then starts from the kept files after all, without a server.
-// If a kept file is damaged, the page stops reloading and waits for the server.
+// A worker that the browser stops or replaces may drop a request. The page then starts from the kept files after all,
+// without a server. If a kept file is damaged, the page stops reloading and waits for the server.
 func TestKeptFileFailsToLoad(t *testing.T) {
 	tier.Nightly(t, "page")
 	f := startFileProxy(t, startCluster(t, 1))
@@ -298,25 +304,31 @@ func TestPageIsKeptOnSlowLine(t *testing.T) {
 	}
 }
 
-// A tab keeps its version while a proxy answers with two. It takes the new one when nothing is open, with its draft, and does not go
-// back when the proxy does. A reload by the user does.
+// A tab keeps its version while a proxy answers with two. It takes the new one when nothing is open, with its draft,
+// and does not go back when the proxy does. A reload by the user does.
 func TestTabTakesNewVersion(t *testing.T) {
 	tier.Nightly(t, "page")
-	for name, script := range map[string]string{"worker": "", "no worker": "delete Navigator.prototype.serviceWorker;"} {
+	for name, script := range map[string]string{
+		"worker": "", "no worker": "delete Navigator.prototype.serviceWorker;",
+	} {
 		t.Run(name, func(t *testing.T) {
 			f := startFileProxy(t, startCluster(t, 1))
 			first := f.version("first")
 			second := f.version("second")
 			f.answer(first)
-			ada := openWith(t, f.url, script+"Object.defineProperty(document, 'hidden', {get: () => window.away})").signUp("ada")
+			ada := openWith(t, f.url, script+"Object.defineProperty(document, 'hidden', {get: () => window.away})").
+				signUp("ada")
 			ada.write("textarea", "a draft")
 			stays := func(version string, answers int32) {
 				t.Helper()
 				want := f.asked.Load() + answers
-				realnettest.Until(t, "checks", func() bool { return value[bool](ada, "window.away = true, "+wakeUp) && f.asked.Load() > want })
+				realnettest.Until(t, "checks", func() bool {
+					return value[bool](ada, "window.away = true, "+wakeUp) && f.asked.Load() > want
+				})
 				ada.runsVersion(version)
 			}
-			// Downloads have turns of their own. If they took all those of the first version, the tab would be right to leave it.
+			// Downloads have turns of their own. If they took all those of the first version, the tab
+			// would be right to leave it.
 			index := inTurns(first, second, second)
 			files := inTurns(first, second, second)
 			f.answer(func(w http.ResponseWriter, r *http.Request) {
@@ -359,7 +371,8 @@ func TestTabKeepsVersionAtProvidersAnswer(t *testing.T) {
 	p.until("history.replaceState(null, '', '/'), " + wakeUp + ", Start.version === 'second'")
 }
 
-// A tab that is shown again soon does not ask for the version. One that has connected anew asks when its timer ends, and not at once.
+// A tab that is shown again soon does not ask for the version. One that has connected anew asks when its timer ends,
+// and not at once.
 func TestTabAsksForVersionAfterReconnect(t *testing.T) {
 	tier.Nightly(t, "page")
 	f := startFileProxy(t, startCluster(t, 1))
@@ -378,7 +391,8 @@ func TestTabAsksForVersionAfterReconnect(t *testing.T) {
 	f.answer(f.version("second"))
 	ada.is("window.old = socket, !socket.close()")
 	ada.until("socket !== old && socket.readyState === WebSocket.OPEN && window.due")
-	ada.is("document.dispatchEvent(new Event('visibilitychange')), await new Promise((done) => setTimeout(done)), "+checked, 2)
+	ada.is("document.dispatchEvent(new Event('visibilitychange')), await new Promise((done) => setTimeout(done)), "+
+		checked, 2)
 	ada.is("window.away = true, !due()")
 	ada.runsVersion("second")
 }
@@ -415,7 +429,8 @@ func TestFirstVisitMeetsTwoVersions(t *testing.T) {
 // The page asks for lasting storage when the user has sent a text, and only once.
 func TestStoragePersists(t *testing.T) {
 	tier.Nightly(t, "page")
-	ada := openWith(t, startCluster(t, 1).url, "window.asked = 0; navigator.storage.persist = async () => !++window.asked;").signUp("ada")
+	ada := openWith(t, startCluster(t, 1).url,
+		"window.asked = 0; navigator.storage.persist = async () => !++window.asked;").signUp("ada")
 	ada.until("window.asked === 0")
 	ada.say("one")
 	ada.until("window.asked === 1")

@@ -19,7 +19,8 @@ import (
 
 var shots = flag.String("shots", "", "directory for the screenshots of TestLooks")
 
-// flaws lists text with a contrast below 4.5 (WCAG 2, level AA), controls without a name, and what sticks out at the side.
+// flaws lists text with a contrast below 4.5 (WCAG 2, level AA), controls without a name, and what sticks
+// out at the side.
 const flaws = `all('body *').flatMap((e) => {
 	const luminance = (colour) => colour.match(/[\d.]+/g).slice(0, 3).map((v) => v / 255)
 		.reduce((sum, v, i) => sum + [0.2126, 0.7152, 0.0722][i] * (v <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4), 0.05);
@@ -66,7 +67,8 @@ func (p *tab) lookBehind(scene, text string, labels ...string) {
 	p.click("Close")
 }
 
-// Every scene fits into 360 pixels, has enough contrast, and names its controls. With -axe, axe-core finds nothing in it.
+// Every scene fits into 360 pixels, has enough contrast, and names its controls. With -axe, axe-core
+// finds nothing in it.
 func TestLooks(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
@@ -156,7 +158,8 @@ func TestLooks(t *testing.T) {
 	}
 }
 
-// lookAtOwnRoom checks a private room from its creation to its end, with texts that run right to left or have no spaces.
+// lookAtOwnRoom checks a private room from its creation to its end, with texts that run right to left or
+// have no spaces.
 func lookAtOwnRoom(ada *tab, eve person) {
 	ada.click("Find or create a room")
 	ada.click("Create a room")
@@ -171,7 +174,8 @@ func lookAtOwnRoom(ada *tab, eve person) {
 	ada.click("eve")
 	ada.lookBehind("owner", "2 members")
 	ada.lookBehind("topic", "Topic of", "Details", "Set topic")
-	first := eve.say("#plans", "https://example.com/plan هذه هي الخطة الجديدة، هل يمكنك مراجعتها اليوم قبل الاجتماع؟\nAnd one line in English.")
+	first := eve.say("#plans",
+		"https://example.com/plan هذه هي الخطة الجديدة، هل يمكنك مراجعتها اليوم قبل الاجتماع؟\nAnd one line in English.")
 	eve.do(chat.Send{To: "#plans", ReplyTo: first.Seq, Body: "> שלום, מה נשמע?\nנסה `--dry-run` קודם!"})
 	eve.say("#plans", "詳しくは（https://example.com/a）を見てください。"+strings.Repeat("ก", 80))
 	ada.sees(".body", "詳しくは")
@@ -199,7 +203,8 @@ func converse(c *cluster) person {
 	bob.say("#release", "Good morning! The release candidate is on staging.")
 	bob.say("#release", "Notes are at https://example.com/releases/2.4")
 	question := carla.say("#release", "Nice. Does the migration need any downtime?")
-	dmitri.do(chat.Send{To: "#release", ReplyTo: question.Seq, Body: "None. It runs in batches, and `--dry-run` shows the plan:\n```\n$ migrate --dry-run\n3 tables, 1.2M rows, about 4 min\n```"})
+	dmitri.do(chat.Send{To: "#release", ReplyTo: question.Seq,
+		Body: "None. It runs in batches, and `--dry-run` shows the plan:\n```\n$ migrate --dry-run\n3 tables, 1.2M rows, about 4 min\n```"})
 	for _, name := range []string{"#release", "#design", "#lunch"} {
 		bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: name}, User: "ada"})
 	}

@@ -25,7 +25,8 @@ import (
 	"parley/internal/tier"
 )
 
-// internet is a bridge inside the network of .ci/isolate, with a DNS server and a CA. Machines are network namespaces on it.
+// internet is a bridge inside the network of .ci/isolate, with a DNS server and a CA. Machines are
+// network namespaces on it.
 type internet struct {
 	t     *testing.T
 	dir   string
@@ -48,12 +49,15 @@ func startInternet(t *testing.T) *internet {
 
 	// Only the mount namespace of .ci/isolate sees these files. Its own nsswitch.conf asks no resolver.
 	check(t, syscall.Unmount("/etc/nsswitch.conf", 0))
-	for name, text := range map[string]string{"nsswitch.conf": "passwd: files\nhosts: files dns\n", "resolv.conf": "nameserver " + routerAddress + "\n"} {
+	for name, text := range map[string]string{
+		"nsswitch.conf": "passwd: files\nhosts: files dns\n", "resolv.conf": "nameserver " + routerAddress + "\n",
+	} {
 		check(t, os.WriteFile(filepath.Join(n.dir, name), []byte(text), 0o644))
 		check(t, syscall.Mount(filepath.Join(n.dir, name), "/etc/"+name, "", syscall.MS_BIND, ""))
 	}
 	t.Cleanup(func() { check(t, syscall.Unmount("/etc/resolv.conf", 0)) })
-	startCommand(t, exec.Command(tier.Tool(t, "pebble-challtestsrv"), "-dnsserver", routerAddress+":53", "-management", "127.0.0.1:8055",
+	startCommand(t, exec.Command(tier.Tool(t, "pebble-challtestsrv"), "-dnsserver", routerAddress+":53",
+		"-management", "127.0.0.1:8055",
 		"-defaultIPv4=", "-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01=", "-doh="))
 	n.until("the DNS server", func() bool { return n.tellDNS("clear-a", "ca.chat.example.test") == nil })
 	n.setRecords("ca.chat.example.test", routerAddress)
@@ -94,12 +98,16 @@ func (n *internet) caFlags() []string {
 // startCA runs Pebble, which validates each order anew. It returns the file with the root of what Pebble issues.
 func (n *internet) startCA(life time.Duration, refused ...string) (_ *proctest.Process, rootFile string) {
 	config, _ := json.Marshal(map[string]any{"pebble": map[string]any{
-		"listenAddress": routerAddress + ":14000", "managementListenAddress": routerAddress + ":15000", "tlsPort": 443, "httpPort": 80,
-		"certificate": filepath.Join(n.dir, "fullchain.pem"), "privateKey": filepath.Join(n.dir, "privkey.pem"), "keyAlgorithm": "ecdsa",
-		"domainBlocklist": refused, "profiles": map[string]any{"default": map[string]any{"validityPeriod": int(life.Seconds())}},
+		"listenAddress": routerAddress + ":14000", "managementListenAddress": routerAddress + ":15000",
+		"tlsPort": 443, "httpPort": 80,
+		"certificate": filepath.Join(n.dir, "fullchain.pem"), "privateKey": filepath.Join(n.dir, "privkey.pem"),
+		"keyAlgorithm":    "ecdsa",
+		"domainBlocklist": refused,
+		"profiles":        map[string]any{"default": map[string]any{"validityPeriod": int(life.Seconds())}},
 	}})
 	check(n.t, os.WriteFile(filepath.Join(n.dir, "pebble.json"), config, 0o600))
-	cmd := exec.Command(tier.Tool(n.t, "pebble"), "-config", filepath.Join(n.dir, "pebble.json"), "-dnsserver", routerAddress+":53")
+	cmd := exec.Command(tier.Tool(n.t, "pebble"), "-config", filepath.Join(n.dir, "pebble.json"),
+		"-dnsserver", routerAddress+":53")
 	cmd.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0")
 	p := startCommand(n.t, cmd)
 	var root string
@@ -115,14 +123,16 @@ func (n *internet) startCA(life time.Duration, refused ...string) (_ *proctest.P
 	return p, rootFile
 }
 
-// get asks the machine with the given IP address for a URL, and follows no redirect. The answer is nil if there is none.
+// get asks the machine with the given IP address for a URL, and follows no redirect. The answer is nil if
+// there is none.
 func get(ip, url string, roots *x509.CertPool) (_ *http.Response, body string) {
 	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots},
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			_, port, _ := net.SplitHostPort(address)
 			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(ip, port))
 		}}
-	client := http.Client{Transport: transport, Timeout: 10 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := http.Client{Transport: transport, Timeout: 10 * time.Second,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	answer, err := client.Get(url)
 	if err != nil {
 		return nil, err.Error()
@@ -141,13 +151,16 @@ type machine struct {
 }
 
 func (n *internet) newMachine(number int) *machine {
-	m := &machine{internet: n, name: fmt.Sprint("n", number), ip: fmt.Sprint("10.1.0.", number), data: filepath.Join(n.t.TempDir(), "parley")}
+	m := &machine{internet: n, name: fmt.Sprint("n", number), ip: fmt.Sprint("10.1.0.", number),
+		data: filepath.Join(n.t.TempDir(), "parley")}
 	holder := exec.Command("sleep", "infinity")
 	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	m.holder = startCommand(n.t, holder)
-	run(n.t, "ip", "link", "add", m.name, "up", "master", "internet", "type", "veth", "peer", "name", "eth0", "netns", fmt.Sprint(m.holder.Pid()))
+	run(n.t, "ip", "link", "add", m.name, "up", "master", "internet", "type", "veth", "peer", "name", "eth0", "netns",
+		fmt.Sprint(m.holder.Pid()))
 	n.t.Cleanup(func() { run(n.t, "ip", "link", "delete", m.name) })
-	out, err := m.command("sh", "-ec", "ip link set lo up; ip link set eth0 up; ip address add "+m.ip+"/24 dev eth0").CombinedOutput()
+	out, err := m.command("sh", "-ec", "ip link set lo up; ip link set eth0 up; ip address add "+m.ip+"/24 dev eth0").
+		CombinedOutput()
 	if err != nil {
 		n.t.Fatalf("set up %s: %v\n%s", m.name, err, out)
 	}
@@ -210,7 +223,8 @@ func (m *machine) status(code int, texts ...string) {
 	})
 }
 
-// serves waits until the machine shows a certificate for name that Pebble's root vouches for, and that is newer than old.
+// serves waits until the machine shows a certificate for name that Pebble's root vouches for, and that is
+// newer than old.
 func (m *machine) serves(name string, old *x509.Certificate) (leaf *x509.Certificate) {
 	m.t.Helper()
 	m.until(fmt.Sprintf("a certificate for %s on %s", name, m.name), func() bool {

@@ -12,8 +12,8 @@ import (
 	"parley/internal/tier"
 )
 
-// Replies notify followers and those mentioned. With "Mentions only", @channel, @here and a quoted reply do too. The lists and the
-// search lead to each message, and the count of threads with news outlasts a reload.
+// Replies notify followers and those mentioned. With "Mentions only", @channel, @here and a quoted reply do too. The
+// lists and the search lead to each message, and the count of threads with news outlasts a reload.
 func TestMentionsAndFollowedThreads(t *testing.T) {
 	tier.Slow(t)
 	c := startCluster(t, 1)
@@ -29,7 +29,9 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 	bob.reply("#general", mine, "followed")
 	ada.until("shown.includes('Bob Okafor replied in #general: followed')")
 	bob.reply("#general", asked, "@ada named")
-	ada.until("shown.filter((s) => s.includes('replied')).map((s) => s.split(': ')[1]).join() === 'followed,@ada named'")
+	ada.until(
+		"shown.filter((s) => s.includes('replied')).map((s) => s.split(': ')[1]).join() === 'followed,@ada named'",
+	)
 	ada.sees("#threads .badge", "2")
 
 	ada.click("Details")
@@ -48,12 +50,14 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 	ada.openConversation("#general")
 	ada.until("texts('.mentioned .body').join() === 'quotes me,@here now,@everyone too'")
 	ada.seesNo("#toast p")
-	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, document.title === '(2, @1) #general · Parley'") // the last messages are below the edge
+	// the last messages are below the edge
+	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, document.title === '(2, @1) #general · Parley'")
 
 	ada.reloadAnew()
 	ada.sees("#threads .badge", "2")
 	ada.click("Mentions")
-	ada.until("texts('.listed .excerpt').join() === '@ada named,@everyone too,@here now,quotes me'") // the new one first
+	// the new one first
+	ada.until("texts('.listed .excerpt').join() === '@ada named,@everyone too,@here now,quotes me'")
 	ada.tabTo("@ada named")
 	ada.keys(kb.ArrowDown + kb.ArrowUp + "\r")
 	ada.sees("article:focus", "@ada named")
@@ -77,7 +81,8 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 	bob.reply("#general", other, "@channel hidden")
 	bob.say("#general", "after")
 	ada.sees("#hidden-mentions", "Bob Okafor mentioned you in a thread")
-	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, (await import('/lib/state.js')).state.open.read === $[0]", before.Seq)
+	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, (await import('/lib/state.js')).state.open.read === $[0]",
+		before.Seq)
 	ada.click("Mentions")
 	ada.until("texts('.listed a:has(.badge) .excerpt').join() === '@channel hidden'")
 	ada.click("Close")
@@ -92,7 +97,8 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 	ada.until("shown.join() === 'Bob Okafor in #general: @ada covered'")
 }
 
-// The lists of names know display names, groups, and rooms in any script and by old names. A large room asks before @channel.
+// The lists of names know display names, groups, and rooms in any script and by old names. A large room
+// asks before @channel.
 func TestNamesAndBroadcasts(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -120,7 +126,8 @@ func TestNamesAndBroadcasts(t *testing.T) {
 	}
 	ada.openSwitcher()
 	ada.keys("zoe mü")
-	ada.offers(fmt.Sprintf("*%s,Zoë Müller,Search for “zoe mü”", value[string](ada.tab, "document.querySelector('#people a').title")))
+	ada.offers(fmt.Sprintf("*%s,Zoë Müller,Search for “zoe mü”",
+		value[string](ada.tab, "document.querySelector('#people a').title")))
 	ada.write("[name=words]", "zoe bob")
 	ada.keys("\r")
 	ada.shows("to the group")

@@ -26,7 +26,9 @@ func TestPageWarnsOfANamesake(t *testing.T) {
 		ada.click(label)
 	}
 	ada.sees("p", "kim is a new account")
-	if r, err := stranger.Do(t.Context(), chat.Send{To: "#board", Body: "am I in?"}); r.Code != string(chat.NoSuchRoom) {
+	if r, err := stranger.Do(
+		t.Context(), chat.Send{To: "#board", Body: "am I in?"},
+	); r.Code != string(chat.NoSuchRoom) {
 		t.Fatalf("before the answer the stranger gets %+v, %v", r, err)
 	}
 	ada.click("Add to #board")

@@ -40,10 +40,12 @@ func onlyIsolated(t testing.TB) {
 	}
 }
 
-// dropPackets silently drops the packets that match one of nftables' expressions, until heal is called or the test ends.
+// dropPackets silently drops the packets that match one of nftables' expressions, until heal is called or
+// the test ends.
 func dropPackets(t testing.TB, matches ...string) (heal func()) {
 	onlyIsolated(t)
-	run(t, "nft", "table ip cut { chain input { type filter hook input priority 0; "+strings.Join(matches, " drop; ")+" drop; }; }")
+	run(t, "nft", "table ip cut { chain input { type filter hook input priority 0; "+strings.Join(matches,
+		" drop; ")+" drop; }; }")
 	heal = sync.OnceFunc(func() { run(t, "nft", "delete table ip cut") })
 	t.Cleanup(heal)
 	return heal
@@ -62,7 +64,8 @@ func relay(t testing.TB, from, to string, source func(process string) net.IP) {
 	pass := func(in net.Conn) {
 		defer in.Close()
 		process, _ := exec.Command("ss", "-Htnp", "src", in.RemoteAddr().String(), "dst", from).Output()
-		out, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: source(string(process))}}).DialContext(t.Context(), "tcp", to)
+		out, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: source(string(process))}}).DialContext(t.Context(),
+			"tcp", to)
 		if err != nil {
 			return
 		}
@@ -80,7 +83,8 @@ func relay(t testing.TB, from, to string, source func(process string) net.IP) {
 	})
 }
 
-// issueCertificate writes fullchain.pem, privkey.pem, and both.pem into dir, for all names of .ci/isolate. It returns the test CA.
+// issueCertificate writes fullchain.pem, privkey.pem, and both.pem into dir, for all names of
+// .ci/isolate. It returns the test CA.
 func issueCertificate(t testing.TB, dir string) *x509.CertPool {
 	issue := func(c, parent *x509.Certificate, parentKey *ecdsa.PrivateKey) (*x509.Certificate, *ecdsa.PrivateKey) {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -99,13 +103,16 @@ func issueCertificate(t testing.TB, dir string) *x509.CertPool {
 	}
 	ca, caKey := issue(&x509.Certificate{Subject: pkix.Name{CommonName: "test CA " + rand.Text()},
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}, nil, nil)
-	leaf, key := issue(&x509.Certificate{Subject: pkix.Name{CommonName: sharedName}, DNSNames: []string{sharedName, "*." + sharedName, proxyName},
+	leaf, key := issue(&x509.Certificate{Subject: pkix.Name{CommonName: sharedName},
+		DNSNames:    []string{sharedName, "*." + sharedName, proxyName},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, ca, caKey)
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	check(t, err)
 	chain := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: leaf.Raw})
 	private := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
-	for name, text := range map[string][]byte{"fullchain.pem": chain, "privkey.pem": private, "both.pem": append(chain, private...)} {
+	for name, text := range map[string][]byte{
+		"fullchain.pem": chain, "privkey.pem": private, "both.pem": append(chain, private...),
+	} {
 		check(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 	}
 	pool := x509.NewCertPool()

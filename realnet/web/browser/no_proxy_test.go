@@ -43,7 +43,8 @@ func BenchmarkFailover(b *testing.B) {
 	table.print("the page's server is", "browser", "on")
 }
 
-// Pages stay open, and go on without a reload, while all three servers are replaced. The shared name keeps the old addresses.
+// Pages stay open, and go on without a reload, while all three servers are replaced. The shared name
+// keeps the old addresses.
 func TestAllServersReplaced(t *testing.T) {
 	tier.Nightly(t, "failover")
 	onlyIsolated(t)

@@ -16,8 +16,9 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// fakePush stands in for a browser's permission, its PushManager and its notifications, so nothing reaches a real push service. All tabs
-// share its state. It is a phone's: only the worker's registration shows notifications. %q is the URL of the push service.
+// fakePush stands in for a browser's permission, its PushManager and its notifications, so nothing reaches a real push
+// service. All tabs share its state. It is a phone's: only the worker's registration shows notifications. %q is the URL
+// of the push service.
 const fakePush = `{
 	const subscription = () => {
 		const held = JSON.parse(localStorage.subscription ?? 'null');
@@ -86,8 +87,8 @@ func (p *tab) withFakePush(url string, s *pushService) *tab {
 	return p
 }
 
-// A device subscribes from the offer, and says what fails. Its tabs replace a lost subscription once. It notifies by itself only
-// while it has no Web Push, and signing out ends the subscription.
+// A device subscribes from the offer, and says what fails. Its tabs replace a lost subscription once. It notifies by
+// itself only while it has no Web Push, and signing out ends the subscription.
 func TestSubscribing(t *testing.T) {
 	tier.Slow(t)
 	c := startCluster(t, 1)
@@ -132,7 +133,8 @@ func TestSubscribing(t *testing.T) {
 	second.until("localStorage.subscription = JSON.stringify({ ...JSON.parse(localStorage.subscription), key: [4] })")
 	second.reloadAnew()
 	ada.until(isSubscribed, 4)
-	ada.until("await (await import('/net/sender.js')).run({ unsubscribe: {} })") // as the cluster does when a message finds it gone
+	// as the cluster does when a message finds it gone
+	ada.until("await (await import('/net/sender.js')).run({ unsubscribe: {} })")
 	ada.until(isSubscribed, 5)
 
 	c.give(chat.Set{Name: "push", Value: "off"})
@@ -153,7 +155,8 @@ func TestSubscribing(t *testing.T) {
 	ada.until("!localStorage.subscription && localStorage.made === '6'")
 }
 
-// Where subscribing never ends, the page notifies by itself. It follows the account's settings, which take over the browser's own choices.
+// Where subscribing never ends, the page notifies by itself. It follows the account's settings, which take over the
+// browser's own choices.
 func TestSettingsOfNotifications(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -173,7 +176,8 @@ func TestSettingsOfNotifications(t *testing.T) {
 	ada.lookIfAsked("details-alerts")
 	ada.click("Close")
 	ada.until(hasLevels, 1)
-	ada.until("await import('/lib/state.js').then(({ store }) => $.map((id) => store('alerts ' + id, 'mute')))", general, ops)
+	ada.until("await import('/lib/state.js').then(({ store }) => $.map((id) => store('alerts ' + id, 'mute')))",
+		general, ops)
 	ada.until("localStorage.subscription = JSON.stringify({ endpoint: 'left by another account', key: [] })")
 	ada.reloadAnew()
 	ada.until("!localStorage.subscription")
@@ -207,7 +211,8 @@ func TestSettingsOfNotifications(t *testing.T) {
 		return date.getHours() * 60 + date.getMinutes();
 	})`)
 	ada.clicks("Save", "Resume")
-	ada.until("(({ quietFrom, quietTo }) => [quietFrom, quietTo].join() === $[0].join())("+askCluster+".settings)", minutes)
+	ada.until("(({ quietFrom, quietTo }) => [quietFrom, quietTo].join() === $[0].join())("+askCluster+".settings)",
+		minutes)
 	ada.sees("#notify-quiet", "It is quiet now")
 	bob.say("ada", "three")
 	ada.until("document.querySelector('#people .badge').textContent === '3' && shown.length === 0")
@@ -224,8 +229,8 @@ func TestSettingsOfNotifications(t *testing.T) {
 	ada.until(isSubscribed, 1)
 }
 
-// On a phone a thread covers its conversation. A mention that is read there is not pushed, whether or not one follows the thread.
-// Cluster shows what a push service has answered.
+// On a phone a thread covers its conversation. A mention that is read there is not pushed, whether or not one follows
+// the thread. Cluster shows what a push service has answered.
 func TestReadingAThreadStopsItsPush(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -243,7 +248,9 @@ func TestReadingAThreadStopsItsPush(t *testing.T) {
 	check(t, ada.window.resize(360, 760))
 	waiting := func(n int) {
 		t.Helper()
-		ada.until("(await (await import('/net/connection.js')).request('GET', '/api/cluster')).web_push.waiting === $[0]", n)
+		ada.until(
+			"(await (await import('/net/connection.js')).request('GET', '/api/cluster')).web_push.waiting === $[0]", n,
+		)
 	}
 	for _, mention := range []string{"@channel", "@ada"} {
 		root := bob.say("#general", "a question")

@@ -43,7 +43,8 @@ func TestPageStartsOffline(t *testing.T) {
 	ada.say("late")
 	ada.sees("#pending", "late")
 
-	devtools(ada.tab, page.AddScriptToEvaluateOnNewDocument, `{"source":%q}`, "Object.defineProperty(navigator, 'onLine', {value: false})")
+	devtools(ada.tab, page.AddScriptToEvaluateOnNewDocument, `{"source":%q}`,
+		"Object.defineProperty(navigator, 'onLine', {value: false})")
 	ada.reloadAnew()
 	ada.sees("#banner", "You are offline.")
 	ada.sees("#pending", "late")

@@ -26,7 +26,8 @@ type outage struct {
 	said      []string
 }
 
-// outageTimes count from the fault. Reload counts from its own beginning, until the page shows the conversation and is connected.
+// outageTimes count from the fault. Reload counts from its own beginning, until the page shows the
+// conversation and is connected.
 type outageTimes struct {
 	acknowledged time.Duration // Ada's message stands in her conversation, and is not pending
 	appeared     time.Duration // Bob's message stands in Cleo's
@@ -40,13 +41,14 @@ func beginOutage(s *site, b *browser) *outage {
 	o.ada = b.open(s.t, s.url).signUp("ada")
 	o.cleo = b.open(s.t, s.url).signUp("cleo")
 	for _, p := range []*tab{o.ada, o.cleo} {
-		p.until("(await navigator.serviceWorker.getRegistration())?.active && await caches.match('/')") // for the reload
+		// for the reload
+		p.until("(await navigator.serviceWorker.getRegistration())?.active && await caches.match('/')")
 	}
 	return o
 }
 
-// gather makes n1 the leader, and reloads the pages until both are connected to it. A proxy may choose any server, and so may a
-// page on a slow machine.
+// gather makes n1 the leader, and reloads the pages until both are connected to it. A proxy may choose any server, and
+// so may a page on a slow machine.
 func (o *outage) gather() {
 	for deadline := time.Now().Add(realnettest.Patience); o.feeds(1) != 2 || o.leader() != 1; {
 		if time.Now().After(deadline) {
@@ -71,7 +73,9 @@ func (o *outage) gather() {
 
 func (o *outage) awaitFeeds(n int) {
 	o.t.Helper()
-	realnettest.Until(o.t, fmt.Sprint(n, " connected pages"), func() bool { return o.feeds(1)+o.feeds(2)+o.feeds(3) == n })
+	realnettest.Until(o.t, fmt.Sprint(n, " connected pages"), func() bool {
+		return o.feeds(1)+o.feeds(2)+o.feeds(3) == n
+	})
 }
 
 // probeAnswered has the page ask whether its server works, and waits until it has got a frame.
@@ -99,8 +103,8 @@ func (o *outage) agree() {
 	o.cleo.shows(value[[]any](o.ada, "texts('.body')")...)
 }
 
-// survive lets a fault happen to n1, which is the leader and serves both pages. It happens just after Cleo's page has checked its
-// server, when silence takes longest to notice.
+// survive lets a fault happen to n1, which is the leader and serves both pages. It happens just after Cleo's page has
+// checked its server, when silence takes longest to notice.
 func (o *outage) survive(f fault) (times outageTimes) {
 	const node = 1
 	o.talk("before")
@@ -119,7 +123,8 @@ func (o *outage) survive(f fault) (times outageTimes) {
 	o.bob.Submit(chat.Send{To: "#general", Body: "from bob"})
 	o.ada.keys("\r")
 	watching.Go(func() {
-		times.acknowledged = o.ada.timeUntil(ctx, began, "texts('.body').includes('from ada') && !all('#pending li').length")
+		times.acknowledged = o.ada.timeUntil(ctx, began,
+			"texts('.body').includes('from ada') && !all('#pending li').length")
 	})
 	watching.Go(func() { times.appeared = o.cleo.timeUntil(ctx, began, "texts('.body').includes('from bob')") })
 	o.film(began, &watching)
@@ -173,7 +178,8 @@ func (o *outage) film(began time.Time, failover *sync.WaitGroup) {
 		for name, p := range map[string]*tab{"writer": o.ada, "reader": o.cleo} {
 			png, err := p.window.screenshot()
 			check(o.t, err)
-			check(o.t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%05dms.png", name, time.Since(began).Milliseconds())), png, 0o644))
+			check(o.t, os.WriteFile(filepath.Join(dir,
+				fmt.Sprintf("%s-%05dms.png", name, time.Since(began).Milliseconds())), png, 0o644))
 		}
 	}
 }
@@ -181,7 +187,8 @@ func (o *outage) film(began time.Time, failover *sync.WaitGroup) {
 // outageTable collects the rows of a benchmark, and prints them as Markdown.
 type outageTable struct{ rows []string }
 
-// measure adds a row with the longest times of all rounds. Each round is a benchmark of its own, so that it cleans up after itself.
+// measure adds a row with the longest times of all rounds. Each round is a benchmark of its own, so that it cleans up
+// after itself.
 func (table *outageTable) measure(b *testing.B, cells []string, round func(testing.TB) outageTimes) {
 	var worst outageTimes
 	ran := false
@@ -190,7 +197,8 @@ func (table *outageTable) measure(b *testing.B, cells []string, round func(testi
 		ok = b.Run(fmt.Sprint(strings.Join(cells, "/"), "/", i+1), func(b *testing.B) {
 			times := round(b)
 			ran = true
-			worst = outageTimes{max(worst.acknowledged, times.acknowledged), max(worst.appeared, times.appeared), max(worst.reload, times.reload)}
+			worst = outageTimes{max(worst.acknowledged, times.acknowledged), max(worst.appeared, times.appeared),
+				max(worst.reload, times.reload)}
 			b.ReportMetric(times.acknowledged.Seconds(), "s-acknowledged")
 			b.ReportMetric(times.appeared.Seconds(), "s-appeared")
 		})
@@ -206,7 +214,8 @@ func (table *outageTable) measure(b *testing.B, cells []string, round func(testi
 
 func (table *outageTable) print(columns ...string) {
 	columns = append(columns, "acknowledged", "appears", "reload", "lost or doubled")
-	fmt.Printf("\n%s\n---%s\n%s\n\n", strings.Join(columns, " | "), strings.Repeat("|---", len(columns)-1), strings.Join(table.rows, "\n"))
+	fmt.Printf("\n%s\n---%s\n%s\n\n",
+		strings.Join(columns, " | "), strings.Repeat("|---", len(columns)-1), strings.Join(table.rows, "\n"))
 }
 
 var rounds = flag.Int("rounds", 1, "how often BenchmarkFailover and BenchmarkProxies measure each row")

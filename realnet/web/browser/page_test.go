@@ -147,13 +147,16 @@ func TestMarkupStaysText(t *testing.T) {
 	asText(".body")
 	ada.act(markup, "Quote")
 	asText(".context")
-	ada.say("> " + markup + "\n`" + markup + "`\n```go\n" + markup + "\n```\n**so** [a](javascript:alert(3)) (https://a.example/?b=c). " + strings.Repeat("{", 500))
+	ada.say("> " + markup + "\n`" + markup + "`\n```go\n" + markup +
+		"\n```\n**so** [a](javascript:alert(3)) (https://a.example/?b=c). " + strings.Repeat("{", 500))
 	for _, css := range []string{"a.quote", "blockquote", "code", "pre"} {
 		asText(css)
 	}
 	ada.sees(".body", "so [a](javascript:alert(3))")
 	ada.until("all('.body a').map((a) => a.href + ' ' + a.rel).join() === 'https://a.example/?b=c noopener noreferrer'")
-	if _, err := evaluate[string](ada, "document.body.innerHTML = 'x'"); !regexp.MustCompile("TrustedHTML|Sink type mismatch").MatchString(fmt.Sprint(err)) {
+	if _, err := evaluate[string](ada,
+		"document.body.innerHTML = 'x'"); !regexp.MustCompile("TrustedHTML|Sink type mismatch").
+		MatchString(fmt.Sprint(err)) {
 		t.Errorf("a script can write markup: %v", err)
 	}
 	ada.until("document.cookie === ''")
@@ -171,10 +174,12 @@ func (p *tab) search(words, text string) {
 	p.findsInTheEnd("texts('.rows bdi').includes($[0])", text)
 }
 
-// findsInTheEnd repeats a search until an expression is true. It waits for each answer: a search that is still to begin would clear the hits.
+// findsInTheEnd repeats a search until an expression is true. It waits for each answer: a search that is still to begin
+// would clear the hits.
 func (p *tab) findsInTheEnd(expression string, args ...any) {
 	p.t.Helper()
-	p.until("!all('[aria-busy]').length && texts('.results .hint, .error').join('') && ("+expression+" || all('.switcher button')[0].click())", args...)
+	p.until("!all('[aria-busy]').length && texts('.results .hint, .error').join('') && ("+expression+
+		" || all('.switcher button')[0].click())", args...)
 }
 
 // Counts, mentions, notifications and the line for new messages follow what was read, and what is muted.
@@ -218,7 +223,8 @@ func TestUnreadAndNotifications(t *testing.T) {
 	ada.until("shown.slice(3).join('|') === 'eve in #general: @ada last'")
 }
 
-// A private room from its creation to a member's removal, with edits; then a public one that is read before it is joined.
+// A private room from its creation to a member's removal, with edits; then a public one that is read
+// before it is joined.
 func TestRoomsAndEdits(t *testing.T) {
 	tier.Slow(t)
 	c := startCluster(t, 1)

@@ -11,7 +11,8 @@ import (
 	"parley/internal/tier"
 )
 
-// ignoresStylesOf checks that some elements, and all within them, look the same with and without the styles of these parts.
+// ignoresStylesOf checks that some elements, and all within them, look the same with and without the
+// styles of these parts.
 func (p *tab) ignoresStylesOf(css string, parts ...string) {
 	p.t.Helper()
 	p.sees(css, "")
@@ -68,15 +69,21 @@ func TestPasteKeepsLayout(t *testing.T) {
 	tier.Nightly(t, "page")
 	ada := open(t, startCluster(t, 1).url).signUp("ada")
 	for _, c := range []struct{ plain, html, want string }{
-		{"a\tb\n\t2", `<table><tr><td colspan="1">a</td><td>b</td></tr><tr><td></td><td>2</td></tr></table>`, "| a | b |\n| --- | --- |\n| | 2 |"},
+		{"a\tb\n\t2", `<table><tr><td colspan="1">a</td><td>b</td></tr><tr><td></td><td>2</td></tr></table>`,
+			"| a | b |\n| --- | --- |\n| | 2 |"},
 		{"a\tb\n\t2", `<table><tr><td rowspan=2>a</td><td>b</td></tr><tr><td>2</td></tr></table>`, "a\tb\n\t2"},
-		{"a\t\tc\n1\t2\t3", `<table><tr><td colspan="2"><a href="https://a.example">a</a></td><td>c</td></tr><tr><td>1</td><td>2</td><td>3</td></tr></table>`,
+		{"a\t\tc\n1\t2\t3",
+			`<table><tr><td colspan="2"><a href="https://a.example">a</a></td><td>c</td></tr><tr><td>1</td><td>2</td><td>3</td></tr></table>`,
 			"a\t\tc\n1\t2\t3\nhttps://a.example"},
-		{"Try\n  a: 1\n  b: 2", "<p>Try</p><pre>  <span>a</span>: 1\n  <span>b</span>: 2</pre>", "Try\n```\n  a: 1\n  b: 2\n```"},
-		{"Try\nif a:\n  b", "<p>Try</p><pre><div>if a:</div><div><span>  </span>b</div></pre>", "Try\n```\nif a:\n  b\n```"},
+		{"Try\n  a: 1\n  b: 2", "<p>Try</p><pre>  <span>a</span>: 1\n  <span>b</span>: 2</pre>",
+			"Try\n```\n  a: 1\n  b: 2\n```"},
+		{"Try\nif a:\n  b", "<p>Try</p><pre><div>if a:</div><div><span>  </span>b</div></pre>",
+			"Try\n```\nif a:\n  b\n```"},
 		{"Try\na\nb", "<p>Try</p><pre>a</pre><pre>b</pre>", "Try\n`a`\n`b`"},
 	} {
-		if got := value[string](ada, "(await importFile('parts/writing/clipboard.js')).pastedText($[0], $[1])", c.plain, c.html); got != c.want {
+		if got := value[string](
+			ada, "(await importFile('parts/writing/clipboard.js')).pastedText($[0], $[1])", c.plain, c.html,
+		); got != c.want {
 			t.Errorf("%s is pasted as %q, want %q", c.html, got, c.want)
 		}
 	}

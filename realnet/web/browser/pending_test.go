@@ -37,7 +37,8 @@ func (c *cluster) goesOffline(p *tab, conversation string) {
 	p.isOnline(false)
 }
 
-// A pending text stands at the end of its conversation or thread, and nowhere else. The list and a link lead to it, also after a reload.
+// A pending text stands at the end of its conversation or thread, and nowhere else. The list and a link lead to it,
+// also after a reload.
 func TestPendingTextsStandInTheirPlace(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -50,7 +51,8 @@ func TestPendingTextsStandInTheirPlace(t *testing.T) {
 	root := bob.say("#general", "Who brings the slides?")
 	ada.say("Meeting at ten")
 	room.holds("Who brings the slides?", "Meeting at ten")
-	ada.until("!texts('#rooms a').some((t) => t.includes('unread'))") // the page marks a message as read only after a moment
+	// the page marks a message as read only after a moment
+	ada.until("!texts('#rooms a').some((t) => t.includes('unread'))")
 	bob.reply("#general", root, "I have none")
 	ada.click("Threads")
 	ada.visit("#/c/%d/t/%d", root.Conversation, root.Seq)
@@ -120,8 +122,8 @@ func TestPendingTextsStandInTheirPlace(t *testing.T) {
 	ada.look("pending-threads")
 }
 
-// A pending text is corrected or deleted with the keyboard, in any tab and across a reload. It keeps its place, and is sent once.
-// A correction that the connection overtakes becomes an edit.
+// A pending text is corrected or deleted with the keyboard, in any tab and across a reload. It keeps its place, and is
+// sent once. A correction that the connection overtakes becomes an edit.
 func TestPendingTextIsCorrected(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -238,8 +240,8 @@ func TestWithdrawalSurvivesAReload(t *testing.T) {
 	ada.shows("first", "kept")
 }
 
-// Up and the jump button lead to a failed text only where that is meant. A correction follows a text that is sent again,
-// and keeps no copy of it once it is deleted.
+// Up and the jump button lead to a failed text only where that is meant. A correction follows a text that is sent
+// again, and keeps no copy of it once it is deleted.
 func TestFailedTextIsFoundAndCorrected(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -301,7 +303,8 @@ func TestFailedTextIsFoundAndCorrected(t *testing.T) {
 	ada.hasNoCopyOf("other secret")
 }
 
-// The writer hears whom a text has not reached, and that another has failed, when they are sent: after a reload, and from elsewhere.
+// The writer hears whom a text has not reached, and that another has failed, when they are sent: after a reload, and
+// from elsewhere.
 func TestWriterIsToldWhenTextIsSent(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)

@@ -36,14 +36,17 @@ func (p *tab) tabTo(label string) {
 	p.t.Helper()
 	for range 40 {
 		p.keys("\t")
-		if value[bool](p, "((e) => e.matches('a, button, input') && (e.ariaLabel ?? e.textContent).includes($[0]))(document.activeElement)", label) {
+		if value[bool](
+			p, "((e) => e.matches('a, button, input') && (e.ariaLabel ?? e.textContent).includes($[0]))(document.activeElement)", label,
+		) {
 			return
 		}
 	}
 	p.t.Fatalf("Tab does not reach %q", label)
 }
 
-// A full name becomes the display name. The form proposes an account name, another if that is taken, and asks if it cannot.
+// A full name becomes the display name. The form proposes an account name, another if that is taken, and
+// asks if it cannot.
 func TestSignUpWithAFullName(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -53,7 +56,8 @@ func TestSignUpWithAFullName(t *testing.T) {
 	zoe.submit("name", "Zoë Müller", "password", password)
 	zoe.sees(".error", "account name, such as zoe.muller")
 	zoe.click("Create an account")
-	for typed, proposed := range map[string]string{"Łukasz O’Brien-Weiß": "lukasz.obrien-weiss", "  李 Wei! ": "wei", strings.Repeat("Abcd ", 9): "abcd.abcd.abcd.abcd.abcd.abcd.ab"} {
+	for typed, proposed := range map[string]string{"Łukasz O’Brien-Weiß": "lukasz.obrien-weiss", "  李 Wei! ": "wei",
+		strings.Repeat("Abcd ", 9): "abcd.abcd.abcd.abcd.abcd.abcd.ab"} {
 		zoe.write("[name=name]", typed)
 		zoe.hasValue("account", proposed)
 	}
@@ -84,8 +88,10 @@ func TestAlikeNamesShowTheAccount(t *testing.T) {
 	const withAccount = "((m) => m.everybody().map((p) => p.name).filter((n) => m.labelOf(n).endsWith(`(@${n})`)).join())(await import('/chat/people.js'))"
 	for displayName, want := range map[string]string{
 		"Eve": "", "Grace Harper": "", "Ольга Павлова": "",
-		"grace  HÓPPER": "eve,plain0", "Ｇｒａｃｅ 𝐇opper": "eve,plain0", "Grace Hoрреr": "eve,plain0", "Grace\u200d Hopper.": "eve,plain0", "ольга петрова": "eve,plain1",
-		"КІМ": "eve,kim", "Klrn": "eve,kim", "Ada": "eve", "SYSTEM": "eve", "ParIey": "eve", "ᴀᴅᴀ": "eve", "Bob @bob": "eve", "Bжb": "eve", "🎉": "eve",
+		"grace  HÓPPER": "eve,plain0", "Ｇｒａｃｅ 𝐇opper": "eve,plain0", "Grace Hoрреr": "eve,plain0",
+		"Grace\u200d Hopper.": "eve,plain0", "ольга петрова": "eve,plain1",
+		"КІМ": "eve,kim", "Klrn": "eve,kim", "Ada": "eve", "SYSTEM": "eve", "ParIey": "eve", "ᴀᴅᴀ": "eve",
+		"Bob @bob": "eve", "Bжb": "eve", "🎉": "eve",
 		"Grace Hopper" + strings.Repeat("\u2003", 40) + "x": "eve",
 	} {
 		eve.do(chat.SetProfile{Parts: chat.ProfileName, DisplayName: displayName})
@@ -110,7 +116,8 @@ func TestAlikeNamesShowTheAccount(t *testing.T) {
 	ada.is("asked.split(',').sort().join() === 'ada,eve'")
 
 	// A list of people does not read a long directory again. It still finds a new account.
-	value[any](ada, `(await import('/chat/people.js')).readDirectory(async () => ({ people: { list: Array.from({ length: 1000 }, (_, i) => ({ name: 'p' + i })) } }))`)
+	value[any](ada,
+		`(await import('/chat/people.js')).readDirectory(async () => ({ people: { list: Array.from({ length: 1000 }, (_, i) => ({ name: 'p' + i })) } }))`)
 	c.person(chat.Signup{Name: "newcomer"})
 	ada.click("Directory")
 	ada.write("[name=name]", "newc")
@@ -124,9 +131,11 @@ func TestProfileStaysText(t *testing.T) {
 	c := startCluster(t, 1)
 	tall := "Z" + strings.Repeat("\u0301\u0316", 35)
 	c.named("long", strings.Repeat("W", 80)).say("long", "a note")
-	c.named("dana", "דנה כהן!").do(chat.SetProfile{Parts: chat.ProfileTitle | chat.ProfileStatus, Title: "מנהלת", Status: tall})
+	c.named("dana", "דנה כהן!").do(chat.SetProfile{Parts: chat.ProfileTitle | chat.ProfileStatus,
+		Title: "מנהלת", Status: tall})
 	c.named("twin", strings.Repeat("w", 80))
-	c.named("grace", "Grace Hopper").do(chat.SetProfile{Parts: chat.ProfileTitle | chat.ProfileStatus, Title: "Compiler engineer", Status: "🌴 Away until Monday"})
+	c.named("grace", "Grace Hopper").do(chat.SetProfile{Parts: chat.ProfileTitle | chat.ProfileStatus,
+		Title: "Compiler engineer", Status: "🌴 Away until Monday"})
 	ada := open(t, c.url).signUp("ada")
 	ada.clicks("Settings", "Edit profile")
 	ada.submit("displayName", markup, "title", strings.Repeat("é", 81), "status", "\u202e"+markup)
@@ -162,7 +171,8 @@ func TestProfileStaysText(t *testing.T) {
 	ada.sees("#title", "דנה כהן!")
 }
 
-// With the keyboard alone, somebody chooses people and writes to them. The same people get the same group, and nine are the most.
+// With the keyboard alone, somebody chooses people and writes to them. The same people get the same
+// group, and nine are the most.
 func TestGroupByKeyboard(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -216,8 +226,8 @@ func TestGroupByKeyboard(t *testing.T) {
 	ada.look("new-group-full")
 }
 
-// A group closes when one of its people goes. It does not take the place of a new group with the same names, and it offers no text
-// field after one has left it.
+// A group closes when one of its people goes. It does not take the place of a new group with the same names, and it
+// offers no text field after one has left it.
 func TestPageShowsClosedGroup(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -233,7 +243,8 @@ func TestPageShowsClosedGroup(t *testing.T) {
 	c.person(chat.Signup{Name: "cy"})
 	ada.visit("#/to/bob,cy")
 	ada.sees(".readonly", "cy is a new account")
-	ada.is("await (await import('/chat/conversations.js')).loadConversations(), all('textarea').length") // as after each connect
+	// as after each connect
+	ada.is("await (await import('/chat/conversations.js')).loadConversations(), all('textarea').length")
 
 	ada.visit("#/c/%d", closed)
 	ada.shows("hello")
@@ -242,7 +253,8 @@ func TestPageShowsClosedGroup(t *testing.T) {
 	ada.seesNo("textarea")
 }
 
-// A guest comes by an invite, waits for a room, and is offered nothing that would be refused. Others see who is a guest.
+// A guest comes by an invite, waits for a room, and is offered nothing that would be refused. Others see
+// who is a guest.
 func TestGuestOnAPhone(t *testing.T) {
 	tier.Slow(t)
 	c, ada := startTeam(t, 1)
@@ -287,7 +299,8 @@ func TestGuestOnAPhone(t *testing.T) {
 	ada.look("admin-guest")
 }
 
-// An owner renames a room, frees its old name, shares its history, and brings it back from the archive. A member sees what holds.
+// An owner renames a room, frees its old name, shares its history, and brings it back from the archive. A
+// member sees what holds.
 func TestRoomSettings(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)

@@ -44,7 +44,8 @@ func (p *tab) reloadAnew() {
 	p.until("!window.old && all('#title').length")
 }
 
-// readsToTheEnd waits for the read mark itself: the list of rooms also shows nothing unread before it has heard of the messages.
+// readsToTheEnd waits for the read mark itself: the list of rooms also shows nothing unread before it has
+// heard of the messages.
 func (p *tab) readsToTheEnd(last string) {
 	p.t.Helper()
 	p.until("all('.scroller')[0].scrollTop = 1e9, "+twoFrames+`, texts('.body').at(-1) === $[0] && !all('a[aria-current].unread').length
@@ -87,7 +88,11 @@ func TestNewMessagesAreNotMissed(t *testing.T) {
 		name   string
 		change func()
 	}{
-		{"a draft", func() { ada.write("textarea", "one\ntwo\nthree\nfour"); value[bool](ada, twoFrames); ada.keys("!") }},
+		{"a draft", func() {
+			ada.write("textarea", "one\ntwo\nthree\nfour")
+			value[bool](ada, twoFrames)
+			ada.keys("!")
+		}},
 		{"a reply", func() { ada.act("a draft", "Quote") }},
 		{"a keyboard", func() { ada.do(chromedp.EmulateViewport(360, 420)) }},
 		{"a banner", func() { value[string](ada, "document.getElementById('banner').textContent = 'A banner'") }},
@@ -112,7 +117,8 @@ func TestNewMessagesAreNotMissed(t *testing.T) {
 	ada.sees(".body", "message 60")
 	ada.until("document.title.startsWith('(61, @1)')")
 	ada.until("delete document.hasFocus, dispatchEvent(new Event('focus'))")
-	ada.until("all('.new')[0].getBoundingClientRect().top > 0 && /^\\(\\d+\\) /.test(document.title)") // the mention is read, the last ones are not
+	// the mention is read, the last ones are not
+	ada.until("all('.new')[0].getBoundingClientRect().top > 0 && /^\\(\\d+\\) /.test(document.title)")
 }
 
 // Who mentions somebody that is not in the room is told, and can add them.
@@ -141,7 +147,8 @@ func TestMentionOfSomebodyElsewhere(t *testing.T) {
 	ada.sees("h3", "3 members")
 }
 
-// Without a connection all that was shown stays, and actions answer at once. Afterwards the page tells what it has missed.
+// Without a connection all that was shown stays, and actions answer at once. Afterwards the page tells
+// what it has missed.
 func TestWhileTheConnectionIsAway(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -208,7 +215,8 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 }
 
-// Drafts, replies and edits outlast another room and a reload, and all tabs share them. Signing out leaves nothing of them.
+// Drafts, replies and edits outlast another room and a reload, and all tabs share them. Signing out
+// leaves nothing of them.
 func TestDraftsAreKept(t *testing.T) {
 	tier.Slow(t)
 	c := startCluster(t, 1)
@@ -263,7 +271,8 @@ func TestDraftsAreKept(t *testing.T) {
 	second.seesNo("#toast p")
 }
 
-// After a restore, a stored reply or edit does not reach the message that has the number of a lost one. Nor does a thread's draft.
+// After a restore, a stored reply or edit does not reach the message that has the number of a lost one. Nor does a
+// thread's draft.
 func TestStoredTargetsAfterARestore(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -303,7 +312,8 @@ func TestStoredTargetsAfterARestore(t *testing.T) {
 	thread.composes("under kept", "")
 }
 
-// Another room, Back and a reload return to where the user was reading. Search keeps its words and hits. A link leads to its message.
+// Another room, Back and a reload return to where the user was reading. Search keeps its words and hits. A link leads
+// to its message.
 func TestPlaceIsKept(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -351,7 +361,8 @@ func TestPlaceIsKeptAmongUnreadMessages(t *testing.T) {
 	ada.sees(".beginning", "Say hello")
 	ada.until("document.hasFocus = () => false")
 	bob.fill("#general", 120)
-	ada.until("all('.scroller')[0].scrollTop = 1e9, " + twoFrames + ", texts('.body').length === 120 && texts('.new + article .body')[0] === 'message 1'")
+	ada.until("all('.scroller')[0].scrollTop = 1e9, " + twoFrames +
+		", texts('.body').length === 120 && texts('.new + article .body')[0] === 'message 1'")
 	place := ada.scrollsUp(1200)
 	ada.until("delete document.hasFocus, all('.scroller')[0].dispatchEvent(new Event('scroll')), (await import('/lib/state.js')).state.open.read > 0")
 	ada.reloadAnew()
@@ -370,7 +381,9 @@ func TestKeysWithTheFocusAnywhere(t *testing.T) {
 		ctrl = 2
 	)
 	press := func(key, code string, keyCode, modifiers int) {
-		devtools(ada.tab, input.DispatchKeyEvent, `{"type":"rawKeyDown","key":%q,"code":%q,"windowsVirtualKeyCode":%d,"modifiers":%d}`, key, code, keyCode, modifiers)
+		devtools(ada.tab, input.DispatchKeyEvent,
+			`{"type":"rawKeyDown","key":%q,"code":%q,"windowsVirtualKeyCode":%d,"modifiers":%d}`,
+			key, code, keyCode, modifiers)
 	}
 	blur := func() { ada.until("document.activeElement.blur(), document.activeElement === document.body") }
 	ada.say("mine")

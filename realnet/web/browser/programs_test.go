@@ -52,8 +52,8 @@ func (p *tab) hasAuthors(want string) {
 	p.until(`all('article header .person').map((e) => [...e.children].map((c) => c.matches('.bot') ? '[bot]' : c.textContent.trim()).join(' ')).join() === $[0]`, want)
 }
 
-// An owner makes a webhook. Its messages have a mark that a person cannot get, and it is not taken for the account of its name.
-// An administrator revokes it, and the owner another.
+// An owner makes a webhook. Its messages have a mark that a person cannot get, and it is not taken for the account of
+// its name. An administrator revokes it, and the owner another.
 func TestWebhooks(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -82,7 +82,8 @@ func TestWebhooks(t *testing.T) {
 	bob.clicks("New webhook", "Create webhook")
 	second := bob.shownSecret()
 	bob.until("texts('.hooks b').join() === 'alerts,webhook'")
-	bob.until("!JSON.stringify([localStorage, sessionStorage, document.body.innerHTML]).includes($[0])", url[len(url)-32:])
+	bob.until("!JSON.stringify([localStorage, sessionStorage, document.body.innerHTML]).includes($[0])",
+		url[len(url)-32:])
 	bob.clicks("Revoke webhook", "Revoke")
 	bob.until("texts('.hooks b').join() === 'alerts'")
 	bob.click("Close")
@@ -105,7 +106,8 @@ func TestWebhooks(t *testing.T) {
 	postTo(t, url, `{"text":"revoked"}`, http.StatusNotFound)
 }
 
-// An administrator makes a bot, replaces its token and revokes that. The bot is marked in lists, on its card and at its messages.
+// An administrator makes a bot, replaces its token and revokes that. The bot is marked in lists, on its
+// card and at its messages.
 func TestBots(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)

@@ -19,11 +19,13 @@ import (
 	"parley/realnet/realnettest"
 )
 
-var proxyPrograms = flag.String("proxies", "nginx,caddy,haproxy,traefik", "the `programs` on PATH that the tests of proxies run")
+var proxyPrograms = flag.String("proxies", "nginx,caddy,haproxy,traefik",
+	"the `programs` on PATH that the tests of proxies run")
 
 // behindProxy has the flags of docs/operating/https.md.
 var behindProxy = layout{"proxy", "https://" + proxyName, func(_ string, node int) []string {
-	return []string{"--web", fmt.Sprintf("10.0.0.%d:8056", node), "--web-proxy", "10.0.0.9", "--web-url", "https://" + proxyName}
+	return []string{"--web", fmt.Sprintf("10.0.0.%d:8056", node), "--web-proxy", "10.0.0.9", "--web-url",
+		"https://" + proxyName}
 }}
 
 // proxyArguments start each proxy with its file from the manual, in the directory that has the copies.
@@ -42,12 +44,14 @@ http {
 	include nginx.conf;
 }`
 
-// startProxy runs the files of docs/proxies. It replaces only the host's name, the directories, and the name of HAProxy's user.
+// startProxy runs the files of docs/proxies. It replaces only the host's name, the directories, and the name of
+// HAProxy's user.
 func (s *site) startProxy(name string) {
 	if proxyArguments[name] == nil {
 		s.t.Fatalf("-proxies has %q, want nginx, caddy, haproxy or traefik", name)
 	}
-	local := strings.NewReplacer("chat.example.com", proxyName, "/etc/ssl/parley", s.data, "/etc/traefik", s.data, "user haproxy", "user root", "group haproxy", "group root")
+	local := strings.NewReplacer("chat.example.com", proxyName, "/etc/ssl/parley", s.data, "/etc/traefik", s.data,
+		"user haproxy", "user root", "group haproxy", "group root")
 	files, err := filepath.Glob("../../../docs/proxies/*")
 	check(s.t, err)
 	for _, file := range files {
@@ -64,11 +68,12 @@ func (s *site) startProxy(name string) {
 	s.awaitPage()
 }
 
-// awaitPage waits until the proxy serves the page, with a certificate of the test CA. It must do so ten times in a row, because
-// a proxy that sends requests to a frozen server also has luck.
+// awaitPage waits until the proxy serves the page, with a certificate of the test CA. It must do so ten times in a row,
+// because a proxy that sends requests to a frozen server also has luck.
 func (s *site) awaitPage() {
 	s.t.Helper()
-	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.ca}, DisableKeepAlives: true}}
+	client := http.Client{Timeout: 5 * time.Second,
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.ca}, DisableKeepAlives: true}}
 	isServed := func() bool {
 		answer, err := client.Get(s.url)
 		if err != nil {
@@ -106,8 +111,8 @@ func eachProxyFault(visit func(names []string, scenario func(testing.TB) outageT
 	}
 }
 
-// Behind each proxy of the manual, the pages' server is killed or frozen, and nothing is lost or doubled. At last one server is
-// killed and one frozen: the third must still serve the page.
+// Behind each proxy of the manual, the pages' server is killed or frozen, and nothing is lost or doubled. At last one
+// server is killed and one frozen: the third must still serve the page.
 func TestProxies(t *testing.T) {
 	tier.Nightly(t, "proxies")
 	onlyIsolated(t)

@@ -21,8 +21,8 @@ import (
 
 var uploadOver = flag.Duration("upload-over", 0, "how long the upload of TestFilesThroughProxies takes")
 
-// Through each proxy of the manual, a file above the proxies' default limits is uploaded and read in parts. A file that is too large
-// gets the server's own refusal before its bytes are sent, so the proxy does not hold the body back.
+// Through each proxy of the manual, a file above the proxies' default limits is uploaded and read in parts. A file that
+// is too large gets the server's own refusal before its bytes are sent, so the proxy does not hold the body back.
 func TestFilesThroughProxies(t *testing.T) {
 	tier.Nightly(t, "proxies")
 	onlyIsolated(t)
@@ -31,8 +31,10 @@ func TestFilesThroughProxies(t *testing.T) {
 			s := startSite(t, behindProxy, false)
 			s.startProxy(name)
 			jar, _ := cookiejar.New(nil)
-			c := proxyClient{s, &http.Client{Jar: jar, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.ca}, ForceAttemptHTTP2: true}}}
-			c.want(http.StatusOK, c.request("POST", "/api/session", strings.NewReader(`{"signup":{"name":"ada"},"password":"right"}`)))
+			c := proxyClient{s, &http.Client{Jar: jar,
+				Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.ca}, ForceAttemptHTTP2: true}}}
+			c.want(http.StatusOK,
+				c.request("POST", "/api/session", strings.NewReader(`{"signup":{"name":"ada"},"password":"right"}`)))
 			realnettest.Until(t, "a server that takes files", func() bool {
 				status, _ := c.do(c.request("POST", "/api/files/check?key=1&size=1", nil))
 				return status == http.StatusNoContent
@@ -40,11 +42,14 @@ func TestFilesThroughProxies(t *testing.T) {
 
 			data := make([]byte, 3<<20)
 			rand.Read(data)
-			upload := c.request("POST", "/api/files?key=1&name=a.bin", slowReader{bytes.NewReader(data), *uploadOver / time.Duration(len(data))})
+			upload := c.request("POST", "/api/files?key=1&name=a.bin",
+				slowReader{bytes.NewReader(data), *uploadOver / time.Duration(len(data))})
 			upload.ContentLength = int64(len(data))
 			var file struct{ Key string }
 			check(t, json.Unmarshal(c.want(http.StatusOK, upload), &file))
-			for part, want := range map[string][]byte{"bytes=2000000-2000999": data[2_000_000:2_001_000], "bytes=1-": data[1:]} {
+			for part, want := range map[string][]byte{
+				"bytes=2000000-2000999": data[2_000_000:2_001_000], "bytes=1-": data[1:],
+			} {
 				seek := c.request("GET", "/api/files/"+file.Key, nil)
 				seek.Header.Set("Range", part)
 				if !bytes.Equal(c.want(http.StatusPartialContent, seek), want) {

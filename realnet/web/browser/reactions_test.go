@@ -29,8 +29,8 @@ func (p *tab) outboxIsEmpty() {
 	p.until("(await (await import('/net/sender.js')).run({markRead: {in: {name: '#general'}, seq: 0}})).class")
 }
 
-// A reaction shows at once and counts once, also if the leader is killed under it, and if it waits for a majority through a reload.
-// Typing shows in its own conversation until the message comes.
+// A reaction shows at once and counts once, also if the leader is killed under it, and if it waits for a majority
+// through a reload. Typing shows in its own conversation until the message comes.
 func TestReactionsAcrossKilledLeader(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
@@ -104,7 +104,9 @@ func TestReactionsByKeysAndByFinger(t *testing.T) {
 	pick()
 	ada.sees(".picker h3", "Flags")
 	const sections = "Recent❤️,Smileys😀,People👋,Animals and nature🐵,Food and drink🍇,Travel and places🌍,Activities🎃,Objects👓,Symbols🏧,Flags🏁"
-	if got := value[string](ada.tab, "all('.picker section').map((s) => s.firstChild.textContent + s.querySelector('button').value).join()"); got != sections {
+	if got := value[string](
+		ada.tab, "all('.picker section').map((s) => s.firstChild.textContent + s.querySelector('button').value).join()",
+	); got != sections {
 		t.Errorf("the sections and their first emoji are\n%s, want\n%s", got, sections)
 	}
 	ada.lookIfAsked("picker")
@@ -167,7 +169,8 @@ func TestActivityLooks(t *testing.T) {
 	bob := c.named("bob", "Bob Okafor")
 	zoe := c.named("zoe", "Zoë Müller")
 	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
-	plan := bob.say("#general", "*Release 2.4* is on staging :tada: @channel\n- run `migrate --dry-run`\n- read [the notes](https://example.com/2.4)")
+	plan := bob.say("#general",
+		"*Release 2.4* is on staging :tada: @channel\n- run `migrate --dry-run`\n- read [the notes](https://example.com/2.4)")
 	question := zoe.say("#general", "@ada does it need ~downtime~ _any_ downtime? @bob says no, see #general")
 	bob.do(chat.Pin{In: general, Seq: plan.Seq})
 	for i, emoji := range []string{"🎉", "🚀", "👍🏽", "🇩🇪", "👀"} {
@@ -177,14 +180,16 @@ func TestActivityLooks(t *testing.T) {
 		}
 	}
 	for i, p := range []person{bob, zoe} {
-		p.do(chat.Send{To: "#general", Body: fmt.Sprint("It takes ", 4+i, " minutes."), ReplyTo: question.Seq, Placement: chat.InThread + chat.Placement(i)})
+		p.do(chat.Send{To: "#general", Body: fmt.Sprint("It takes ", 4+i, " minutes."), ReplyTo: question.Seq,
+			Placement: chat.InThread + chat.Placement(i)})
 	}
 	zoe.say("#general", "> about 4 min\nThat fits into the coffee break.")
 	ada.click("🚀 2")
 	ada.sees(".body", "coffee")
 	ada.sees(".replies", "1 new") // she has read the other reply in the room
 	ada.focusOn("@ada does it need downtime any downtime? @Bob Okafor says no, see #general")
-	realnettest.Until(t, "ada to see that Zoë types", func() bool { // the news of it may be lost, and lasts only seconds
+	// the news of it may be lost, and lasts only seconds
+	realnettest.Until(t, "ada to see that Zoë types", func() bool {
 		_, err := zoe.Ask(t.Context(), replica.Typing{In: general}, false)
 		check(t, err)
 		return value[bool](ada.tab, "texts('.typing').includes('Zoë Müller is typing…')")

@@ -26,7 +26,8 @@ func startLemonLDAP(t *testing.T, names ...string) *lemonLDAP {
 	tool := tier.Tool(t, "lemonldap-ng")
 	l := &lemonLDAP{cluster: startCluster(t, 1)}
 	l.awaitLevel()
-	args := []string{t.TempDir(), oidctest.ClientID, oidctest.ClientSecret, strings.TrimSuffix(l.pageOf(1), "/") + "/signin"}
+	args := []string{t.TempDir(), oidctest.ClientID, oidctest.ClientSecret,
+		strings.TrimSuffix(l.pageOf(1), "/") + "/signin"}
 	l.portal = proctest.Start(t, exec.Command(tool, append(args, names...)...))
 	l.issuer = l.portal.AwaitMatch(`issuer (http://\S+)\n`)
 	set := l.command("sso", "set", "--issuer", l.issuer, "--client-id", oidctest.ClientID, "--client-secret-file", "-",

@@ -14,8 +14,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// With each of two real providers, a person signs in, stays signed in while the refresh token rotates, and is signed out after a removal.
-// Both providers give the address only through UserInfo, and take each token once.
+// With each of two real providers, a person signs in, stays signed in while the refresh token rotates, and is signed
+// out after a removal. Both providers give the address only through UserInfo, and take each token once.
 func TestRealProviders(t *testing.T) {
 	tier.Nightly(t, "signin")
 	for _, provider := range []struct {
@@ -35,15 +35,18 @@ func TestRealProviders(t *testing.T) {
 			server := proctest.Start(t, exec.Command(tool, oidctest.ClientID, oidctest.ClientSecret, page+"/signin"))
 			log := server.Log
 			issuer := server.AwaitMatch(`issuer (http://\S+)\n`)
-			set := exec.Command(program(t, "parleyd"), "sso", "set", "--data", c.dir(1), "--issuer", issuer, "--client-id", oidctest.ClientID,
-				"--client-secret-file", "-", "--name", "Acme", "--allow-domain", "example.com,zitadel.ch", "--refresh-every", "1s")
+			set := exec.Command(program(t, "parleyd"), "sso", "set", "--data", c.dir(1), "--issuer", issuer,
+				"--client-id", oidctest.ClientID,
+				"--client-secret-file", "-", "--name", "Acme", "--allow-domain", "example.com,zitadel.ch",
+				"--refresh-every", "1s")
 			set.Stdin = strings.NewReader(oidctest.ClientSecret)
 			proctest.Output(t, set)
 
 			p := open(t, page)
 			signIn := func() {
 				p.follow("button", "Continue with Acme")
-				p.until("(all(`[name=${$[0]}]`)[0].value = $[1]) && (all('[name=password]')[0].value = 'verysecure')", provider.nameField, name)
+				p.until("(all(`[name=${$[0]}]`)[0].value = $[1]) && (all('[name=password]')[0].value = 'verysecure')",
+					provider.nameField, name)
 				for _, label := range provider.buttons {
 					p.follow("button", label)
 				}
@@ -59,7 +62,9 @@ func TestRealProviders(t *testing.T) {
 			p.click("Done")
 
 			before := strings.Count(log.String(), provider.issues)
-			realnettest.Until(t, "three refreshes", func() bool { return strings.Count(log.String(), provider.issues) >= before+3 })
+			realnettest.Until(t, "three refreshes", func() bool {
+				return strings.Count(log.String(), provider.issues) >= before+3
+			})
 			p.say("still here")
 			p.shows("still here")
 

@@ -68,7 +68,8 @@ func TestPageGoesOnAfterARestore(t *testing.T) {
 	}
 }
 
-// A message that was lost in a rollback is offered again, even if the cluster is restored before the browser reconnects.
+// A message that was lost in a rollback is offered again, even if the cluster is restored before the
+// browser reconnects.
 func TestRestoreDoesNotHideARollback(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -102,8 +103,8 @@ func TestRestoreDoesNotHideARollback(t *testing.T) {
 	ada.seesNo(".failed")
 }
 
-// A restore gives the ids of uploads to other files. A message that waited in the outbox uploads its file again, and names no old
-// id. A message whose file the browser no longer has cannot be sent again.
+// A restore gives the ids of uploads to other files. A message that waited in the outbox uploads its file again, and
+// names no old id. A message whose file the browser no longer has cannot be sent again.
 func TestUploadsAfterARestore(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -134,7 +135,8 @@ func TestUploadsAfterARestore(t *testing.T) {
 	ada.until("!texts('.failed button').includes('Send again')")
 	ada.click("Remove \u2068lost.txt")
 	ada.hasSent(waiting.String())
-	if n := value[int](ada, "naming.size"); n != 1 { // the new upload may get the old id, so the ids themselves tell nothing
+	// the new upload may get the old id, so the ids themselves tell nothing
+	if n := value[int](ada, "naming.size"); n != 1 {
 		t.Errorf("%d commands have named a file, want only the message with the new upload", n)
 	}
 }
@@ -247,7 +249,8 @@ func TestPageGoesOnAfterRecoverAndJoin(t *testing.T) {
 
 	var joined string
 	for _, address := range realnettest.FreeAddresses(t, 2) {
-		p := startProcess(t, "join", c.operate("invite", "server"), "--data", filepath.Join(t.TempDir(), "new"), "--listen", address, "--ballast", "0")
+		p := startProcess(t, "join", c.operate("invite", "server"), "--data", filepath.Join(t.TempDir(), "new"),
+			"--listen", address, "--ballast", "0")
 		joined = p.AwaitMatch(`server started" node=(\S+) `)
 	}
 	c.operate("lead", joined)

@@ -14,8 +14,9 @@ import (
 	"parley/internal/tier"
 )
 
-// A browser has cached the files of a release's page. After the upgrade it gets no file from the server, so the cached page and
-// its parts must work with today's server. When files arrive again, today's page takes their place in the cache.
+// A browser has cached the files of a release's page. After the upgrade it gets no file from the server, so the cached
+// page and its parts must work with today's server. When files arrive again, today's page takes their place in the
+// cache.
 func TestReleasedCachedFiles(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r proctest.Release) {

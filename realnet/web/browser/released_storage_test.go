@@ -20,8 +20,8 @@ import (
 	"parley/internal/tier"
 )
 
-// What noa's browser has stored with a release's page opens with today's page and the servers of that release's archive.
-// She is signed in, her pending message reaches bob once, and her draft is there.
+// What noa's browser has stored with a release's page opens with today's page and the servers of that release's
+// archive. She is signed in, her pending message reaches bob once, and her draft is there.
 func TestReleasedBrowserStorage(t *testing.T) {
 	tier.Nightly(t, "promises")
 	needBrowser(t)
@@ -54,7 +54,8 @@ func startStoredServers(t *testing.T, r proctest.Release, lockAddress string) (d
 
 	lock, err := net.Listen("tcp", lockAddress)
 	for tick := time.Tick(100 * time.Millisecond); errors.Is(err, syscall.EADDRINUSE); <-tick {
-		lock, err = net.Listen("tcp", lockAddress) // those tests hand it on among themselves, for longer than realnettest.Until waits
+		// those tests hand it on among themselves, for longer than realnettest.Until waits
+		lock, err = net.Listen("tcp", lockAddress)
 	}
 	check(t, err)
 	t.Cleanup(func() { lock.Close() })
@@ -72,7 +73,8 @@ func startStoredServers(t *testing.T, r proctest.Release, lockAddress string) (d
 	return dir
 }
 
-// openWithStorage opens the page in a browser with the cookies and the storage of a file in Playwright's format storageState.
+// openWithStorage opens the page in a browser with the cookies and the storage of a file in Playwright's format
+// storageState.
 func openWithStorage(t *testing.T, path string) *tab {
 	var state struct {
 		Cookies []json.RawMessage

@@ -29,7 +29,8 @@ func install(t testing.TB, r proctest.Release) (uninstall func()) {
 	parleyd := filepath.Join(r.Commands(t), "parleyd")
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("BROKEN PROMISE of %s (%s): its page goes on working, and what it stored opens whole", r.Name, r.Commit)
+			t.Logf("BROKEN PROMISE of %s (%s): its page goes on working, and what it stored opens whole",
+				r.Name, r.Commit)
 		}
 	})
 	check(t, os.Rename(path, path+".today"))
@@ -39,9 +40,9 @@ func install(t testing.TB, r proctest.Release) (uninstall func()) {
 	return uninstall
 }
 
-// Browsers that used the page of 0.2 stay signed in when the server is upgraded, and keep their drafts, mutes and pending
-// texts. Ada has closed the page, so today's finds what it stored. Cleo's stays open, and talks to today's server.
-// Dora's stays open without a connection, and is then reloaded.
+// Browsers that used the page of 0.2 stay signed in when the server is upgraded, and keep their drafts, mutes and
+// pending texts. Ada has closed the page, so today's finds what it stored. Cleo's stays open, and talks to today's
+// server. Dora's stays open without a connection, and is then reloaded.
 func TestReleasedPage(t *testing.T) {
 	tier.Nightly(t, "promises")
 	upgrade := install(t, proctest.Named("0.2"))
@@ -114,10 +115,10 @@ func TestReleasedPage(t *testing.T) {
 	ada.until("all('.check').find((e) => e.textContent === 'Mute').querySelector('input').checked")
 }
 
-// Browsers with the service worker of a release stay signed in when the server is upgraded, and keep their drafts, attached files,
-// pending texts and pending uploads. One tab stays open. One is closed and opened as an installed page is, so the worker brings the
-// release's page back first. Both update by themselves. The third browser has lost the kept page, so only today's code reads what it
-// stored. At last all reload without a server.
+// Browsers with the service worker of a release stay signed in when the server is upgraded, and keep their drafts,
+// attached files, pending texts and pending uploads. One tab stays open. One is closed and opened as an installed page
+// is, so the worker brings the release's page back first. Both update by themselves. The third browser has lost the
+// kept page, so only today's code reads what it stored. At last all reload without a server.
 func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
@@ -247,7 +248,8 @@ func TestReleasedPageAfterDowngrade(t *testing.T) {
 	ada.until("!await navigator.serviceWorker.getRegistration() && !await caches.has('page')")
 }
 
-// The page of 0.2 gets one of its scripts from today's server, as behind a proxy during the upgrade. It says so, and reloads.
+// The page of 0.2 gets one of its scripts from today's server, as behind a proxy during the upgrade. It
+// says so, and reloads.
 func TestReleasedPageMeetsTodaysFiles(t *testing.T) {
 	tier.Nightly(t, "promises")
 	today := startFileProxy(t, startCluster(t, 1))

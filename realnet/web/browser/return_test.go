@@ -12,8 +12,9 @@ import (
 	"parley/internal/tier"
 )
 
-// heldFrames keeps back what the page sends, until a test passes it on. Probes pass, so that the page keeps its socket. It also notes
-// each request that the page waits for, and whether it began before the modules ran. What start.js began lasts, however slow the machine is.
+// heldFrames keeps back what the page sends, until a test passes it on. Probes pass, so that the page keeps its socket.
+// It also notes each request that the page waits for, and whether it began before the modules ran. What start.js began
+// lasts, however slow the machine is.
 const heldFrames = `Object.assign(window, { held: [], requests: [], answers: '' });
 ((usualFetch, later, note) => {
 	window.setTimeout = (f, ms, ...rest) => later(f, document.currentScript ? 1e6 : ms, ...rest);
@@ -32,10 +33,12 @@ func (p *tab) returnTo(url string) *tab {
 	return q
 }
 
-// roundTrip waits until a held frame has the word. It then passes on all that are held, but those with one of the other words.
+// roundTrip waits until a held frame has the word. It then passes on all that are held, but those with
+// one of the other words.
 func (p *tab) roundTrip(word string, except ...string) {
 	p.t.Helper()
-	p.until("held.some((f) => f.text.includes($[0])) && (held = held.filter((f) => $[1]?.some((w) => f.text.includes(w)) || f.send()))", word, except)
+	p.until("held.some((f) => f.text.includes($[0])) && (held = held.filter((f) => $[1]?.some((w) => f.text.includes(w)) || f.send()))",
+		word, except)
 }
 
 // A return visit shows its messages after two round trips, and the first of them runs while the scripts load.
@@ -53,7 +56,8 @@ func TestReturnVisitTakesTwoRoundTrips(t *testing.T) {
 	tap := fmt.Sprintf("/?account=%d#/c/%d", ada.uid(), root.Conversation)
 	check(t, ada.window.navigate("about:blank"))
 	for address, text := range map[string]string{
-		"/": "a question", fmt.Sprint(tap, "/", root.Seq): "a question", fmt.Sprint(tap, "/t/", root.Seq, "/", reply.Seq): "an answer",
+		"/": "a question", fmt.Sprint(tap, "/", root.Seq): "a question",
+		fmt.Sprint(tap, "/t/", root.Seq, "/", reply.Seq): "an answer",
 	} {
 		p := ada.returnTo(url + address)
 		p.roundTrip("whoami")
@@ -66,7 +70,8 @@ func TestReturnVisitTakesTwoRoundTrips(t *testing.T) {
 	}
 }
 
-// A visit that opens far from the end needs no third round trip either. A text that is taken back after the early answer is never shown.
+// A visit that opens far from the end needs no third round trip either. A text that is taken back after the early
+// answer is never shown.
 func TestReturnVisitAsksForMessagesEarly(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)

@@ -9,12 +9,13 @@ import (
 	"parley/internal/tier"
 )
 
-// An administrator finds a room with the filter, and sets its options. A newcomer is in it, sees the team's new name at once, and
-// makes the weekend quiet.
+// An administrator finds a room with the filter, and sets its options. A newcomer is in it, sees the team's new name at
+// once, and makes the weekend quiet.
 func TestRoomOptionsTeamNameAndQuietDays(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
-	c.person(chat.Login{Name: "ada"}).do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#büro-news"}, Topic: "Opening hours"})
+	c.person(chat.Login{Name: "ada"}).do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#büro-news"},
+		Topic: "Opening hours"})
 	ada.until("document.getElementById('add-room').click(), true")
 	ada.sees("#dialog [role=status]", "2 rooms")
 	ada.write("[name=filter]", "HOURS #buro")
@@ -35,7 +36,8 @@ func TestRoomOptionsTeamNameAndQuietDays(t *testing.T) {
 	other := open(t, c.url)
 	other.sees(".card", "<b>Acme</b> & Co")
 	bob.until("(await importFile('parts/notifications/account.js')).settings().quietDays === 65")
-	c.person(chat.Login{Name: "bob"}).do(chat.SetNotify{Parts: chat.NotifyQuiet, Settings: chat.NotifySettings{QuietTo: 60, Zone: "UTC"}})
+	c.person(chat.Login{Name: "bob"}).do(chat.SetNotify{Parts: chat.NotifyQuiet,
+		Settings: chat.NotifySettings{QuietTo: 60, Zone: "UTC"}})
 	const quiet = "((s) => s.quietTo === 60 && s.quietDays === $[0])((await importFile('parts/notifications/account.js')).settings())"
 	bob.until(quiet, 65)
 	bob.until("all('#notify-day-6, #notify-day-0').map((box) => box.click()).length")

@@ -54,7 +54,8 @@ func encoded(t *testing.T, name, text string) string {
 	return "new Uint8Array(" + strings.ReplaceAll(fmt.Sprint(bytes), " ", ",") + ")"
 }
 
-// A CSV in a code page is readable in an English browser. The reader's language decides about a single word, and they can correct it.
+// A CSV in a code page is readable in an English browser. The reader's language decides about a single word, and they
+// can correct it.
 func TestTextFileInACodePage(t *testing.T) {
 	tier.Nightly(t, "page")
 	_, ada := startSharing(t, 1)
@@ -89,7 +90,8 @@ func TestTextFileInACodePage(t *testing.T) {
 		{"shift_jis", "en", "ﾔﾏﾀﾞ ﾀﾛｳ,東京都,振込"},
 		{"euc-jp", "en", "ファイルが見つかりません。設定を確認してください"},
 	} {
-		guess := "(await importFile('parts/files/encoding.js')).guessEncoding(" + encoded(t, c.encoding, c.text) + ", $)"
+		guess := "(await importFile('parts/files/encoding.js')).guessEncoding(" + encoded(t,
+			c.encoding, c.text) + ", $)"
 		if got := value[string](ada.tab, guess, c.language); got != c.encoding {
 			t.Errorf("%q in %s is read as %s", c.text, c.encoding, got)
 		}
@@ -132,7 +134,9 @@ func TestLongRoomNames(t *testing.T) {
 	c, ada := startTeam(t, 1)
 	bob := c.person(chat.Signup{Name: "bob"})
 	const incidents = "#incidents-payments-gateway"
-	for _, name := range []string{"#customer-northwind-traders-migration", incidents + "-staging", incidents + "-production"} {
+	for _, name := range []string{
+		"#customer-northwind-traders-migration", incidents + "-staging", incidents + "-production",
+	} {
 		bob.createRoom(name, "ada")
 	}
 	ada.sees("#rooms", "migration")

@@ -89,7 +89,8 @@ func (c *cluster) restart(node int, flags ...string) *proctest.Process {
 	return p
 }
 
-// serveAlone replaces dev, which ends with its last server, by n1 alone. It returns what starts n1 again at the same URL.
+// serveAlone replaces dev, which ends with its last server, by n1 alone. It returns what starts n1 again
+// at the same URL.
 func (c *cluster) serveAlone() (again func()) {
 	c.Interrupt()
 	address := realnettest.FreeAddresses(c.t, 1)[0]
@@ -99,7 +100,8 @@ func (c *cluster) serveAlone() (again func()) {
 	return again
 }
 
-// serveUnseen starts n1 where no open page finds it. Without the flag it would serve the page at the address that it remembers.
+// serveUnseen starts n1 where no open page finds it. Without the flag it would serve the page at the
+// address that it remembers.
 func (c *cluster) serveUnseen() *proctest.Process {
 	return c.restart(1, "--web", realnettest.FreeAddresses(c.t, 1)[0])
 }

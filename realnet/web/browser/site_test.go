@@ -102,7 +102,8 @@ func (s *site) signal(node int, signal syscall.Signal) {
 	s.servers[node].Signal(signal)
 }
 
-// status gives the number of pages that are connected to a server, its leader, and its applied index. They are 0 if it is silent.
+// status gives the number of pages that are connected to a server, its leader, and its applied index.
+// They are 0 if it is silent.
 func (s *site) status(node int) (feeds int, leader, applied uint64) {
 	keys, err := realnet.ReadKeys(s.dir(node))
 	check(s.t, err)

@@ -22,7 +22,8 @@ func TestSlackHabitsShowTheWay(t *testing.T) {
 	ada.sees("#title", "#general")
 
 	for command, way := range map[string]string{
-		"/remind me": "open Later", "/DM @bob": "Search or jump to", "/invite @bob": "Details", "/status lunch": "Edit profile", "/dnd 1h": "Notifications",
+		"/remind me": "open Later", "/DM @bob": "Search or jump to", "/invite @bob": "Details",
+		"/status lunch": "Edit profile", "/dnd 1h": "Notifications",
 	} {
 		ada.say(command)
 		ada.sees("dialog p", way)

@@ -39,7 +39,8 @@ func (p *tab) becomePhone() {
 func (p *tab) tap(at []float64, second float64) {
 	p.t.Helper()
 	p.until("window.lifted = false, addEventListener('mouseup', () => setTimeout(() => { lifted = true; }), {once: true}), true")
-	devtools(p, input.DispatchTouchEvent, `{"type":"touchStart","touchPoints":[{"x":%f,"y":%f}],"timestamp":%f}`, at[0], at[1], second)
+	devtools(p, input.DispatchTouchEvent, `{"type":"touchStart","touchPoints":[{"x":%f,"y":%f}],"timestamp":%f}`,
+		at[0], at[1], second)
 	devtools(p, input.DispatchTouchEvent, `{"type":"touchEnd","touchPoints":[],"timestamp":%f}`, second+0.02)
 	p.until("lifted")
 }
@@ -66,7 +67,8 @@ func (p *tab) middleOfLast(css string) []float64 {
 func (p *tab) is(expression string, args ...any) {
 	p.t.Helper()
 	if !value[bool](p, "Boolean(("+expression+"))", args...) {
-		p.t.Fatalf("not true: %s %q. The page shows:\n%.2000s", expression, args, value[string](p, "document.body.innerText"))
+		p.t.Fatalf("not true: %s %q. The page shows:\n%.2000s",
+			expression, args, value[string](p, "document.body.innerText"))
 	}
 }
 
@@ -91,11 +93,13 @@ func TestSlipsPressNothing(t *testing.T) {
 	ada.tap(remove, now+2)
 	ada.sees("h2", "Remove bob from #secret?")
 	answer := ada.middleOf("Remove")
-	ada.until("all('.danger')[0].style.translate = `${$[0]}px ${$[1]}px`, all('.danger')[0].style.position = 'fixed'", remove[0]-answer[0], remove[1]-answer[1])
+	ada.until("all('.danger')[0].style.translate = `${$[0]}px ${$[1]}px`, all('.danger')[0].style.position = 'fixed'",
+		remove[0]-answer[0], remove[1]-answer[1])
 	ada.until("document.addEventListener('submit', () => { window.submitted = true; }), true")
 	ada.tap(remove, now+2.2)
 	ada.until("all('.danger')[0].focus(), true")
-	devtools(ada, input.DispatchKeyEvent, `{"type":"keyDown","key":"Enter","text":"\r","windowsVirtualKeyCode":13,"autoRepeat":true}`)
+	devtools(ada, input.DispatchKeyEvent,
+		`{"type":"keyDown","key":"Enter","text":"\r","windowsVirtualKeyCode":13,"autoRepeat":true}`)
 	ada.is("!window.submitted")
 	ada.tap(remove, now+4)
 	ada.sees("h3", "1 member")
@@ -136,7 +140,8 @@ func TestBackClosesLayers(t *testing.T) {
 	goes := func(step int, title string, layers int) {
 		t.Helper()
 		ada.until("history.go($[0]), true", step)
-		ada.until("title.textContent === $[0] && document.querySelectorAll('.menu, dialog[open]').length === $[1]", title, layers)
+		ada.until("title.textContent === $[0] && document.querySelectorAll('.menu, dialog[open]').length === $[1]",
+			title, layers)
 	}
 	ada.click("Conversations")
 	ada.click("Settings")

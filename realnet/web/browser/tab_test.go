@@ -19,8 +19,9 @@ import (
 )
 
 var (
-	browserName = flag.String("browser", "chromium", "chromium, firefox or webkit; in the last two a test is skipped where it needs the DevTools protocol")
-	patience    = flag.Duration("patience", 2*realnettest.Patience, "how long a page may take to show a fact")
+	browserName = flag.String("browser", "chromium",
+		"chromium, firefox or webkit; in the last two a test is skipped where it needs the DevTools protocol")
+	patience = flag.Duration("patience", 2*realnettest.Patience, "how long a page may take to show a fact")
 
 	scratch string
 )
@@ -37,7 +38,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// zoneAtNoon is a TZ in which it is noon now. No test then meets the line between two days, or a "yesterday" that has changed.
+// zoneAtNoon is a TZ in which it is noon now. No test then meets the line between two days, or a
+// "yesterday" that has changed.
 func zoneAtNoon() string { return fmt.Sprintf("TZ=Etc/GMT%+d", time.Now().UTC().Hour()-12) }
 
 // browser is Chromium, Firefox or WebKit. Each is started once, for all tests.
@@ -142,8 +144,9 @@ func (p *tab) beginReload() {
 
 const hasReloaded = "!window.isOld"
 
-// prelude is known to the expressions of tests. all finds what a user can see and reach. importFile is import for a file of a part,
-// and for steps that also run in the pages of 0.2 and 0.3. Those have no folders: the name of a part begins the names of its files.
+// prelude is known to the expressions of tests. all finds what a user can see and reach. importFile is import for a
+// file of a part, and for steps that also run in the pages of 0.2 and 0.3. Those have no folders: the name of a part
+// begins the names of its files.
 const prelude = `const all = (css) => [...(document.querySelector('dialog[open]') ?? document).querySelectorAll(css)].filter((e) => e.checkVisibility());
 	const texts = (css) => all(css).map((e) => e.textContent);
 	const importFile = (path) => {
@@ -158,7 +161,8 @@ const prelude = `const all = (css) => [...(document.querySelector('dialog[open]'
 func evaluate[T any](p *tab, expression string, args ...any) (T, error) {
 	var v T
 	list, _ := json.Marshal(args)
-	text, err := p.window.evaluate(fmt.Sprintf("(async ($) => { %s return JSON.stringify(await (%s) ?? null); })(%s)", prelude, expression, list))
+	text, err := p.window.evaluate(fmt.Sprintf("(async ($) => { %s return JSON.stringify(await (%s) ?? null); })(%s)",
+		prelude, expression, list))
 	if err == nil {
 		err = json.Unmarshal([]byte(text), &v)
 	}
@@ -183,7 +187,8 @@ func (p *tab) until(expression string, args ...any) {
 			return
 		}
 		if time.Now().After(deadline) {
-			p.t.Fatalf("waited in vain for %s %q (%v). The page shows:\n%.2000s", expression, args, err, value[string](p, "document.body.innerText"))
+			p.t.Fatalf("waited in vain for %s %q (%v). The page shows:\n%.2000s",
+				expression, args, err, value[string](p, "document.body.innerText"))
 		}
 	}
 }
@@ -210,8 +215,8 @@ func (p *tab) click(label string) {
 	p.clickAmong("button:not([aria-busy], .heading h2 *), a, .check", label) // the administration has Rooms too
 }
 
-// clickAmong returns once the page has heard of a new address, or of a closed dialog. A browser tells of both later, and the next
-// step would meet the old controls, or open a dialog that gets the old one's event.
+// clickAmong returns once the page has heard of a new address, or of a closed dialog. A browser tells of both later,
+// and the next step would meet the old controls, or open a dialog that gets the old one's event.
 func (p *tab) clickAmong(css, label string) {
 	p.t.Helper()
 	p.until(`((controls, name, dialog) => {
@@ -219,7 +224,8 @@ func (p *tab) clickAmong(css, label string) {
 		const closed = dialog && !dialog.open && new Promise((done) => dialog.addEventListener('close', done, { once: true }));
 		return window.clickHeard = Promise.all([closed, new Promise((done) => setTimeout(done))]), true;
 	})(all($[1]), (e) => e.ariaLabel ?? e.textContent, document.querySelector('dialog[open]'))`, label, css)
-	p.until("await window.clickHeard, true") // a step of its own, because a click that loads another page must not be repeated
+	// a step of its own, because a click that loads another page must not be repeated
+	p.until("await window.clickHeard, true")
 }
 
 // act clicks an action of the message with the given text, in its bar or else in its menu.
@@ -238,7 +244,8 @@ func (p *tab) act(body, label string) {
 // write replaces the text of a field, as pasting does.
 func (p *tab) write(css, text string) {
 	p.t.Helper()
-	p.until("all($[0])[0].focus(), document.activeElement.select(), document.execCommand('insertText', false, $[1])", css, text)
+	p.until("all($[0])[0].focus(), document.activeElement.select(), document.execCommand('insertText', false, $[1])",
+		css, text)
 }
 
 // keys types a text. "\r" is Enter.
@@ -249,7 +256,8 @@ func (p *tab) keys(text string) {
 	}
 }
 
-// submit fills in fields, given as name and text, and presses Enter. A form ignores that while it is busy with the last one.
+// submit fills in fields, given as name and text, and presses Enter. A form ignores that while it is busy
+// with the last one.
 func (p *tab) submit(fields ...string) {
 	p.t.Helper()
 	p.seesNo("form [aria-busy]")

@@ -36,7 +36,8 @@ func (p pane) holds(bodies ...string) {
 
 func (p pane) press(label string) {
 	p.t.Helper()
-	p.until("all(`${$[0]} :is(button:not([aria-busy]), a)`).find((e) => (e.ariaLabel ?? e.textContent) === $[1] || e.textContent === $[1]).click(), true", p.css, label)
+	p.until("all(`${$[0]} :is(button:not([aria-busy]), a)`).find((e) => (e.ariaLabel ?? e.textContent) === $[1] || e.textContent === $[1]).click(), true",
+		p.css, label)
 }
 
 func (p *tab) hasFocusOn(css string) {
@@ -56,8 +57,8 @@ func (p *tab) hasUnreadReplies(root chat.Result, following bool, unread int) {
 		.then(({ thread: { messages: [{ activity }] } }) => activity.following === $[2] && activity.unread === $[3])`, root.Conversation, root.Seq, following, unread)
 }
 
-// Two people talk in a thread while the leader is killed: one with the keyboard alone, the other on a phone. Each reply is there once,
-// and the room has only the one that was also sent to it.
+// Two people talk in a thread while the leader is killed: one with the keyboard alone, the other on a phone. Each reply
+// is there once, and the room has only the one that was also sent to it.
 func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
@@ -117,8 +118,8 @@ func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
 	ada.until("!location.hash.includes('/t/') && (await import('/lib/state.js')).state.open.unread === 0")
 }
 
-// A long thread opens with one page, at its end or where its unread replies begin. Links, search hits and a reload lead into it, and the room
-// shows none of it.
+// A long thread opens with one page, at its end or where its unread replies begin. Links, search hits and a reload lead
+// into it, and the room shows none of it.
 func TestLongThread(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -183,7 +184,8 @@ func TestRoomOpensWithItsNewestSummary(t *testing.T) {
 	in := chat.Where{ID: bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#ops"}}).Conversation}
 	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: "ada"})
 	seq := bob.say("#ops", "linked").Seq
-	ada.until("window.known = (await import('/chat/conversations.js')).joined().find((c) => c.id === $[0] && c.last === $[1])", in.ID, seq)
+	ada.until("window.known = (await import('/chat/conversations.js')).joined().find((c) => c.id === $[0] && c.last === $[1])",
+		in.ID, seq)
 	ada.until(`await import('/lib/state.js').then(({ emit }) => {
 		addEventListener('hashchange', () => emit('summary', { ...known, topic: 'newer' }, known.index + 1000), { once: true });
 		return true;
@@ -193,8 +195,9 @@ func TestRoomOpensWithItsNewestSummary(t *testing.T) {
 	ada.is("(await import('/lib/state.js')).state.open.topic === 'newer'")
 }
 
-// What happens in a thread while the page is away is there afterwards. Pending texts and drafts stay with their thread, and with a
-// room that gets another name. A newcomer is told that the thread's beginning is not for them. Groups have threads too.
+// What happens in a thread while the page is away is there afterwards. Pending texts and drafts stay with their thread,
+// and with a room that gets another name. A newcomer is told that the thread's beginning is not for them. Groups have
+// threads too.
 func TestThreadOutlastsAnOutageAndARename(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -202,7 +205,9 @@ func TestThreadOutlastsAnOutageAndARename(t *testing.T) {
 	ada := open(t, c.url).signUp("ada")
 	bob := c.person(chat.Signup{Name: "bob"})
 	room, thread := ada.roomAndThread()
-	in := chat.Where{ID: bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#old"}, Private: true}).Conversation}
+	in := chat.Where{
+		ID: bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#old"}, Private: true}).Conversation,
+	}
 	early := bob.say("#old", "early")
 	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: "ada"})
 	root := bob.say("#old", "root")
@@ -274,7 +279,8 @@ func TestLooksOfThreads(t *testing.T) {
 	fay.reply("#release", root, "It has run on staging for a week without an error.")
 	fay.reply("#release", root, "The only open point is `--resume` after a crash.")
 	eve.reply("#release", root, "@ada you wrote that part. What do you think?")
-	fay.do(chat.Send{To: "#release", ReplyTo: root.Seq, Placement: chat.InBoth, Body: "Decided: it ships, and the flag stays for one more release."})
+	fay.do(chat.Send{To: "#release", ReplyTo: root.Seq, Placement: chat.InBoth,
+		Body: "Decided: it ships, and the flag stays for one more release."})
 	ada.visit("#/c/%d/t/%d", root.Conversation, root.Seq)
 	thread.endsWith("Decided: it ships, and the flag stays for one more release.")
 	ada.hasUnreadReplies(root, true, 0)
@@ -282,8 +288,9 @@ func TestLooksOfThreads(t *testing.T) {
 	ada.look("thread")
 }
 
-// At a released server, and at today's before the cluster is upgraded, the page reads a long room. It refuses a reply in a thread,
-// which would otherwise stand in the room, and keeps its text. @channel counts once the cluster is upgraded.
+// At a released server, and at today's before the cluster is upgraded, the page reads a long room. It refuses a reply
+// in a thread, which would otherwise stand in the room, and keeps its text. @channel counts once the cluster is
+// upgraded.
 func TestReleasedPageServerLacksThreads(t *testing.T) {
 	tier.Nightly(t, "promises")
 	c, upgrade := releasedCluster(t, 1)
@@ -298,7 +305,8 @@ func TestReleasedPageServerLacksThreads(t *testing.T) {
 	ada.readsToTheEnd("message 120")
 	ada.reloadAnew()
 	ada.until("all('.scroller')[0].scrollTop = 0, texts('.body').length === 120")
-	// A query that was made for today's server, and is answered by this one after a failover, gives a page and not the whole room.
+	// A query that was made for today's server, and is answered by this one after a failover, gives a
+	// page and not the whole room.
 	ada.is(`await (async ({ state }, { fetchSpan }) => {
 		const { hello } = state;
 		state.hello = { ...hello, level: 7 };

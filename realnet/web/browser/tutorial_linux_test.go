@@ -24,12 +24,13 @@ import (
 	"parley/internal/tier"
 )
 
-// The tutorial runs in the network of .ci/isolate, from which no packet leaves. Its names, addresses, ports and paths are those of
-// the page. This differs:
+// The tutorial runs in the network of .ci/isolate, from which no packet leaves. Its names, addresses, ports and paths
+// are those of the page. This differs:
 //
 //   - The CA is Pebble, the DNS server is Pebble's, and the bucket is gofakes3.
 //   - There is one user, and no systemd. "systemctl" runs the command of the package's unit.
-//   - The terminal client does what the reader does in a browser. TestDomainFromThreeEmptyMachines signs up in Chromium.
+//   - The terminal client does what the reader does in a browser. TestDomainFromThreeEmptyMachines signs up in
+//     Chromium.
 
 const letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 
@@ -45,11 +46,13 @@ type reader struct {
 // inProse is what the page asks for in words. The reader does it under this heading, before the next command.
 var inProse = map[string]func(*reader){
 	"5. Become the administrator": func(r *reader) { r.signUp("ada", "join --name ada", `https://\S+/join#\S+`) },
-	"6. Import from Slack":        func(r *reader) { writeSlackExport(r.t, filepath.Join(r.machines["n1"].data, "home", "export.zip")) },
-	"7. Invite the team":          func(r *reader) { r.signUp("bob", "reset", `bob@example.com +(https://\S+)`) },
-	"8. Set up phones":            func(r *reader) { r.signUp("dee", "join --name dee", `https://\S+/join#\S+`) },
-	"9. Test failover":            func(r *reader) { r.switchOff("n3"); r.chat("ada", "", "send '#ops' without n3") },
-	"10. Replace the machine":     func(r *reader) { r.deleteRecords("203.0.113.3") },
+	"6. Import from Slack": func(r *reader) {
+		writeSlackExport(r.t, filepath.Join(r.machines["n1"].data, "home", "export.zip"))
+	},
+	"7. Invite the team":      func(r *reader) { r.signUp("bob", "reset", `bob@example.com +(https://\S+)`) },
+	"8. Set up phones":        func(r *reader) { r.signUp("dee", "join --name dee", `https://\S+/join#\S+`) },
+	"9. Test failover":        func(r *reader) { r.switchOff("n3"); r.chat("ada", "", "send '#ops' without n3") },
+	"10. Replace the machine": func(r *reader) { r.deleteRecords("203.0.113.3") },
 }
 
 // Each command of the tutorial works on three machines, and prints what the page shows.
@@ -101,7 +104,9 @@ func startReader(t *testing.T) *reader {
 	for i, name := range []string{"n1", "n2", "n3", "n4", "laptop"} {
 		m := r.newMachine(i + 1)
 		r.machines[name] = m
-		for _, dir := range []string{"home", "var/lib/parley", "var/backups/parley", "var/tmp", "etc/default", "usr/local/lib/systemd/system"} {
+		for _, dir := range []string{
+			"home", "var/lib/parley", "var/backups/parley", "var/tmp", "etc/default", "usr/local/lib/systemd/system",
+		} {
 			check(t, os.MkdirAll(filepath.Join(m.data, dir), 0o700))
 		}
 		run(t, "cp", packageFiles+"parleyd.service", filepath.Join(m.data, "usr/local/lib/systemd/system"))
@@ -141,7 +146,8 @@ func (r *reader) shell(machine, line string) *exec.Cmd {
 		r.t.Fatalf("there is no machine %s", machine)
 	}
 	cmd := m.command("unshare", "--mount", "bash", "-c", ownFolders+line)
-	cmd.Env = []string{"PATH=" + scratch + ":" + os.Getenv("PATH"), "HOME=" + filepath.Join(m.data, "home"), "SSL_CERT_FILE=" + r.trusted}
+	cmd.Env = []string{"PATH=" + scratch + ":" + os.Getenv("PATH"), "HOME=" + filepath.Join(m.data, "home"),
+		"SSL_CERT_FILE=" + r.trusted}
 	return cmd
 }
 
@@ -191,7 +197,8 @@ func (r *reader) follow(s tutorialStep) error {
 		r.startService(s.machine)
 		return nil
 	}
-	line := strings.NewReplacer("--domain ", strings.Join(r.caFlags(), " ")+" --domain ", "-o parley", "-o root").Replace(s.command)
+	line := strings.NewReplacer("--domain ", strings.Join(r.caFlags(), " ")+" --domain ", "-o parley",
+		"-o root").Replace(s.command)
 	if before, after, found := strings.Cut(line, "age1…"); found {
 		line = before + r.lastPrinted(`age1\w+`) + after
 	}
@@ -213,7 +220,8 @@ func (r *reader) follow(s tutorialStep) error {
 			return nil
 		}
 		if !onlyLooks.MatchString(line) || time.Since(begun) > time.Minute {
-			return fmt.Errorf("%s$ %s\n%sexit code %sbut the page shows:\n%sexit code %s", s.machine, s.command, out, exit, shown, s.exit)
+			return fmt.Errorf("%s$ %s\n%sexit code %sbut the page shows:\n%sexit code %s",
+				s.machine, s.command, out, exit, shown, s.exit)
 		}
 	}
 }
@@ -226,7 +234,8 @@ func (r *reader) startService(machine string) {
 	if m.server != nil {
 		m.server.Interrupt()
 	}
-	m.server = startCommand(r.t, r.shell(machine, ". /etc/default/parleyd && exec "+unitCommand.FindStringSubmatch(string(unit))[1]))
+	m.server = startCommand(r.t,
+		r.shell(machine, ". /etc/default/parleyd && exec "+unitCommand.FindStringSubmatch(string(unit))[1]))
 	m.server.AwaitText("server started")
 }
 

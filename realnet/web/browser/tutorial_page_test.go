@@ -13,8 +13,8 @@ import (
 
 // This file reads docs/tutorial.md, and tutorial_linux_test.go follows it. Each block of the page is one of these:
 //
-//   - Commands behind a prompt such as "n1$ ", each with all of its output. "…" stands for a part of a line that varies, or alone
-//     for any lines. A command must exit with 0, unless "echo $?" follows it and shows another code.
+//   - Commands behind a prompt such as "n1$ ", each with all of its output. "…" stands for a part of a line that
+//     varies, or alone for any lines. A command must exit with 0, unless "echo $?" follows it and shows another code.
 //   - A file, whose first line is a comment such as "# /etc/default/parleyd on n1".
 //   - A block of notRun.
 
@@ -79,7 +79,8 @@ func unlistedBlocks(page string) (faults []string) {
 	_, others := parseTutorial(page)
 	for _, block := range others {
 		if notRun[block] == "" {
-			faults = append(faults, fmt.Sprintf("nothing runs %q: give it a prompt, or list it in notRun with the reason", block))
+			faults = append(faults,
+				fmt.Sprintf("nothing runs %q: give it a prompt, or list it in notRun with the reason", block))
 		}
 	}
 	for block := range notRun {

@@ -34,7 +34,8 @@ func TestNamesInEveryScript(t *testing.T) {
 	ada.sees("#toast", "Ольга")
 }
 
-// The page's search finds other forms, excludes words, people and rooms, knows Slack's filters or names them, and takes display names.
+// The page's search finds other forms, excludes words, people and rooms, knows Slack's filters or names them, and takes
+// display names.
 func TestSearchForgives(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -49,7 +50,8 @@ func TestSearchForgives(t *testing.T) {
 	for _, e := range [][2]string{
 		{"invoice -draft", "invoices"}, {`"invoice"`, "invoice"}, {"inv has:link", "invoices"},
 		{"inv is:thread from:Иван", "invoice"}, {"inv from:＠Иван Петров", "invoice,invoices"},
-		{"drafted", "draft"}, {"from:Иван Петров inv -from:me", "invoice,invoices"}, {"inv -from:Иван", ""}, {"paid", "paid"},
+		{"drafted", "draft"}, {"from:Иван Петров inv -from:me", "invoice,invoices"},
+		{"inv -from:Иван", ""}, {"paid", "paid"},
 		{"inv -in:#general", ""},
 	} {
 		ada.submit("words", e[0])

@@ -12,8 +12,9 @@ import (
 	"parley/internal/tier"
 )
 
-// laterServer stands between the page and its WebSocket, and plays a server of a later version. Before each frame it sends one of a
-// new kind, and it adds a push of a new kind to each. The event of a message "as KIND" becomes one of that kind: a name or a number.
+// laterServer stands between the page and its WebSocket, and plays a server of a later version. Before each frame it
+// sends one of a new kind, and it adds a push of a new kind to each. The event of a message "as KIND" becomes one of
+// that kind: a name or a number.
 const laterServer = `window.later = { sockets: 0, events: [], acknowledged: 0 };
 window.WebSocket = class extends WebSocket {
 	constructor(url) {
@@ -41,7 +42,8 @@ window.WebSocket = class extends WebSocket {
 	}
 };`
 
-// The page skips frames, pushes and events that it does not know. It acknowledges such an event, and keeps its connection.
+// The page skips frames, pushes and events that it does not know. It acknowledges such an event, and
+// keeps its connection.
 func TestPageSkipsUnknownEvents(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)

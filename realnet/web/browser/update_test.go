@@ -24,7 +24,8 @@ func (p *tab) staysInUse() {
 // updatesItself hides the tab, and waits until it has taken a version. Nobody reloads it.
 func (p *tab) updatesItself(version string) {
 	p.t.Helper()
-	p.until("Start.version === $[0] || (Object.defineProperty(document, 'hidden', { value: true }), !"+wakeUp+")", version)
+	p.until("Start.version === $[0] || (Object.defineProperty(document, 'hidden', { value: true }), !"+wakeUp+")",
+		version)
 	p.runsVersion(version)
 }
 
@@ -37,7 +38,8 @@ func (p *tab) reloadsWithoutServer(version string) {
 	p.until("Start.version === $[0]", version)
 }
 
-// opensEveryPart uses each part that loads on demand. It needs an administrator, and a message with this text and a file.
+// opensEveryPart uses each part that loads on demand. It needs an administrator, and a message with this
+// text and a file.
 func (p *tab) opensEveryPart(text string) {
 	p.t.Helper()
 	p.until("all('.files :is(a, button)').length && all('.attach').length")
@@ -58,8 +60,9 @@ func (p *tab) opensEveryPart(text string) {
 	p.until("[...document.getElementById('on-demand').content.children].every((link) => document.head.querySelector(`[href='${link.getAttribute('href')}']`))")
 }
 
-// Tabs of 0.3, whose files are in no folders, go through a rolling upgrade behind a proxy. They load their parts during and after it,
-// and update by themselves. A draft, a pending text and a pending upload outlast that, and a reload without any server.
+// Tabs of 0.3, whose files are in no folders, go through a rolling upgrade behind a proxy. They load their parts during
+// and after it, and update by themselves. A draft, a pending text and a pending upload outlast that, and a reload
+// without any server.
 func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	tier.Nightly(t, "promises")
 	release := proctest.Named("0.3")
@@ -80,7 +83,8 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 		p.staysInUse()
 	}
 
-	// The proxy answers with both versions. A member's browser has not kept the list of devices, and finds a server that has it.
+	// The proxy answers with both versions. A member's browser has not kept the list of devices, and
+	// finds a server that has it.
 	c.kill(2)
 	upgrade()
 	n2 := restart(2)

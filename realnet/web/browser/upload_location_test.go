@@ -13,7 +13,8 @@ import (
 	"parley/internal/tier"
 )
 
-// What servers get of a photo or a video has no location, and the same length, pixels, orientation and camera. Other files stay as they are.
+// What servers get of a photo or a video has no location, and the same length, pixels, orientation and camera. Other
+// files stay as they are.
 func TestLocationIsRemoved(t *testing.T) {
 	tier.Nightly(t, "page")
 	ada := open(t, startCluster(t, 1).url).signUp("ada")
@@ -41,7 +42,8 @@ func TestLocationIsRemoved(t *testing.T) {
 		harmless = geotagtest.Harmless
 	)
 	for i, f := range located {
-		if b := got[i].Bytes; bytes.Contains(b, []byte(place)) || len(b) != len(f.bytes) || bytes.Count(b, []byte(harmless)) != bytes.Count(f.bytes, []byte(harmless)) {
+		if b := got[i].Bytes; bytes.Contains(b, []byte(place)) || len(b) != len(f.bytes) ||
+			bytes.Count(b, []byte(harmless)) != bytes.Count(f.bytes, []byte(harmless)) {
 			t.Errorf("%s has become %q", f.path, b)
 		}
 	}

@@ -72,7 +72,8 @@ func (p pane) choose(files ...diskFile) {
 // chooseInForm is choose for a pane that is no composer.
 func (p pane) chooseInForm(files ...diskFile) {
 	p.t.Helper()
-	picker := devtools(p.tab, runtime.Evaluate, `{"expression":"document.querySelector('%s [type=file]')"}`, p.css).Result.ObjectID
+	picker := devtools(p.tab, runtime.Evaluate, `{"expression":"document.querySelector('%s [type=file]')"}`,
+		p.css).Result.ObjectID
 	devtools(p.tab, dom.SetFileInputFiles, `{"objectId":%q,"files":%s}`, picker, pathsAsJSON(files))
 }
 
@@ -82,7 +83,9 @@ func (p pane) drag(files []diskFile, steps ...string) {
 	p.until("all($[0] + ' .attach').length", p.css)
 	at := p.middleOfLast(p.css)
 	for _, step := range steps {
-		devtools(p.tab, input.DispatchDragEvent, `{"type":%q,"x":%f,"y":%f,"data":{"items":[],"files":%s,"dragOperationsMask":1}}`, step, at[0], at[1], pathsAsJSON(files))
+		devtools(p.tab, input.DispatchDragEvent,
+			`{"type":%q,"x":%f,"y":%f,"data":{"items":[],"files":%s,"dragOperationsMask":1}}`,
+			step, at[0], at[1], pathsAsJSON(files))
 	}
 }
 
@@ -106,13 +109,16 @@ func (p *tab) pasteScreenshot() {
 	p.t.Helper()
 	p.until("all('.attach').length")
 	profile := chromedp.FromContext(p.ctx).BrowserContextID
-	devtools(p, cdpbrowser.SetPermission, `{"permission":{"name":"clipboard-write"},"setting":"granted","browserContextId":%q}`, profile)
+	devtools(p, cdpbrowser.SetPermission,
+		`{"permission":{"name":"clipboard-write"},"setting":"granted","browserContextId":%q}`, profile)
 	const copyPicture = `(async () => {
 		const canvas = new OffscreenCanvas(300, 200);
 		Object.assign(canvas.getContext('2d'), { fillStyle: '#47a' }).fillRect(0, 0, 300, 200);
 		await navigator.clipboard.write([new ClipboardItem({ 'image/png': await canvas.convertToBlob() })]);
 	})()`
-	if thrown := devtools(p, runtime.Evaluate, `{"expression":%q,"userGesture":true,"awaitPromise":true}`, copyPicture).ExceptionDetails; thrown != nil {
+	if thrown := devtools(
+		p, runtime.Evaluate, `{"expression":%q,"userGesture":true,"awaitPromise":true}`, copyPicture,
+	).ExceptionDetails; thrown != nil {
 		p.t.Fatal(thrown.Exception.Description)
 	}
 	devtools(p, input.DispatchKeyEvent, `{"type":"rawKeyDown","key":"v","modifiers":2,"commands":["paste"]}`)
@@ -122,7 +128,8 @@ func (p *tab) pasteScreenshot() {
 func (p *tab) limitUploads(bytesPerSecond int) {
 	p.t.Helper()
 	devtools(p, network.EmulateNetworkConditionsByRule,
-		`{"matchedNetworkConditions":[{"urlPattern":"*://*:*/api/files?*","latency":0,"downloadThroughput":-1,"uploadThroughput":%d}]}`, bytesPerSecond)
+		`{"matchedNetworkConditions":[{"urlPattern":"*://*:*/api/files?*","latency":0,"downloadThroughput":-1,"uploadThroughput":%d}]}`,
+		bytesPerSecond)
 }
 
 func (p *tab) isUploading() {
@@ -138,10 +145,12 @@ func (p *tab) hasStored(tiles int) {
 // latestMessages asks a server for the open conversation, with its threads.
 const latestMessages = `(await (await importFile('net/connection.js')).ask({ history: { conversation: (await importFile('lib/state.js')).state.open.id, latest: true, limit: 50 } })).thread.messages`
 
-// hasSent waits until nothing is pending. Then the conversation must have exactly these messages, each as its text and its files.
+// hasSent waits until nothing is pending. Then the conversation must have exactly these messages, each as
+// its text and its files.
 func (p *tab) hasSent(messages ...string) {
 	p.t.Helper()
-	p.until("(await (await importFile('net/sender.js')).unsentTexts()).length === 0 && "+latestMessages+".length >= $[0]", len(messages))
+	p.until("(await (await importFile('net/sender.js')).unsentTexts()).length === 0 && "+latestMessages+
+		".length >= $[0]", len(messages))
 	got := value[[]string](p, `await importFile('chat/attachments.js').then(async ({ textOf }) => `+latestMessages+`
 		.map((m) => [textOf(m), ...m.files.map((f) => f.name + '=' + f.key.split('-')[1])].join(' ').trim()))`)
 	if a, b := strings.Join(got, "\n"), strings.Join(messages, "\n"); a != b {
@@ -155,7 +164,8 @@ const keptFiles = `(await (await importFile('parts/upload/store.js')).keptIDs())
 // lastUpload is what the cluster has answered for the one file that the browser keeps.
 const lastUpload = `await importFile('parts/upload/store.js').then(async (s) => (await s.read('stored', (await s.keptIDs())[0])).file)`
 
-// Files are pasted, chosen and dropped, in a room and in a thread. They stay with their draft, and an edit changes only the text.
+// Files are pasted, chosen and dropped, in a room and in a thread. They stay with their draft, and an
+// edit changes only the text.
 func TestSendFiles(t *testing.T) {
 	tier.Slow(t)
 	c := startCluster(t, 1)
@@ -174,7 +184,8 @@ func TestSendFiles(t *testing.T) {
 	ada.until("all('.tile button')[0].focus(), true")
 	ada.keys("\r")
 	ada.hasFocusOn("textarea")
-	ada.until("(await fetch('/api/files/' + $[0], { cache: 'no-store' })).status === 404 && "+keptFiles+" === 0", removed.Key)
+	ada.until("(await fetch('/api/files/' + $[0], { cache: 'no-store' })).status === 404 && "+keptFiles+" === 0",
+		removed.Key)
 
 	room.choose(plan, odd)
 	ada.keys("two files")
@@ -206,8 +217,8 @@ func TestSendFiles(t *testing.T) {
 	ada.sees("#thread article", "log.txt")
 }
 
-// Each refusal names its files and says what to do. A message whose upload is refused keeps its text and its other files.
-// Signing out deletes what the browser has kept.
+// Each refusal names its files and says what to do. A message whose upload is refused keeps its text and its other
+// files. Signing out deletes what the browser has kept.
 func TestRefusedFiles(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -220,7 +231,9 @@ func TestRefusedFiles(t *testing.T) {
 
 	ada.until("window.requests = 0, ((send) => XMLHttpRequest.prototype.send = function (body) { requests++; send.call(this, body); })(XMLHttpRequest.prototype.send)")
 	room.drop(onDisk(t, "empty.txt", nil), large, diskFile{path: t.TempDir()})
-	for _, text := range []string{"The file is empty", "It has 1.2 MiB. A file can have up to 1 MiB", "A folder cannot be sent"} {
+	for _, text := range []string{
+		"The file is empty", "It has 1.2 MiB. A file can have up to 1 MiB", "A folder cannot be sent",
+	} {
 		ada.sees(".problems", text)
 	}
 	ada.is("requests === 0 && all('.tile').length === 0")
@@ -296,8 +309,9 @@ func TestRefusedFiles(t *testing.T) {
 	ada.is("!" + hasDatabase)
 }
 
-// A message is sent while its file is on its way. It outlasts a reload, and the death of the page's server in the middle of the upload,
-// and is there once although two tabs are open. A later text does not wait for it, and a cancelled one leaves nothing behind.
+// A message is sent while its file is on its way. It outlasts a reload, and the death of the page's server in the
+// middle of the upload, and is there once although two tabs are open. A later text does not wait for it, and a
+// cancelled one leaves nothing behind.
 func TestUploadWhileTheServerIsKilled(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
@@ -333,7 +347,8 @@ func TestUploadWhileTheServerIsKilled(t *testing.T) {
 	ada.until(keptFiles + " === 0")
 }
 
-// The tray, its refusals, the place for a drop and pending messages fit a phone, have enough contrast, and name their controls.
+// The tray, its refusals, the place for a drop and pending messages fit a phone, have enough contrast,
+// and name their controls.
 func TestLooksOfUploads(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)

@@ -11,8 +11,8 @@ import (
 	"parley/internal/tier"
 )
 
-// A mention of a user group marks the row and the word for those whom it reached, and notifies them. A later change moves no mark.
-// The open page completes a new group, shows its members, and offers to add those who were not reached.
+// A mention of a user group marks the row and the word for those whom it reached, and notifies them. A later change
+// moves no mark. The open page completes a new group, shows its members, and offers to add those who were not reached.
 func TestMentionOfUserGroup(t *testing.T) {
 	tier.Slow(t)
 	c := startCluster(t, 1)
@@ -21,7 +21,8 @@ func TestMentionOfUserGroup(t *testing.T) {
 	ada := open(t, c.url).signUp("ada")
 	bob.createRoom("#ops", "ada")
 	ada.until(recordNotifications)
-	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Answers the pager", People: "ada,cy"})
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Answers the pager",
+		People: "ada,cy"})
 	bob.say("#ops", "@oncall the disk is full")
 	ada.until("shown.join() === 'Bob Okafor in #ops: @oncall the disk is full'")
 	c.give(chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: "oncall", People: "bob,cy"})
@@ -42,8 +43,8 @@ func TestMentionOfUserGroup(t *testing.T) {
 	ada.lookIfAsked("usergroup-card")
 }
 
-// An administrator makes, changes and deletes a user group. A manager changes its members without the administration, and sees each
-// change of others at once.
+// An administrator makes, changes and deletes a user group. A manager changes its members without the administration,
+// and sees each change of others at once.
 func TestManagingUserGroups(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -94,7 +95,8 @@ func TestManagingUserGroups(t *testing.T) {
 	ada.sees("p", "0 user groups")
 }
 
-// The page asks before a large user group, and where a name may be a person's. An empty group is told of, and a copy mentions nobody.
+// The page asks before a large user group, and where a name may be a person's. An empty group is told of, and a copy
+// mentions nobody.
 func TestQuestionsAboutUserGroups(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -131,7 +133,8 @@ func TestQuestionsAboutUserGroups(t *testing.T) {
 	ada.until("!texts('button').includes('User groups')")
 }
 
-// A name may end in punctuation. The page asks before such a group, does not say that its name reached nobody, and links to it.
+// A name may end in punctuation. The page asks before such a group, does not say that its name reached
+// nobody, and links to it.
 func TestUserGroupWhoseNameEndsInPunctuation(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -150,7 +153,8 @@ func TestUserGroupWhoseNameEndsInPunctuation(t *testing.T) {
 	ada.say("@a. @b_ @c- @cy_ @empty- @nobody.")
 	ada.sees("h2", "Send with @a., @b_, @c-")
 	ada.until("all('dialog[open] .primary')[0].click(), true")
-	ada.sees("#toast", "@empty- reached nobody: the user group has no members. @nobody reached nobody: no account has that name.")
+	ada.sees("#toast",
+		"@empty- reached nobody: the user group has no members. @nobody reached nobody: no account has that name.")
 	ada.until("all('.body .named[href]').length === 5")
 
 	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "ops", People: "member1"})
@@ -161,8 +165,8 @@ func TestUserGroupWhoseNameEndsInPunctuation(t *testing.T) {
 	ada.listsPeople("ada")
 }
 
-// A guest sees the user groups and members that she shares a room with, and more once her room grows. The longest name and
-// description fit a phone.
+// A guest sees the user groups and members that she shares a room with, and more once her room grows. The longest name
+// and description fit a phone.
 func TestGuestsPageHasPartOfUserGroups(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -175,7 +179,8 @@ func TestGuestsPageHasPartOfUserGroups(t *testing.T) {
 	bob.createRoom("#ops", "gil")
 	c.give(chat.SetRole{Name: "gil", Guest: true})
 	long := "oncall-" + strings.Repeat("w", 25)
-	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: long, Description: strings.Repeat("W", 140), People: "bob,hidden"})
+	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: long, Description: strings.Repeat("W", 140),
+		People: "bob,hidden"})
 	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "owners", People: "cy,hidden"})
 	bob.say("#ops", "@owners @"+long)
 	gil := open(t, c.url).signIn("gil", password)

@@ -12,15 +12,16 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Firefox shows a mention while no tab of Parley is open, although the leader is killed between the message and its push.
-// It shows nothing for a message that was read on another device.
+// Firefox shows a mention while no tab of Parley is open, although the leader is killed between the message and its
+// push. It shows nothing for a message that was read on another device.
 func TestPushWhileTheLeaderIsKilled(t *testing.T) {
 	tier.Nightly(t, "page")
 	firefox := startPushFirefox(t)
 	c := startCluster(t, 3)
 	set := func(node int, name, value string) {
 		t.Helper()
-		realnettest.Until(t, name+" to be set", func() bool { // which needs a leader, and the versions of the other servers
+		// which needs a leader, and the versions of the other servers
+		realnettest.Until(t, name+" to be set", func() bool {
 			_, err := realnet.Operate(t.Context(), c.dir(node), chat.Set{Name: name, Value: value})
 			return err == nil
 		})
@@ -51,8 +52,10 @@ func TestPushWhileTheLeaderIsKilled(t *testing.T) {
 	}
 	set(leader%3+1, "push-delay", "1s")
 
-	// The message that was read is older, and in another conversation. So it would have come first, and would not have been replaced.
-	want := []string{"Test notification: Notifications from Parley reach this device.", "ada in #general: @bob the disk is full"}
+	// The message that was read is older, and in another conversation. So it would have come first, and would not have
+	// been replaced.
+	want := []string{"Test notification: Notifications from Parley reach this device.",
+		"ada in #general: @bob the disk is full"}
 	if got := slices.Compact(firefox.shown("the disk is full")); !slices.Equal(got, want) {
 		t.Errorf("Firefox has shown %q, want %q", got, want)
 	}

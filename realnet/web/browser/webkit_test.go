@@ -42,7 +42,8 @@ type webKitWindow struct {
 }
 
 func newWebKitWindow(t testing.TB, path string) webKitWindow {
-	display := startCommand(t, exec.Command(tier.Tool(t, "Xvfb"), "-displayfd", "1", "-nolisten", "tcp", "-screen", "0", "1400x900x24")).AwaitMatch(`(?m)^(\d+)$`)
+	display := startCommand(t, exec.Command(tier.Tool(t, "Xvfb"), "-displayfd", "1", "-nolisten", "tcp", "-screen", "0",
+		"1400x900x24")).AwaitMatch(`(?m)^(\d+)$`)
 	proxy := httptest.NewServer(http.NotFoundHandler()) // keeps WebKit on this machine
 	t.Cleanup(proxy.Close)
 	free, err := net.Listen("tcp", "127.0.0.1:0")
@@ -51,15 +52,18 @@ func newWebKitWindow(t testing.TB, path string) webKitWindow {
 	home, err := os.MkdirTemp(scratch, "webkit")
 	check(t, err)
 	driver := exec.Command(path, "--host=127.0.0.1", fmt.Sprint("--port=", free.Addr().(*net.TCPAddr).Port))
-	driver.Env = append(os.Environ(), "HOME="+home, "DISPLAY=:"+display, "GDK_BACKEND=x11", "NO_AT_BRIDGE=1", "WEBKIT_DISABLE_COMPOSITING_MODE=1", "LC_ALL=C.UTF-8", zoneAtNoon())
+	driver.Env = append(os.Environ(), "HOME="+home, "DISPLAY=:"+display, "GDK_BACKEND=x11", "NO_AT_BRIDGE=1",
+		"WEBKIT_DISABLE_COMPOSITING_MODE=1", "LC_ALL=C.UTF-8", zoneAtNoon())
 	startCommand(t, driver)
 
 	w := webKitWindow{t, "http://" + free.Addr().String(), *patience}
 	realnettest.Until(t, "WebKit's driver", func() bool { return w.call("GET", "/status", nil, nil) == nil })
 	var session struct{ SessionID string }
-	// Not the capability "proxy": with that, WebKitGTK 2.50 reads uninitialized memory and may crash. The driver then never answers.
+	// Not the capability "proxy": with that, WebKitGTK 2.50 reads uninitialized memory and may crash. The driver then
+	// never answers.
 	check(t, w.call("POST", "/session", object{"capabilities": object{"alwaysMatch": object{
-		"webkitgtk:browserOptions": object{"args": []string{"--automation", "--proxy=" + proxy.URL, "--ignore-host=127.0.0.1", "--ignore-host=localhost"}},
+		"webkitgtk:browserOptions": object{"args": []string{"--automation", "--proxy=" + proxy.URL,
+			"--ignore-host=127.0.0.1", "--ignore-host=localhost"}},
 	}}}, &session))
 	w.url += "/session/" + session.SessionID
 	closing := webKitWindow{t, w.url, 10 * time.Second} // the driver may not answer if the browser ends first
@@ -88,7 +92,8 @@ func (w webKitWindow) call(method, path string, params object, result any) error
 	return json.Unmarshal(answer.Value, result)
 }
 
-// evaluate also collects the page's exceptions, for which classic WebDriver has no event. It misses those before its first call in a document.
+// evaluate also collects the page's exceptions, for which classic WebDriver has no event. It misses those before its
+// first call in a document.
 func (w webKitWindow) evaluate(expression string) (string, error) {
 	var r struct {
 		Text, Failure string

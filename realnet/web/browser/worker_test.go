@@ -24,8 +24,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// desktop goes before worker.js. It stands for the system's notifications and windows, which a headless browser lacks, and answers
-// the requests of askWorker. The worker's time-outs never end, or at once after the request {hurry: true}.
+// desktop goes before worker.js. It stands for the system's notifications and windows, which a headless browser lacks,
+// and answers the requests of askWorker. The worker's time-outs never end, or at once after the request {hurry: true}.
 const desktop = `const desktop = { shown: [], log: [], opened: [], badge: null, focused: 0, hurry: false };
 registration.showNotification = async (title, options) => {
 	desktop.shown = [...desktop.shown.filter((n) => n.tag !== options.tag), { title, ...options }];
@@ -105,7 +105,8 @@ func (p *pushedTab) deliver(payload, want string) {
 	p.t.Helper()
 	value[any](p.tab, askWorker("{log: []}"))
 	data, _ := json.Marshal(payload)
-	devtools(p.tab, serviceworker.DeliverPushMessage, `{"origin":%q,"registrationId":%q,"data":%s}`, p.proxy.url, p.registration, data)
+	devtools(p.tab, serviceworker.DeliverPushMessage, `{"origin":%q,"registrationId":%q,"data":%s}`,
+		p.proxy.url, p.registration, data)
 	p.until(askWorker("{}") + ".log.length > 0")
 	if got := value[string](p.tab, askWorker("{}")+".log.join()"); got != want {
 		p.t.Fatalf("%s shows %q, want %q", payload, got, want)
@@ -119,7 +120,8 @@ func pushOf(account int, conversation, seq uint64, body string) string {
 		account, conversation, seq, body)
 }
 
-// Every push shows something, also while the server is silent. Only news makes a sound, replaces a text, and sets the badge.
+// Every push shows something, also while the server is silent. Only news makes a sound, replaces a text,
+// and sets the badge.
 func TestWorkerShowsEveryPush(t *testing.T) {
 	tier.Nightly(t, "page")
 	p := openPushed(t, startCluster(t, 1))
@@ -139,7 +141,8 @@ func TestWorkerShowsEveryPush(t *testing.T) {
 	p.deliver(pushOf(p.uid+1, 1, 2, "of another account"), "of another account!")
 	p.deliver(pushOf(p.uid, 2, 1, "elsewhere"), "elsewhere!")
 	for range 2 {
-		p.deliver(`{"web_push":8030,"notification":{"title":"Parley","body":"a test","tag":"test","timestamp":5}}`, "a test!")
+		p.deliver(`{"web_push":8030,"notification":{"title":"Parley","body":"a test","tag":"test","timestamp":5}}`,
+			"a test!")
 	}
 	for _, payload := range []string{"", "{", "null", `{"notification":{"title":7}}`} {
 		p.deliver(payload, "Open Parley to see what is new.!")
@@ -153,7 +156,8 @@ func TestWorkerShowsEveryPush(t *testing.T) {
 	p.until(`!` + askWorker("{}") + ".shown.at(-1).icon")
 }
 
-// A tap opens its message: in an open tab without a reload, or else in a new window. It does so only here, and only for its account.
+// A tap opens its message: in an open tab without a reload, or else in a new window. It does so only
+// here, and only for its account.
 func TestTapOpensItsMessage(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -174,11 +178,13 @@ func TestTapOpensItsMessage(t *testing.T) {
 	p.until("window.isOld = true, document.querySelector('dialog[open]')")
 	p.deliver(others, "hello!")
 	value[any](p.tab, tap)
-	p.until("document.getElementById('toast').textContent.includes('for another account') && location.hash !== $[0]", link)
+	p.until("document.getElementById('toast').textContent.includes('for another account') && location.hash !== $[0]",
+		link)
 	p.deliver(mine, "hello!")
 	value[any](p.tab, tap)
 	p.shows("hello")
-	p.until("(({ shown, focused, opened }) => !shown.length && focused === 2 && !opened.length)"+askWorker("{}")+" && window.isOld && location.hash === $[0]", link)
+	p.until("(({ shown, focused, opened }) => !shown.length && focused === 2 && !opened.length)"+askWorker("{}")+
+		" && window.isOld && location.hash === $[0]", link)
 	p.openConversation("#general")
 
 	// A tab that shows a file is no page.
@@ -235,7 +241,8 @@ func TestWorkerIsKeptUpToDate(t *testing.T) {
 	p.until(wakeUp + ", (await navigator.serviceWorker.ready).waiting")
 
 	const change = "{fire: {oldSubscription: {options: 'the old key'}}}"
-	value[bool](p.tab, "navigator.serviceWorker.onmessage = ({ data }) => { window.told = data.subscriptionChanged; }, true")
+	value[bool](p.tab,
+		"navigator.serviceWorker.onmessage = ({ data }) => { window.told = data.subscriptionChanged; }, true")
 	if got := value[string](p.tab, askWorker(change)+".subscribed"); got != "the old key" {
 		t.Errorf("the worker subscribes with %q", got)
 	}
@@ -246,7 +253,8 @@ func TestWorkerIsKeptUpToDate(t *testing.T) {
 	p.proxy.answer(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, "<html><body>Sign in at the proxy</body></html>")
 	})
-	devtools(p.tab, page.AddScriptToEvaluateOnNewDocument, `{"source":"Object.defineProperty(Notification, 'permission', {value: 'granted'})"}`)
+	devtools(p.tab, page.AddScriptToEvaluateOnNewDocument,
+		`{"source":"Object.defineProperty(Notification, 'permission', {value: 'granted'})"}`)
 	p.do(chromedp.Navigate(p.proxy.url))
 	p.sees("body", "Sign in at the proxy")
 	if !value[bool](p.tab, "Boolean(await navigator.serviceWorker.getRegistration())") {
@@ -254,7 +262,8 @@ func TestWorkerIsKeptUpToDate(t *testing.T) {
 	}
 }
 
-// A new worker leaves a busy tab alone, so a reload works at any moment, also without a server. It takes over when the last tab has gone.
+// A new worker leaves a busy tab alone, so a reload works at any moment, also without a server. It takes over when the
+// last tab has gone.
 func TestWorkerChangesAfterTheLastTab(t *testing.T) {
 	tier.Nightly(t, "page")
 	const waiting = "(await navigator.serviceWorker.ready).waiting"
@@ -303,10 +312,14 @@ func TestSafeAreas(t *testing.T) {
 	p := open(t, startCluster(t, 1).url)
 	look := func(scene string) {
 		t.Helper()
-		for _, s := range []struct{ width, height, top, side, bottom int }{{360, 760, 48, 0, 34}, {760, 360, 0, 48, 21}} {
+		for _, s := range []struct{ width, height, top, side, bottom int }{
+			{360, 760, 48, 0, 34}, {760, 360, 0, 48, 21},
+		} {
 			p.do(chromedp.EmulateViewport(int64(s.width), int64(s.height)))
-			devtools(p, emulation.SetSafeAreaInsetsOverride, `{"insets":{"top":%d,"right":%d,"bottom":%d,"left":%[2]d}}`, s.top, s.side, s.bottom)
-			p.until("innerWidth === $[0] && getComputedStyle(document.body).paddingBottom === $[1] + 'px'", s.width, s.bottom)
+			devtools(p, emulation.SetSafeAreaInsetsOverride,
+				`{"insets":{"top":%d,"right":%d,"bottom":%d,"left":%[2]d}}`, s.top, s.side, s.bottom)
+			p.until("innerWidth === $[0] && getComputedStyle(document.body).paddingBottom === $[1] + 'px'",
+				s.width, s.bottom)
 			if found := value[[]string](p, covered, s.top, s.side, s.bottom, s.side); len(found) > 0 {
 				t.Errorf("%s at %d pixels: %q", scene, s.width, found)
 			}
@@ -314,17 +327,21 @@ func TestSafeAreas(t *testing.T) {
 				png, err := p.window.screenshot()
 				check(t, err)
 				check(t, os.MkdirAll(*shots, 0o755))
-				check(t, os.WriteFile(filepath.Join(*shots, fmt.Sprintf("insets-%s-%d.png", scene, s.width)), png, 0o644))
+				check(t, os.WriteFile(filepath.Join(*shots, fmt.Sprintf("insets-%s-%d.png", scene, s.width)),
+					png, 0o644))
 			}
 		}
 	}
 	p.sees("h1", "Create")
 	look("signup")
-	p.signUp("ada").until("await (await import('/chat/on_demand.js')).notifying(), Object.defineProperty(Notification, 'permission', { value: 'default' })")
+	p.signUp("ada").until(
+		"await (await import('/chat/on_demand.js')).notifying(), Object.defineProperty(Notification, 'permission', { value: 'default' })",
+	)
 	p.say("hello")
 	p.shows("hello")
 	p.sees(".offer", "Get notified")
-	p.until("(await import('/lib/dom.js')).toast('A note.'), document.querySelector('#toast p').remove = () => {}") // it stays, however slow the machine is
+	// it stays, however slow the machine is
+	p.until("(await import('/lib/dom.js')).toast('A note.'), document.querySelector('#toast p').remove = () => {}")
 	look("talk")
 	p.until("document.getElementById('toast').replaceChildren(), true")
 	p.until("document.getElementById('open-menu').click(), true")

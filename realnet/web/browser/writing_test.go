@@ -21,7 +21,8 @@ func (p *tab) hasDraft(text string) {
 // withCtrl gives the text field a key with Ctrl, as soon as the page takes it.
 func (p *tab) withCtrl(key, code string, shift bool) {
 	p.t.Helper()
-	p.until("!all('#text')[0].dispatchEvent(new KeyboardEvent('keydown', {key: $[0], code: $[1], shiftKey: $[2], ctrlKey: true, bubbles: true, cancelable: true}))", key, code, shift)
+	p.until("!all('#text')[0].dispatchEvent(new KeyboardEvent('keydown', {key: $[0], code: $[1], shiftKey: $[2], ctrlKey: true, bubbles: true, cancelable: true}))",
+		key, code, shift)
 }
 
 func (p *tab) pasteText(plain, html string) {
@@ -38,7 +39,8 @@ func (p *tab) lookInChromium(scene string) {
 	}
 }
 
-// Keys, pasting and the emoji button write what the user means. Code, an empty edit and a long text each have their own answer to Enter.
+// Keys, pasting and the emoji button write what the user means. Code, an empty edit and a long text each have their own
+// answer to Enter.
 func TestWriting(t *testing.T) {
 	tier.Nightly(t, "page")
 	tier.Again(t, "webkit")
@@ -138,8 +140,11 @@ func TestReading(t *testing.T) {
 	ada.until("all('.body')[0].offsetHeight > 1000 && " + twoFrames)
 	ada.is("all('.body')[0].getBoundingClientRect().top > 0")
 	ada.click("Show less")
-	bob.say("#secret", "## Release plan\n| Step | Owner | Environment | Prerequisites | Minutes |\n|---|---|---|---|--:|\n| *Migrate* | @bob | `staging` | <b>none</b> | 4 |\nAsk ops@a.example.")
-	ada.until("texts('.body :is(h3, td)').map((t) => t.trim()).join() === 'Release plan,Migrate,@bob,staging,<b>none</b>,4'")
+	bob.say("#secret",
+		"## Release plan\n| Step | Owner | Environment | Prerequisites | Minutes |\n|---|---|---|---|--:|\n| *Migrate* | @bob | `staging` | <b>none</b> | 4 |\nAsk ops@a.example.")
+	ada.until(
+		"texts('.body :is(h3, td)').map((t) => t.trim()).join() === 'Release plan,Migrate,@bob,staging,<b>none</b>,4'",
+	)
 	ada.sees("a[href='mailto:ops@a.example']", "ops@a.example")
 	bob.say("#secret", "*shipped* today :tada:")
 	ada.act("shipped today 🎉", "Quote")
@@ -171,7 +176,8 @@ func TestComposerInRoomOfOwners(t *testing.T) {
 	ada.look("owners-only")
 }
 
-// A link to a message shows its quote only while the reader may read it, and opens in place. The menu of actions works with keys.
+// A link to a message shows its quote only while the reader may read it, and opens in place. The menu of
+// actions works with keys.
 func TestLinksToMessages(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)

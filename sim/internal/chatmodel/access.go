@@ -35,7 +35,9 @@ func (m *Model) unknownName(e *Entry) chat.Result {
 }
 
 func (v *Conversation) guests(pos uint64) int {
-	return count(v.memberships, func(member *Membership) bool { return member.has(pos) && member.Account.guest.at(pos) })
+	return count(v.memberships, func(member *Membership) bool {
+		return member.has(pos) && member.Account.guest.at(pos)
+	})
 }
 
 func (member *Membership) isGuestOf(a *Account, pos uint64) bool {
@@ -51,7 +53,8 @@ func (m *Model) showGuests(v *Conversation, user *Account) {
 	}
 }
 
-// uploadDay is a guest's day with one more file, or zero if no limit applies. Workloads set the limit to less than 1,000 bytes.
+// uploadDay is a guest's day with one more file, or zero if no limit applies. Workloads set the limit to
+// less than 1,000 bytes.
 func (m *Model) uploadDay(a *Account, size int64, pos uint64, time int64) (writingDay, chat.Result) {
 	text := m.settings.texts["guest-daily-files"].at(pos)
 	most, err := strconv.ParseInt(strings.TrimSuffix(text, "B"), 10, 64)

@@ -82,7 +82,9 @@ func (m *Model) Accounts() []*Account { return m.accounts }
 
 // Account finds one by its uid, or gives nil.
 func (m *Model) Account(uid chat.UID) *Account {
-	if i, found := slices.BinarySearchFunc(m.accounts, uid, func(a *Account, uid chat.UID) int { return cmp.Compare(a.UID, uid) }); found {
+	if i, found := slices.BinarySearchFunc(m.accounts, uid, func(a *Account, uid chat.UID) int {
+		return cmp.Compare(a.UID, uid)
+	}); found {
 		return m.accounts[i]
 	}
 	return nil
@@ -165,7 +167,8 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 }
 
 func (m *Model) addAccount(name string) *Account {
-	a := &Account{UID: chat.UID(m.at.Index), Name: name, key: lower(name), span: span{since: m.at.Index}, password: m.at.Index, epoch: 1}
+	a := &Account{UID: chat.UID(m.at.Index), Name: name, key: lower(name), span: span{since: m.at.Index},
+		password: m.at.Index, epoch: 1}
 	for _, earlier := range m.bearers(name) {
 		a.recreated = earlier.deletedOn
 	}
@@ -286,7 +289,9 @@ type block struct {
 }
 
 func (a *Account) blockOf(other *Account, pos uint64) *block {
-	return first(a.blocks, func(b *block) bool { return b.other == other && b.has(pos) && other.has(pos) && a.has(pos) })
+	return first(a.blocks, func(b *block) bool {
+		return b.other == other && b.has(pos) && other.has(pos) && a.has(pos)
+	})
 }
 
 // Blocks says that the account blocks another at a position.
@@ -332,7 +337,8 @@ type invite struct {
 
 func (v *invite) open(pos uint64, time int64) bool { return v.uses.at(pos) > 0 && time < v.expires }
 
-// RecentInvite gives the hash of one of the last two invites that were made, by a random number below n. It says false if there is none.
+// RecentInvite gives the hash of one of the last two invites that were made, by a random number below n. It says false
+// if there is none.
 func (m *Model) RecentInvite(upTo func(n int) int) (chat.InviteHash, bool) {
 	if len(m.invites) == 0 {
 		return chat.InviteHash{}, false
@@ -350,7 +356,8 @@ func (m *Model) createInvite(by *Account, c chat.CreateInvite) chat.Result {
 	switch {
 	case m.settings.registration == "closed":
 		return refusal(chat.RegistrationClosed)
-	case c.Hash == chat.InviteHash{}, c.Uses < 1, c.Uses > 10_000, c.LifeNs < 1, c.LifeNs > 365*day, c.Admin && c.Guest, same != nil && same.by != by:
+	case c.Hash == chat.InviteHash{}, c.Uses < 1, c.Uses > 10_000, c.LifeNs < 1, c.LifeNs > 365*day, c.Admin && c.Guest,
+		same != nil && same.by != by:
 		return refusal(chat.BadInvite)
 	case same != nil:
 	case by != nil && m.at.Level >= chat.Teams && m.settings.reached("max-invites", own):

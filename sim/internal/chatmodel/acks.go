@@ -28,7 +28,9 @@ func (all Acknowledgements) of(id chat.DeviceID) *acknowledged {
 func (a *acknowledged) add(cursor uint64, marks []chat.Mark) {
 	a.cursor = max(a.cursor, cursor)
 	for _, mark := range marks {
-		if i := slices.IndexFunc(a.marks, func(had chat.Mark) bool { return had.Conversation == mark.Conversation }); i >= 0 {
+		if i := slices.IndexFunc(a.marks, func(had chat.Mark) bool {
+			return had.Conversation == mark.Conversation
+		}); i >= 0 {
 			a.marks[i].Seq = max(a.marks[i].Seq, mark.Seq)
 		} else {
 			a.marks = append(a.marks, mark)
@@ -40,17 +42,21 @@ func (a *acknowledged) add(cursor uint64, marks []chat.Mark) {
 func (all Acknowledgements) Exceeded(item *chat.HeardItem) string {
 	said := all.of(item.Device)
 	if item.Cursor > said.cursor {
-		return fmt.Sprintf("its feed up to event %d; of what it was sent, it has acknowledged %d", item.Cursor, said.cursor)
+		return fmt.Sprintf("its feed up to event %d; of what it was sent, it has acknowledged %d",
+			item.Cursor, said.cursor)
 	}
 	for _, mark := range item.Marks {
-		if !slices.ContainsFunc(said.marks, func(m chat.Mark) bool { return m.Conversation == mark.Conversation && m.Seq >= mark.Seq }) {
+		if !slices.ContainsFunc(said.marks, func(m chat.Mark) bool {
+			return m.Conversation == mark.Conversation && m.Seq >= mark.Seq
+		}) {
 			return fmt.Sprintf("conversation %d up to message %d, which it has never said", mark.Conversation, mark.Seq)
 		}
 	}
 	return ""
 }
 
-// acknowledged follows an Ack. A server must not believe it of events that it has not sent, and ignores conversations that it lacks.
+// acknowledged follows an Ack. A server must not believe it of events that it has not sent, and ignores conversations
+// that it lacks.
 func (s *Server) acknowledged(in *replica.Ack) {
 	f := s.feed(in.Conn, in.Sub, true)
 	if f == nil {
@@ -73,7 +79,8 @@ func (s *Server) Owed() string {
 	m := s.model
 	for _, f := range s.feeds {
 		owes := func(format string, args ...any) string {
-			return fmt.Sprintf("%s %s\n  device:   %s", s.name, fmt.Sprintf(format, args...), m.deviceText(chat.DeviceID(f.Device)))
+			return fmt.Sprintf("%s %s\n  device:   %s",
+				s.name, fmt.Sprintf(format, args...), m.deviceText(chat.DeviceID(f.Device)))
 		}
 		if f.device == nil {
 			return owes("has neither granted nor refused a feed")
@@ -87,7 +94,8 @@ func (s *Server) Owed() string {
 		}
 		for _, mark := range f.acked.marks {
 			if delivered := m.Conversation(mark.Conversation).Member(a, Now).delivered; delivered < mark.Seq {
-				return owes("was told that a device has message %d of %s, and the log counts %d", mark.Seq, m.conversationText(mark.Conversation), delivered)
+				return owes("was told that a device has message %d of %s, and the log counts %d",
+					mark.Seq, m.conversationText(mark.Conversation), delivered)
 			}
 		}
 	}

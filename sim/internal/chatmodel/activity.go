@@ -11,8 +11,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Reactions, pins and threads, by core/chat/rules/conversations.md. The model works out each activity from the commands alone, so it notices
-// when a leader gives an entry an outdated one as evidence.
+// Reactions, pins and threads, by core/chat/rules/conversations.md. The model works out each activity from the commands
+// alone, so it notices when a leader gives an entry an outdated one as evidence.
 
 // Emoji are those that workloads draw. The model takes no other text for one. The first two are the same reaction.
 func Emoji() []string {
@@ -117,8 +117,10 @@ func (m *Model) namedMessage(e *Entry, by *Account, in chat.Where, seq uint64) (
 // subjectOf begins with the message's newest activity, which the leader must have read.
 func (m *Model) subjectOf(e *Entry, msg *Message) *subject {
 	if read := e.Evidence.Activity; !slices.Contains(msg.stored, read) && (read != "" || msg.stored != nil) {
-		m.broken(ofAccounts, "the leader gives an entry an outdated activity as evidence", "entry", m.entryText(m.at.Index),
-			"changed", m.entryText(msg.activity.changed()), "got", fmt.Sprintf("%x", e.Evidence.Activity), "expected", fmt.Sprintf("%x", msg.stored))
+		m.broken(ofAccounts, "the leader gives an entry an outdated activity as evidence",
+			"entry", m.entryText(m.at.Index),
+			"changed", m.entryText(msg.activity.changed()), "got", fmt.Sprintf("%x", e.Evidence.Activity), "expected",
+			fmt.Sprintf("%x", msg.stored))
 	}
 	return m.presentSubject(msg)
 }
@@ -158,7 +160,8 @@ func (m *Model) root(e *Entry, by *Account, in chat.Where, seq uint64) (*subject
 	return s, refusal(code)
 }
 
-// keep makes the subject's activity the message's, if it differs. With private, nobody but the caller sees the difference.
+// keep makes the subject's activity the message's, if it differs. With private, nobody but the caller
+// sees the difference.
 func (m *Model) keep(s *subject, private bool) {
 	old := s.msg.activityAt(Now)
 	if slices.Equal(old.reactions, s.reactions) && old.pinnedBy == s.pinnedBy && len(old.replies) == len(s.replies) &&
@@ -250,7 +253,8 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 		}
 	}
 	s.follow(by, r.Seq)
-	called := append(s.in.namedBy(by, c.Body, m.at.Level), s.in.followersThrough(m.want.message.mentionsAt(m.at.Index).groups, by)...)
+	called := append(s.in.namedBy(by, c.Body, m.at.Level),
+		s.in.followersThrough(m.want.message.mentionsAt(m.at.Index).groups, by)...)
 	for _, a := range when(!s.in.IsDirect(), called) {
 		s.follow(a, r.Seq-1)
 	}
@@ -342,7 +346,8 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 		return nil
 	}
 	last := t.lastReply()
-	shown := &chat.Activity{Changed: t.since, Replies: uint64(len(t.replies)), LastReply: last.Seq, LastReplyDate: last.Date, Read: t.mark(a)}
+	shown := &chat.Activity{Changed: t.since, Replies: uint64(len(t.replies)), LastReply: last.Seq,
+		LastReplyDate: last.Date, Read: t.mark(a)}
 	for _, emoji := range t.emoji {
 		all := t.reactors(emoji)
 		r := chat.Reaction{Emoji: emoji, Count: len(all), Mine: slices.Contains(all, a)}
@@ -368,7 +373,8 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 	return shown
 }
 
-// withActivity adds what an account sees at a position to a message as it is shown. One that was taken back keeps only its thread.
+// withActivity adds what an account sees at a position to a message as it is shown. One that was taken
+// back keeps only its thread.
 func (m *Model) withActivity(a *Account, shown chat.Message, pos uint64) chat.Message {
 	if shown.Activity = m.shownActivity(a, m.MessageOf(shown.Index), pos); shown.Activity != nil && shown.Body == "" {
 		shown.Activity.Reactions = nil
@@ -415,7 +421,8 @@ func (m *Model) compareActivity(e *Entry, got *chat.StoredActivity) {
 }
 
 func (m *Model) wrongActivity(checker, of, is, want string) {
-	m.broken(checker, "an entry leaves another activity than it should", "entry", m.entryText(m.at.Index), "for", of, "got", is, "expected", want)
+	m.broken(checker, "an entry leaves another activity than it should",
+		"entry", m.entryText(m.at.Index), "for", of, "got", is, "expected", want)
 }
 
 func (m *Model) compareShown(checker string, e *Entry, msg *Message, got *chat.StoredActivity) {

@@ -41,12 +41,16 @@ func TestActivityGoesToLiveFeedsOnly(t *testing.T) {
 	} {
 		l := inPrivateRoom()
 		server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
-		attached := replica.Output{Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 2, Pos: replica.Pos{Index: 6}}}}
-		server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 2, Level: chat.Teams, Live: c.live}, &attached, l.last)
+		attached := replica.Output{
+			Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 2, Pos: replica.Pos{Index: 6}}},
+		}
+		server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 2, Level: chat.Teams, Live: c.live},
+			&attached, l.last)
 		l.run(ann, chat.Pin{In: ops, Seq: 2}, nil)
 		var out replica.Output
 		if c.pushed {
-			change := replica.ActivityChange{Conversation: 4, Seq: 2, Activity: chat.Activity{Changed: 7, PinnedBy: "ann"}}
+			change := replica.ActivityChange{Conversation: 4, Seq: 2,
+				Activity: chat.Activity{Changed: 7, PinnedBy: "ann"}}
 			out.Pushes = []replica.Push{{Pos: replica.Pos{Index: 7}, Activity: &change}}
 		}
 		server.Stepped(replica.Tick{}, &out, l.last)
@@ -54,7 +58,8 @@ func TestActivityGoesToLiveFeedsOnly(t *testing.T) {
 	}
 }
 
-// A list may lack the pin whose row the server's disk has lost. It may not once the row is back, or for the loss of another row.
+// A list may lack the pin whose row the server's disk has lost. It may not once the row is back, or for
+// the loss of another row.
 func TestListMayMissOnlyALostRow(t *testing.T) {
 	wrong := []string{"n1 shows an account something else than it may see", `item 1 of 1: "first"`}
 	for _, c := range []struct {
@@ -70,7 +75,8 @@ func TestListMayMissOnlyALostRow(t *testing.T) {
 		l.run(ann, chat.Void{}, nil)
 		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
 		call := replica.Call{Device: session.DeviceID(bob), Query: replica.ListMessages{Kind: replica.Pins, In: ops}}
-		server.Replied(chatmodel.Call{Call: &call, Applied: c.asked}, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 8}, Found: &replica.Found{}})
+		server.Replied(chatmodel.Call{Call: &call, Applied: c.asked},
+			&replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 8}, Found: &replica.Found{}})
 		l.want(t, c.want...)
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Which messages notify whom, by core/chat/rules/notifications.md. The checker "notifications" holds what servers send to that.
+// Which messages notify whom, by core/chat/rules/notifications.md. The checker "notifications" holds what
+// servers send to that.
 
 // Alert is a message that is to notify an account, until it is read, taken back or crowded out.
 type Alert struct {
@@ -20,7 +21,8 @@ type Alert struct {
 	span
 	mentioned past[bool]
 	followed  bool
-	// interrupted says that the account has not wanted it at some time. A leader that looked just then has passed over it for good.
+	// interrupted says that the account has not wanted it at some time. A leader that looked just then
+	// has passed over it for good.
 	interrupted bool
 }
 
@@ -45,7 +47,8 @@ func (m *Model) Unwanted(alert *Alert, pos uint64) string {
 	case member.Account.Blocks(m.Account(alert.Author), pos):
 		return "the account blocks its author"
 	case member.level.at(pos) == chat.NotifyNothing,
-		!alert.mentioned.at(pos) && !alert.followed && (alert.Placement == chat.InThread || !member.hearsEverything(pos)):
+		!alert.mentioned.at(pos) && !alert.followed &&
+			(alert.Placement == chat.InThread || !member.hearsEverything(pos)):
 		return "the conversation's level leaves it out"
 	}
 	return ""
@@ -55,7 +58,9 @@ func (m *Model) Unwanted(alert *Alert, pos uint64) string {
 func (sub *Subscription) Alerts(pos uint64) []*Alert {
 	all := sub.Device.Account.alerts
 	behind := func(index uint64) int {
-		i, _ := slices.BinarySearchFunc(all, index, func(alert *Alert, index uint64) int { return cmp.Or(cmp.Compare(alert.Index, index), -1) })
+		i, _ := slices.BinarySearchFunc(all, index, func(alert *Alert, index uint64) int {
+			return cmp.Or(cmp.Compare(alert.Index, index), -1)
+		})
 		return i
 	}
 	return all[min(behind(sub.through.at(pos)), behind(pos)):behind(pos)]
@@ -97,7 +102,9 @@ func (m *Model) followAlerts(cmd chat.Command) {
 			m.metIf(sub.waits(), coverage.SubscriberFenced)
 			sub.fenced = m.at.Index
 		}
-		m.endAlerts(sub.Device.Account, coverage.AlertUnwanted, func(alert *Alert) bool { return !alert.Member.has(Now) })
+		m.endAlerts(sub.Device.Account, coverage.AlertUnwanted, func(alert *Alert) bool {
+			return !alert.Member.has(Now)
+		})
 		m.endAlerts(sub.Device.Account, coverage.AlertRead, (*Alert).isRead)
 		for _, alert := range sub.Alerts(Now) {
 			if alert.until == 0 && !alert.interrupted && m.Unwanted(alert, Now) != "" {
@@ -168,10 +175,13 @@ func (m *Model) raiseAlert(member *Membership, msg *Message) {
 	a.alerts = append(a.alerts, alert)
 }
 
-// crowdedOut is the alert that must make room for a new one, or nil. The oldest stays, and so does the oldest that no device has got.
+// crowdedOut is the alert that must make room for a new one, or nil. The oldest stays, and so does the oldest that no
+// device has got.
 func (m *Model) crowdedOut(a *Account, next *Alert) *Alert {
 	waiting := a.WaitingAlerts()
-	full := filter(waiting, func(other *Alert) bool { return other.Member == next.Member && other.root() == next.root() })
+	full := filter(waiting, func(other *Alert) bool {
+		return other.Member == next.Member && other.root() == next.root()
+	})
 	if len(full) < m.sizes.AlertsInPlace {
 		if full = waiting; len(full) < m.sizes.Alerts {
 			return nil
@@ -184,7 +194,9 @@ func (m *Model) crowdedOut(a *Account, next *Alert) *Alert {
 	})
 	spare := filter(full[1:], func(old *Alert) bool { return old != unsent })
 	hasNewer := func(old *Alert) bool {
-		return first(full, func(other *Alert) bool { return other.Member == old.Member && other.Index > old.Index }) != nil
+		return first(full, func(other *Alert) bool {
+			return other.Member == old.Member && other.Index > old.Index
+		}) != nil
 	}
 	return cmp.Or(first(spare, hasNewer), spare[0])
 }
@@ -193,8 +205,12 @@ func (m *Model) crowdedOut(a *Account, next *Alert) *Alert {
 func (m *Model) reviseAlerts(v *Conversation, seq uint64) {
 	msg := v.Messages[seq-1]
 	for _, member := range v.Members {
-		m.endAlerts(member.Account, coverage.AlertTakenBack, func(alert *Alert) bool { return alert.Message == msg && msg.At(Now).Body == "" })
-		if alert := first(member.Account.WaitingAlerts(), func(alert *Alert) bool { return alert.Message == msg }); alert != nil {
+		m.endAlerts(member.Account, coverage.AlertTakenBack, func(alert *Alert) bool {
+			return alert.Message == msg && msg.At(Now).Body == ""
+		})
+		if alert := first(
+			member.Account.WaitingAlerts(), func(alert *Alert) bool { return alert.Message == msg },
+		); alert != nil {
 			alert.mentioned.set(m.at.Index, alert.mentioned.now() && member.isMentioned(msg, m.Level()))
 		}
 	}
@@ -208,10 +224,12 @@ func (m *Model) endAlerts(a *Account, mark plan.Mark, ends func(*Alert) bool) {
 	}
 }
 
-// Content is what a notification of an alert says at a position, without the counts. No text of a world is too long for one.
+// Content is what a notification of an alert says at a position, without the counts. No text of a world
+// is too long for one.
 func (m *Model) Content(alert *Alert, pos uint64) replica.Content {
 	c := replica.Content{Kind: replica.OfMessage, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Index,
-		Root: when(alert.Placement == chat.InThread, alert.ReplyTo), Room: alert.Member.In.name.at(pos), Author: m.authorName(alert.Author, pos)}
+		Root: when(alert.Placement == chat.InThread, alert.ReplyTo), Room: alert.Member.In.name.at(pos),
+		Author: m.authorName(alert.Author, pos)}
 	if alert.Author == 0 && alert.Member.In.IsDirect() {
 		c.Author = "Parley"
 	}

@@ -12,8 +12,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// What an account may see at a position, for each query. An answer must be exactly that, so nothing forbidden is shown and nothing
-// due is missing.
+// What an account may see at a position, for each query. An answer must be exactly that, so nothing forbidden is shown
+// and nothing due is missing.
 
 // answer is the content of a reply.
 type answer struct {
@@ -42,15 +42,19 @@ type identity struct {
 	linked, mustLink, noPassword, mustEnrol bool
 }
 
-// expected gives the answer to a query of a device that may read. It says false for a query that is checked in another way.
+// expected gives the answer to a query of a device that may read. It says false for a query that is
+// checked in another way.
 func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bool) {
 	a := d.Account
 	switch q := query.(type) {
 	case replica.Whoami:
 		login := d.login.at(pos)
 		cursor := m.cursorOf(d, pos)
-		return answer{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor, a.admin.at(pos), a.guest.at(pos), a.IsProgram(),
-			m.isLinked(a, pos), m.mustLink(a, pos), a.noPassword.at(pos), m.needsFactor(a, pos) && !a.hasFactors(pos)}}, true
+		return answer{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor,
+				a.admin.at(pos), a.guest.at(pos), a.IsProgram(),
+				m.isLinked(a, pos), m.mustLink(a, pos), a.noPassword.at(pos),
+				m.needsFactor(a, pos) && !a.hasFactors(pos)}},
+			true
 	case replica.ListFactors:
 		return answer{factors: a.listFactors(pos)}, true
 	case replica.List:
@@ -120,7 +124,8 @@ func pageOf[T any](list []T, asked, usual, most int) (page []T, more bool) {
 }
 
 func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
-	s := chat.Summary{ID: v.ID, Name: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos), Topic: v.topic.at(pos), Private: v.privateAt(pos)}
+	s := chat.Summary{ID: v.ID, Name: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos),
+		Topic: v.topic.at(pos), Private: v.privateAt(pos)}
 	s.Erased = v.Erased(pos)
 	s.RetentionSec = int64(m.Retention(v, pos) / time.Second)
 	if s.First <= s.Last {
@@ -196,13 +201,16 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) answe
 	list := filter(v.memberships, func(member *Membership) bool { return member.has(pos) })
 	slices.SortFunc(list, func(x, y *Membership) int { return strings.Compare(x.Account.key, y.Account.key) })
 	for _, member := range list {
-		want.listing.Members = append(want.listing.Members, chat.RoomMember{UID: member.Account.UID, Name: member.Account.Name, Owner: member.owner.at(pos),
-			Suspended: member.Account.suspended.at(pos), Guest: member.Account.guest.at(pos), OwnGuest: m.level.at(pos) >= chat.Upkeep && member.isGuestOf(a, pos)})
+		want.listing.Members = append(want.listing.Members,
+			chat.RoomMember{UID: member.Account.UID, Name: member.Account.Name, Owner: member.owner.at(pos),
+				Suspended: member.Account.suspended.at(pos), Guest: member.Account.guest.at(pos),
+				OwnGuest: m.level.at(pos) >= chat.Upkeep && member.isGuestOf(a, pos)})
 	}
 	return want
 }
 
-// history leaves out Authors, Namesake and activities, which may be of other positions. A thread lacks the replies of the lost entries.
+// history leaves out Authors, Namesake and activities, which may be of other positions. A thread lacks the replies of
+// the lost entries.
 func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64) answer {
 	if q.Conversation == 0 && !isRoomName(q.With) && (!isGroupName(q.With) || m.level.at(pos) < chat.Teams) {
 		return m.directHistory(a, q, pos, lost)
@@ -315,8 +323,8 @@ func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, 
 	return answer{thread: t}
 }
 
-// warnsOf says whether date is the right warning of a namesake. Everybody who is older than the namesake is warned until they write
-// to it. Servers do not know who wrote the messages from before level Rooms, or imported ones.
+// warnsOf says whether date is the right warning of a namesake. Everybody who is older than the namesake is warned
+// until they write to it. Servers do not know who wrote the messages from before level Rooms, or imported ones.
 func (m *Model) warnsOf(date int64, viewer, other *Account, pos uint64) bool {
 	if other == nil || other.recreated == 0 || !other.has(pos) || viewer.UID >= other.UID {
 		return date == 0
@@ -325,7 +333,9 @@ func (m *Model) warnsOf(date int64, viewer, other *Account, pos uint64) bool {
 	switch {
 	case v != nil && (v.beforeMarks || v.Source != "" || m.level.at(pos) < chat.Rooms):
 		return date == 0 || date == other.recreated
-	case v != nil && first(v.Messages[:v.lastAt(pos)], func(msg *Message) bool { return msg.Author == viewer.UID }) != nil:
+	case v != nil && first(v.Messages[:v.lastAt(pos)], func(msg *Message) bool {
+		return msg.Author == viewer.UID
+	}) != nil:
 		return date == 0
 	}
 	m.observer.Met(coverage.NamesakeWarned)
@@ -335,7 +345,8 @@ func (m *Model) warnsOf(date int64, viewer, other *Account, pos uint64) bool {
 // openInvites lists the invites at a position and a cluster time, those that end first at the front.
 func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 	for _, v := range filter(m.invites, func(v *invite) bool { return v.open(pos, time) }) {
-		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: when(v.admin, v.uses.at(pos)), LeftNs: v.expires - time, Guests: v.guest}
+		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: when(v.admin, v.uses.at(pos)),
+			LeftNs: v.expires - time, Guests: v.guest}
 		if v.by != nil {
 			open.By = v.by.Name
 		}
@@ -348,14 +359,17 @@ func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 }
 
 // searchScope is where the index is to look for a search.
-func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywhere bool, spans []chat.Span, code chat.Code) {
+func (m *Model) searchScope(
+	a *Account, q replica.Search, pos uint64,
+) (everywhere bool, spans []chat.Span, code chat.Code) {
 	if q.From != "" && m.authorsMeant(a, q.From, pos) == nil {
 		return false, nil, replica.BadSearch
 	}
 	if _, _, known := m.leftOut(a, q, pos); !known {
 		return false, nil, replica.BadSearch
 	}
-	list := append(filter(a.directs, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }), // the index may know them as rooms
+	// the index may know them as rooms
+	list := append(filter(a.directs, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }),
 		filter(m.rooms, func(v *Conversation) bool { return v.privateAt(pos) && v.readableBy(a, pos) })...)
 	if a.guest.at(pos) { // it is in all that it may read
 		readable := func(v *Conversation) bool { return v.readableBy(a, pos) }
@@ -378,8 +392,11 @@ func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywher
 	return q.In == "" && !a.guest.at(pos), spans, chat.OK
 }
 
-// leftOut gives the authors and the conversations that a search excludes, and whether each of its names means something.
-func (m *Model) leftOut(a *Account, q replica.Search, pos uint64) (authors []chat.UID, places []chat.ConversationID, known bool) {
+// leftOut gives the authors and the conversations that a search excludes, and whether each of its names
+// means something.
+func (m *Model) leftOut(
+	a *Account, q replica.Search, pos uint64,
+) (authors []chat.UID, places []chat.ConversationID, known bool) {
 	known = true
 	for _, name := range when(q.NotFrom != "", strings.Split(q.NotFrom, "\n")) {
 		meant := m.authorsMeant(a, name, pos)
@@ -396,8 +413,11 @@ func (m *Model) leftOut(a *Account, q replica.Search, pos uint64) (authors []cha
 	return authors, places, known
 }
 
-// hits gives those messages of an index's answer that an account may see at a moment. The index knows the log up to indexed.
-func (m *Model) hits(a *Account, q replica.Search, authors []chat.UID, entries []uint64, indexed uint64, at moment) (hits []replica.Hit) {
+// hits gives those messages of an index's answer that an account may see at a moment. The index knows the
+// log up to indexed.
+func (m *Model) hits(
+	a *Account, q replica.Search, authors []chat.UID, entries []uint64, indexed uint64, at moment,
+) (hits []replica.Hit) {
 	pos := at.pos
 	for _, index := range entries {
 		said := m.MessageOf(index)
@@ -409,7 +429,8 @@ func (m *Model) hits(a *Account, q replica.Search, authors []chat.UID, entries [
 		case !v.readableBy(a, pos) && v.readableBy(nil, pos):
 			m.observer.Met(coverage.GuestSearched)
 		case !v.readableBy(a, pos), msg.Seq < v.FirstFor(a, pos), msg.Body == "", msg.Edited > indexed:
-		case q.From != "" && !slices.Contains(authors, msg.Author), q.Since != 0 && msg.Date < q.Since, q.Until != 0 && msg.Date >= q.Until:
+		case q.From != "" && !slices.Contains(authors, msg.Author), q.Since != 0 && msg.Date < q.Since,
+			q.Until != 0 && msg.Date >= q.Until:
 		case q.In == "" && v.IsDirect() && a.Blocks(v.Partner(a), pos):
 		default:
 			hits = append(hits, m.hit(a, v, msg, at))

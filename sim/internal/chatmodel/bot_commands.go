@@ -10,7 +10,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The commands and reads of a bot that has only its token. No world uses one key both for a command and for a plain post.
+// The commands and reads of a bot that has only its token. No world uses one key both for a command and
+// for a plain post.
 
 // TokenOf returns the hash of an account's token, or zero.
 func (m *Model) TokenOf(a *Account) chat.InviteHash {
@@ -29,7 +30,9 @@ func Carried(c chat.Post) chat.Command {
 // RepeatedResult returns the result of a post whose key has taken effect before, in that entry.
 func (m *Model) RepeatedResult(p *Program, index uint64) chat.Result {
 	first := m.entry(index).result
-	return m.PostResult(&Message{Message: chat.Message{Author: p.Account.UID, Conversation: first.Conversation, Seq: max(first.Seq, 1)}})
+	return m.PostResult(&Message{
+		Message: chat.Message{Author: p.Account.UID, Conversation: first.Conversation, Seq: max(first.Seq, 1)},
+	})
 }
 
 func mayBeCarried(cmd chat.Command, level uint8) bool {
@@ -78,7 +81,8 @@ func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome)
 	return r
 }
 
-// answerToToken demands that a token reads exactly what a device of its bot would. No world asks for files with a token.
+// answerToToken demands that a token reads exactly what a device of its bot would. No world asks for
+// files with a token.
 func (s *Server) answerToToken(c Call, r *replica.Reply) {
 	m := s.model
 	pos := uint64(r.Pos.Index)
@@ -103,6 +107,7 @@ func (s *Server) answerToToken(c Call, r *replica.Reply) {
 		}
 	}
 	if r.Code != string(want) {
-		m.broken(ofAnswers, s.name+" does not refuse a token as it must", "query", m.queryText(nil, c.Query, pos), "got", cmp.Or(r.Code, "an answer"), "expected", string(want))
+		m.broken(ofAnswers, s.name+" does not refuse a token as it must", "query", m.queryText(nil, c.Query, pos),
+			"got", cmp.Or(r.Code, "an answer"), "expected", string(want))
 	}
 }

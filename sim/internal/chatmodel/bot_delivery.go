@@ -7,7 +7,8 @@ import (
 	"parley/core/chat"
 )
 
-// A bot's open envelopes, by core/chat/rules/imports.md. The model leaves out the form of the texts, and the length of the lists.
+// A bot's open envelopes, by core/chat/rules/imports.md. The model leaves out the form of the texts, and
+// the length of the lists.
 
 type delivery struct {
 	through chat.EnvelopePlace
@@ -53,7 +54,8 @@ func (m *Model) noteDelivery(c chat.NoteDelivery) chat.Result {
 	if n := len(slices.DeleteFunc(slices.Clone(c.GivenUp), isDone)); n > 0 {
 		last := c.GivenUp[len(c.GivenUp)-1]
 		d.givenUp.set(m.at.Index,
-			chat.GivenUp{Count: d.givenUp.now().Count + uint64(n), Event: c.Event, Channel: c.Channel, Seq: last.Seq, Date: c.Date})
+			chat.GivenUp{Count: d.givenUp.now().Count + uint64(n), Event: c.Event, Channel: c.Channel,
+				Seq: last.Seq, Date: c.Date})
 	}
 	var open []chat.Envelope
 	for _, e := range c.Delivery.Open {
@@ -65,7 +67,9 @@ func (m *Model) noteDelivery(c chat.NoteDelivery) chat.Result {
 			open = append(open, e)
 		}
 	}
-	beyond := slices.DeleteFunc(d.open, func(e chat.Envelope) bool { return comparePlaces(e.Place, c.Delivery.Through) <= 0 })
+	beyond := slices.DeleteFunc(d.open, func(e chat.Envelope) bool {
+		return comparePlaces(e.Place, c.Delivery.Through) <= 0
+	})
 	d.open = append(open, beyond...)
 	if comparePlaces(c.Delivery.Through, d.through) > 0 {
 		d.through = c.Delivery.Through
@@ -78,7 +82,9 @@ func deliveryDifference(s *chat.State, a *Account) *difference {
 		return nil
 	}
 	want := chat.BotDelivery{Through: a.program.delivery.through, Open: a.program.delivery.open}
-	return differ(fmt.Sprint(s.BotDelivery(a.UID)), fmt.Sprint(want), func(text *string) string { return "the delivery " + *text })
+	return differ(fmt.Sprint(s.BotDelivery(a.UID)), fmt.Sprint(want), func(text *string) string {
+		return "the delivery " + *text
+	})
 }
 
 // DrawDelivery returns a note about the last events of a device's feed. One in eight goes beyond the feed.
@@ -103,7 +109,8 @@ func DrawDelivery(d *Device, random uint64) chat.NoteDelivery {
 			case 1:
 				c.GivenUp = append(c.GivenUp, place)
 			default:
-				c.Delivery.Open = append(c.Delivery.Open, chat.Envelope{Place: place, Conversation: 1, Timeouts: draw(4)})
+				c.Delivery.Open = append(c.Delivery.Open,
+					chat.Envelope{Place: place, Conversation: 1, Timeouts: draw(4)})
 			}
 		}
 	}

@@ -28,7 +28,8 @@ func (m *Model) noteLayout(c chat.Post, r chat.Result) {
 
 // AttachmentsQuery asks about a message's present text.
 func (msg *Message) AttachmentsQuery() replica.FindAttachments {
-	return replica.FindAttachments{Conversation: msg.Conversation, Seq: msg.Seq, Written: max(msg.Index, msg.At(Now).Edited)}
+	return replica.FindAttachments{Conversation: msg.Conversation, Seq: msg.Seq,
+		Written: max(msg.Index, msg.At(Now).Edited)}
 }
 
 // foundAttachments demands the line of exactly the text that the bot asks about, while it may read its own message.
@@ -52,12 +53,14 @@ func (s *Server) foundAttachments(bot *Account, c Call, r *replica.Reply) {
 		}
 	}
 	if r.Result != want {
-		m.broken(ofAnswers, s.name+" tells a bot a wrong beginning of its attachments", "query", m.queryText(nil, q, pos),
+		m.broken(ofAnswers, s.name+" tells a bot a wrong beginning of its attachments", "query",
+			m.queryText(nil, q, pos),
 			"got", fmt.Sprint(r.Code, r.Result.Seq), "expected", fmt.Sprint(want.Code, want.Seq))
 	}
 }
 
-// UploadKey returns the key by which the file's author must still find it, or 0. Only bots do, from level Continuity on.
+// UploadKey returns the key by which the file's author must still find it, or 0. Only bots do, from level
+// Continuity on.
 func (m *Model) UploadKey(f *File) uint64 {
 	return when(m.Level() >= chat.Continuity && f.upload.Owner != 0 && f.Owner.IsProgram(), f.upload.Key)
 }

@@ -97,8 +97,8 @@ func (m *Model) predatesLevel9(p *Program, pos uint64) bool {
 	return m.level.at(pos) < chat.Continuity || (p.hasToken(pos) && p.maker.at(pos) == nil)
 }
 
-// keepLegacy runs before an upgrade from below level Everyday. An upgrade to that level follows the rule of release 0.6.
-// An upgrade to a higher level changes nothing for any program.
+// keepLegacy runs before an upgrade from below level Everyday. An upgrade to that level follows the rule of release
+// 0.6. An upgrade to a higher level changes nothing for any program.
 func (m *Model) keepLegacy(level uint8) {
 	for _, p := range m.programs {
 		o := m.botOptions(p, Now)
@@ -118,8 +118,10 @@ func (m *Model) CompareStoredOptions(s *chat.State) {
 			want = chat.BotOptions{LegacyMentions: p.options.now().LegacyMentions}
 		}
 		if got := s.BotOptions(p.Account.UID); got != want {
-			m.broken(ofAnswers, "an upgrade stores the wrong settings for a bot or webhook", "entry", m.entryText(m.at.Index),
-				"account", m.accountText(p.Account.UID), "got", fmt.Sprintf("%+v", got), "expected", fmt.Sprintf("%+v", want))
+			m.broken(ofAnswers, "an upgrade stores the wrong settings for a bot or webhook",
+				"entry", m.entryText(m.at.Index),
+				"account", m.accountText(p.Account.UID), "got", fmt.Sprintf("%+v", got), "expected",
+				fmt.Sprintf("%+v", want))
 		}
 	}
 }

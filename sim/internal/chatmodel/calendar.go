@@ -67,8 +67,8 @@ type Occurrence struct {
 	Doubled bool // they show it twice
 }
 
-// NextOccurrence gives the first one after a date. On each chosen day, it is the first moment at which the zone's clocks show
-// that time or a later one. That one rule covers a skipped and a doubled hour. The zone must be known.
+// NextOccurrence gives the first one after a date. On each chosen day, it is the first moment at which the zone's
+// clocks show that time or a later one. That one rule covers a skipped and a doubled hour. The zone must be known.
 func NextOccurrence(r chat.Repeat, after int64) Occurrence {
 	for day := after/dayMs - 2; ; day++ {
 		if o := firstShowing(r.Zone, day*dayMs+int64(r.Minute)*minuteMs); isChosenDay(r, day) && o.Date > after {
@@ -111,7 +111,8 @@ func isChosenDay(r chat.Repeat, day int64) bool {
 	}
 }
 
-// DrawRepeat makes a valid Repeat from random numbers below n. It mostly has a time of day that its zone skips or doubles.
+// DrawRepeat makes a valid Repeat from random numbers below n. It mostly has a time of day that its zone
+// skips or doubles.
 func DrawRepeat(upTo func(n int) int) chat.Repeat {
 	zones := changingZones()
 	z := zones[upTo(len(zones))]

@@ -17,7 +17,8 @@ func (a *Account) choicesAt(pos uint64) []chat.Choice {
 }
 
 func (m *Model) setChoice(by *Account, c chat.SetChoice) chat.Result {
-	if c.Key == "" || len(c.Key) > 48 || len(c.Value) > 32 || strings.ContainsFunc(c.Key+c.Value, func(r rune) bool { return r < ' ' || r > '~' }) {
+	if c.Key == "" || len(c.Key) > 48 || len(c.Value) > 32 ||
+		strings.ContainsFunc(c.Key+c.Value, func(r rune) bool { return r < ' ' || r > '~' }) {
 		return refusal(chat.BadChoice)
 	}
 	list := slices.Clone(by.choicesAt(Now))

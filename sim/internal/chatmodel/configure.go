@@ -48,7 +48,8 @@ func (m *Model) archive(v *Conversation) {
 	}
 }
 
-// mayBeRoom says that a room may have a name. The servers' shell gives names their normal form, so the log has only those.
+// mayBeRoom says that a room may have a name. The servers' shell gives names their normal form, so the
+// log has only those.
 func (m *Model) mayBeRoom(name string) bool {
 	name, found := strings.CutPrefix(name, "#")
 	if !found || m.at.Level < chat.Teams {

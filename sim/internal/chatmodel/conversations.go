@@ -14,10 +14,11 @@ import (
 
 // Conversation is a room, a group or a direct conversation.
 type Conversation struct {
-	ID       chat.ConversationID
-	Name     string // the present one; empty: it is a direct conversation
-	Private  bool
-	Creator  *Account // against whom a room counts; nil: it is the cluster's, it was imported, or its creator left below level Teams
+	ID      chat.ConversationID
+	Name    string // the present one; empty: it is a direct conversation
+	Private bool
+	// against whom a room counts; nil: it is the cluster's, it was imported, or its creator left below level Teams
+	Creator  *Account
 	Messages []*Message
 	Members  []*Membership // present ones, by uid. A direct conversation keeps deleted accounts
 
@@ -72,15 +73,17 @@ type Message struct {
 	item     *Item // that was scheduled, and has become this message
 	layout   past[layout]
 	activity past[*activity]
-	stored   []string // core's bytes of the newest activity, and what sweeps have made of them. The next evidence must be one of these
-	unpruned string   // the last of these when an erased account took something from the activity
-	swept    uint64   // the entry of the sweep that took all its texts
-	hidden   uint64   // how many messages up to this one are shown only in threads
+	// core's bytes of the newest activity, and what sweeps have made of them. The next evidence must be one of these
+	stored   []string
+	unpruned string // the last of these when an erased account took something from the activity
+	swept    uint64 // the entry of the sweep that took all its texts
+	hidden   uint64 // how many messages up to this one are shown only in threads
 
 	mentioned    []*mentionedText
 	mentionsLost bool // a fault has taken the row of these from some server's disk
 
-	// groupsLackKeyCopy is set if it mentioned a user group below level Safeguards, or a fault has removed that row's key copy.
+	// groupsLackKeyCopy is set if it mentioned a user group below level Safeguards, or a fault has
+	// removed that row's key copy.
 	groupsLackKeyCopy bool
 }
 
@@ -126,7 +129,9 @@ func (m *Model) Conversations() []*Conversation { return m.conversations }
 
 // Conversation finds one by its id, or gives nil.
 func (m *Model) Conversation(id chat.ConversationID) *Conversation {
-	if i, found := slices.BinarySearchFunc(m.conversations, id, func(v *Conversation, id chat.ConversationID) int { return cmp.Compare(v.ID, id) }); found {
+	if i, found := slices.BinarySearchFunc(m.conversations, id, func(v *Conversation, id chat.ConversationID) int {
+		return cmp.Compare(v.ID, id)
+	}); found {
 		return m.conversations[i]
 	}
 	return nil
@@ -183,8 +188,8 @@ func (v *Conversation) readableBy(a *Account, pos uint64) bool {
 	return needsNoMembership || v.Member(a, pos) != nil
 }
 
-// FirstFor is the first number that an account may read at a position. A private room shows nothing from before the last join,
-// unless its history is shared.
+// FirstFor is the first number that an account may read at a position. A private room shows nothing from before the
+// last join, unless its history is shared.
 func (v *Conversation) FirstFor(a *Account, pos uint64) uint64 {
 	if v.shared.at(pos) && v.Member(a, pos) != nil {
 		return v.Erased(pos) + 1
@@ -207,7 +212,9 @@ func (v *Conversation) firstUnshared(a *Account, pos uint64) uint64 {
 
 // direct finds the conversation of two accounts, or gives nil.
 func direct(a, b *Account, pos uint64) *Conversation {
-	return first(a.directs, func(v *Conversation) bool { return v.exists(pos) && !v.Importing(pos) && v.Partner(a) == b })
+	return first(a.directs, func(v *Conversation) bool {
+		return v.exists(pos) && !v.Importing(pos) && v.Partner(a) == b
+	})
 }
 
 // Find looks up a conversation for a reader. What it may not read is refused like what is not there.
@@ -252,7 +259,8 @@ func (m *Model) membership(a *Account, w chat.Where) (*Membership, chat.Code) {
 }
 
 func (m *Model) admit(v *Conversation, a *Account) *Membership {
-	member := &Membership{Account: a, In: v, Joined: v.Last(), span: span{since: m.at.Index}, announced: true, fed: v.Last()}
+	member := &Membership{Account: a, In: v, Joined: v.Last(), span: span{since: m.at.Index},
+		announced: true, fed: v.Last()}
 	member.read = v.Last()
 	m.recount(member)
 	v.Members = append(slices.Clip(v.Members), member)
@@ -281,7 +289,8 @@ func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Resul
 	msg.Program = by.IsProgram()
 	link := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(msg.Chain[:], msg.Seq), uint64(by.UID))
 	msg.Chain = checksum.Of(append(link, msg.Body...)).Bytes()
-	m.want.message = &Message{Message: msg, hidden: v.hiddenUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
+	m.want.message = &Message{Message: msg,
+		hidden: v.hiddenUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
 	m.want.message.item = m.want.delivers
 	v.Messages = append(v.Messages, m.want.message)
 	if member := v.Member(by, Now); member != nil && m.Level() >= chat.Rooms {
@@ -302,7 +311,8 @@ func (v *Conversation) hiddenUpTo(seq uint64) uint64 {
 func isText(text string) bool { return utf8.ValidString(text) && !strings.Contains(text, "\x00") }
 
 func (m *Model) refuseBody(body string) chat.Code {
-	return cmp.Or(when(body == "", chat.Empty), when(!isText(body), chat.BadText), when(len(body) > m.settings.maxBody, chat.TooLarge))
+	return cmp.Or(when(body == "", chat.Empty), when(!isText(body), chat.BadText),
+		when(len(body) > m.settings.maxBody, chat.TooLarge))
 }
 
 func (m *Model) send(e *Entry, by *Account, c chat.Send) chat.Result {
@@ -315,7 +325,8 @@ func (m *Model) send(e *Entry, by *Account, c chat.Send) chat.Result {
 	return m.sendDirect(by, c)
 }
 
-// refuseDirect has all refusals of a direct message but that of a full queue. to is nil if the sender sees no such account.
+// refuseDirect has all refusals of a direct message but that of a full queue. to is nil if the sender
+// sees no such account.
 func (m *Model) refuseDirect(by, to *Account, c chat.Send) chat.Result {
 	switch {
 	case to == nil:

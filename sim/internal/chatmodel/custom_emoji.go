@@ -11,7 +11,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Custom emoji, by docs/reference/web-app.md. Each is a file that nobody's quota counts, and that outlives its uploader.
+// Custom emoji, by docs/reference/web-app.md. Each is a file that nobody's quota counts, and that
+// outlives its uploader.
 
 // ForEmoji ends the type of an upload that a server has checked as an emoji.
 const ForEmoji = ";use=emoji"
@@ -45,7 +46,8 @@ func (m *Model) whyMayNotAddEmoji(a *Account, pos uint64) string {
 	if a == nil || a.admin.at(pos) {
 		return ""
 	}
-	return cmp.Or(when(a.guest.at(pos), "guest"), when(m.settings.texts["add-emoji"].at(pos) == "admins", "add-emoji=admins"))
+	return cmp.Or(when(a.guest.at(pos), "guest"),
+		when(m.settings.texts["add-emoji"].at(pos) == "admins", "add-emoji=admins"))
 }
 
 // MayAddEmoji says that an account has the right, and that the team has room for one more.
@@ -71,7 +73,8 @@ func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 		return refusal(chat.EmojiTaken)
 	case !f.MayName(by):
 		return refusal(chat.NoSuchFile)
-	case f.file.Name != c.Name || !strings.HasSuffix(f.file.Type, ForEmoji) || f.file.Width > 1024: // no world has a file of 256 KiB
+	case f.file.Name != c.Name || !strings.HasSuffix(f.file.Type, ForEmoji) || f.file.Width > 1024:
+		// no world has a file of 256 KiB
 		return refusal(chat.BadFile)
 	case len(m.CustomEmoji(Now)) >= m.sizes.CustomEmoji:
 		return chat.Result{Code: chat.Quota, Label: "cluster-emoji=" + strconv.Itoa(m.sizes.CustomEmoji)}
@@ -123,5 +126,6 @@ func (m *Model) listEmoji(a *Account, q replica.ListEmoji, pos uint64) *replica.
 
 func emojiDifference(got, want *replica.EmojiList) *difference {
 	mayAdd := func(may *bool) string { return "it may add emoji: " + strconv.FormatBool(*may) }
-	return cmp.Or(listsDiffer(got.List, want.List, fields), differ(got.More, want.More, moreText), differ(got.MayAdd, want.MayAdd, mayAdd))
+	return cmp.Or(listsDiffer(got.List, want.List, fields), differ(got.More, want.More, moreText),
+		differ(got.MayAdd, want.MayAdd, mayAdd))
 }

@@ -18,7 +18,9 @@ func (m *Model) owners(v *Conversation, pos uint64) []*Account {
 
 // heldBy lists the webhooks and the other bots for whose tokens an account answers at a position.
 func (m *Model) heldBy(a *Account, pos uint64) []*Program {
-	return filter(m.programs, func(p *Program) bool { return p.hasToken(pos) && p.maker.at(pos) == a && p.Account != a })
+	return filter(m.programs, func(p *Program) bool {
+		return p.hasToken(pos) && p.maker.at(pos) == a && p.Account != a
+	})
 }
 
 // noteHolder follows a bot's new token. One that an operator gets is the bot's own.
@@ -138,7 +140,9 @@ func (m *Model) suspendedIn(v *Conversation) string {
 func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) answer {
 	bearers := filter(m.bearers(q.Name), func(a *Account) bool { return a.since <= pos })
 	admin := by.admin.at(pos)
-	if code := cmp.Or(when(!admin && m.Named(q.Name, pos) != by, chat.NotAdmin), when(len(bearers) == 0, chat.NoSuchUser)); code != chat.OK {
+	if code := cmp.Or(
+		when(!admin && m.Named(q.Name, pos) != by, chat.NotAdmin), when(len(bearers) == 0, chat.NoSuchUser),
+	); code != chat.OK {
 		return answer{code: code}
 	}
 	a := bearers[len(bearers)-1]
@@ -147,9 +151,12 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 		mayAct := !o.suspended.at(pos) && !m.Unclaimed(o, pos) && !removed
 		return o.admin.at(pos) && !o.IsProgram() && mayAct
 	})
-	b := &chat.Belongings{UID: a.UID, Name: a.Name, Admin: a.admin.at(pos), LastAdmin: len(admins) == 1 && admins[0] == a,
+	b := &chat.Belongings{UID: a.UID, Name: a.Name, Admin: a.admin.at(pos),
+		LastAdmin: len(admins) == 1 && admins[0] == a,
 		Suspended: a.suspended.at(pos), Deleted: !a.has(pos)}
-	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.Active(pos) && v.Member(a, pos) != nil }) {
+	for _, v := range filter(m.conversations, func(v *Conversation) bool {
+		return v.Active(pos) && v.Member(a, pos) != nil
+	}) {
 		b.Groups += when(v.IsGroup(), 1)
 		if v.ownedBy(a, pos) {
 			b.Rooms = append(b.Rooms, m.overview(v, a, pos))
@@ -175,7 +182,9 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 	for _, d := range m.loggedIn(a, pos) {
 		b.Devices = append(b.Devices, chat.Device{ID: d.ID})
 	}
-	b.Reports = count(m.reports, func(r *report) bool { return admin && r.has(pos) && (r.by == a || r.of.Author == a.UID) })
+	b.Reports = count(m.reports, func(r *report) bool {
+		return admin && r.has(pos) && (r.by == a || r.of.Author == a.UID)
+	})
 	b.UserGroups = m.userGroupsOf(a, by, pos)
 	return answer{belongings: b}
 }

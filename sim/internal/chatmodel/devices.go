@@ -109,11 +109,14 @@ func (m *Model) enter(e *Entry, d *Device, a *Account, c chat.Login) chat.Result
 		}
 	} else {
 		if holder := a.leaseHolder(); holder != nil && holder != d && !c.Takeover {
-			return chat.Result{Code: chat.LoggedInElsewhere, Label: holder.login.now().label, Since: holder.login.now().date}
+			return chat.Result{Code: chat.LoggedInElsewhere, Label: holder.login.now().label,
+				Since: holder.login.now().date}
 		}
 		m.fence(a, d, c.Label)
 		if full {
-			m.closeDevice(slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.login.now().epoch, y.login.now().epoch) }), 0)
+			m.closeDevice(slices.MinFunc(a.Devices, func(x, y *Device) int {
+				return cmp.Compare(x.login.now().epoch, y.login.now().epoch)
+			}), 0)
 		}
 	}
 	if d == nil {
@@ -218,8 +221,8 @@ func (m *Model) closeIdle(c chat.CloseIdle) {
 	}
 }
 
-// setPolicy changes the login policy. A device that was fenced must not come back without the password. Of several devices, none
-// is preferred.
+// setPolicy changes the login policy. A device that was fenced must not come back without the password. Of several
+// devices, none is preferred.
 func (m *Model) setPolicy(multi bool) {
 	if multi == m.settings.multi.now() {
 		return

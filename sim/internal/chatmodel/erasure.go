@@ -11,8 +11,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Retention, deleted rooms, erased accounts and the leader's sweeps, by core/chat/rules/erasure.md. The model keeps every text, so that the
-// checker "erasure" can look for those that must be gone.
+// Retention, deleted rooms, erased accounts and the leader's sweeps, by core/chat/rules/erasure.md. The model keeps
+// every text, so that the checker "erasure" can look for those that must be gone.
 
 // Erased is the number up to which the conversation's messages are erased at a position.
 func (v *Conversation) Erased(pos uint64) uint64 { return v.erased.at(pos) }
@@ -81,19 +81,23 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 		said := v.Messages[item.Through-1]
 		keep := m.Retention(v, Now)
 		if item.Time != said.Time {
-			m.broken(ofErasure, "the leader gives a message another time than it has", "entry", m.entryText(m.at.Index), "message", m.messageText(&said.Message))
+			m.broken(ofErasure, "the leader gives a message another time than it has",
+				"entry", m.entryText(m.at.Index), "message", m.messageText(&said.Message))
 		}
 		if keep == 0 || m.at.Time-said.Time < int64(keep) {
 			m.observer.Met(coverage.ExpiryOvertaken)
 			continue
 		}
 		m.observer.Met(coverage.MessagesExpired)
-		m.metIf(first(v.Messages[item.Through:], func(msg *Message) bool { return msg.root() != 0 && msg.root() <= item.Through }) != nil, coverage.ReplyOutlivesRoot)
+		m.metIf(first(v.Messages[item.Through:], func(msg *Message) bool {
+			return msg.root() != 0 && msg.root() <= item.Through
+		}) != nil, coverage.ReplyOutlivesRoot)
 		m.eraseThrough(v, item.Through)
 	}
 }
 
-// eraseThrough lets the messages count as read and as delivered. A mark that has counted older own messages passes all of these.
+// eraseThrough lets the messages count as read and as delivered. A mark that has counted older own
+// messages passes all of these.
 func (m *Model) eraseThrough(v *Conversation, through uint64) {
 	v.erased.set(m.at.Index, through)
 	for _, member := range v.Members {
@@ -186,7 +190,9 @@ func (m *Model) eraseAccount(a *Account) {
 			m.metIf(!own, coverage.ReactionErased)
 			t.reactions = left
 			t.pinnedBy = when(!own, t.pinnedBy)
-			t.emoji = slices.DeleteFunc(slices.Clone(t.emoji), func(emoji string) bool { return len(t.reactors(emoji)) == 0 })
+			t.emoji = slices.DeleteFunc(slices.Clone(t.emoji), func(emoji string) bool {
+				return len(t.reactors(emoji)) == 0
+			})
 			msg.activity.set(m.at.Index, &t)
 			if len(msg.stored) > 0 {
 				msg.unpruned = msg.stored[len(msg.stored)-1]
@@ -241,7 +247,8 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 			m.observer.Met(coverage.TextBlanked)
 			m.sweepText(msg)
 		case len(msg.Edits) == 0 && msg.Edited == 0: // an imported edit has a row of its own, too
-			m.broken(ofErasure, "a sweep takes the text of a message that stands", "entry", m.entryText(m.at.Index), "message", m.messageText(&msg.Message))
+			m.broken(ofErasure, "a sweep takes the text of a message that stands",
+				"entry", m.entryText(m.at.Index), "message", m.messageText(&msg.Message))
 		default:
 			m.observer.Met(coverage.OlderEditBlanked)
 		}
@@ -255,14 +262,15 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	}
 }
 
-// Unblanked finds a message whose rows still have a text or a reaction of an erased account, and are not about to be deleted; or nil.
-// It needs the hot rows, because an unfinished import has copies of activities there.
+// Unblanked finds a message whose rows still have a text or a reaction of an erased account, and are not about to be
+// deleted; or nil. It needs the hot rows, because an unfinished import has copies of activities there.
 func (m *Model) Unblanked(hot []row.Row) *Message {
 	for _, r := range hot {
 		if r.Table.Name != "imported_thread" {
 			continue
 		}
-		if msg := m.MessageOf(uint64(r.Values[2].Int)); msg != nil && msg.unpruned != "" && msg.unpruned == r.Values[4].Str {
+		if msg := m.MessageOf(uint64(r.Values[2].Int)); msg != nil && msg.unpruned != "" &&
+			msg.unpruned == r.Values[4].Str {
 			return msg
 		}
 	}

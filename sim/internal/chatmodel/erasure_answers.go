@@ -23,7 +23,9 @@ func (m *Model) erasedDifference(a *Account, q replica.ListErased, got *replica.
 			want.Conversations = append(want.Conversations, chat.ErasedSpan{Conversation: v.ID, Through: v.Erased(pos)})
 		}
 	}
-	for _, other := range filter(m.accounts, func(other *Account) bool { return other.Erased(pos) && !other.Erased(after) }) {
+	for _, other := range filter(m.accounts, func(other *Account) bool {
+		return other.Erased(pos) && !other.Erased(after)
+	}) {
 		want.Accounts = append(want.Accounts, other.UID)
 	}
 	m.metIf(len(want.Rooms)+len(want.Conversations)+len(want.Accounts) > 0, coverage.ErasuresListed)
@@ -44,8 +46,11 @@ func (s *Server) toldErasures(f *subscription) {
 	}
 }
 
-// preview is the answer of a survey that began at one position and cluster time, and ended at another position. by is nil for an operator.
-func (m *Model) preview(by *Account, q replica.PreviewErasure, began uint64, now int64, pos uint64) (p chat.Preview, code chat.Code) {
+// preview is the answer of a survey that began at one position and cluster time, and ended at another position. by is
+// nil for an operator.
+func (m *Model) preview(
+	by *Account, q replica.PreviewErasure, began uint64, now int64, pos uint64,
+) (p chat.Preview, code chat.Code) {
 	if by != nil && !by.admin.at(began) {
 		return p, chat.NotAdmin
 	}
@@ -73,7 +78,9 @@ func (m *Model) preview(by *Account, q replica.PreviewErasure, began uint64, now
 	p.ByDate = today != 0
 	for _, v := range when(code == chat.OK && keep > 0, m.conversations) {
 		if (v == room || (room == nil && v.retention.at(began) == 0)) && !v.Importing(began) {
-			old := count(v.Messages[:v.lastAt(began)], func(msg *Message) bool { return msg.Time <= now-keep*int64(time.Second) })
+			old := count(v.Messages[:v.lastAt(began)], func(msg *Message) bool {
+				return msg.Time <= now-keep*int64(time.Second)
+			})
 			dated := v.OldByDate(cmp.Or(today, q.DateMs), time.Duration(keep)*time.Second, began)
 			through := max(uint64(old), when(p.ByDate, dated))
 			m.countErasure(&p, v, through, pos)
@@ -102,7 +109,9 @@ func (m *Model) countErasure(p *chat.Preview, v *Conversation, through, pos uint
 }
 
 func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64) (p chat.Preview, code chat.Code) {
-	list := filter(m.authorsCalled(q.Name), func(a *Account) bool { return a.since <= pos && !(q.Deleted && (a.has(pos) || a.Erased(pos))) })
+	list := filter(m.authorsCalled(q.Name), func(a *Account) bool {
+		return a.since <= pos && !(q.Deleted && (a.has(pos) || a.Erased(pos)))
+	})
 	if len(list) == 0 || list[len(list)-1].Erased(pos) {
 		return p, chat.NoSuchUser
 	}
@@ -139,7 +148,8 @@ func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *rep
 			return
 		}
 	}
-	m.broken(ofErasure, s.name+" previews something else than would be erased", "query", m.queryText(nil, q, pos), "got", cmp.Or(r.Code, fields(&got)),
+	m.broken(ofErasure, s.name+" previews something else than would be erased", "query", m.queryText(nil, q, pos),
+		"got", cmp.Or(r.Code, fields(&got)),
 		"expected", cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most)))
 }
 
@@ -178,8 +188,10 @@ func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportLis
 		var want []replica.Report
 		for _, r := range page {
 			v := m.Conversation(r.of.Conversation)
-			hit := replica.Hit{Message: moment{pos, at.asked}.text(v, r.of), In: v.nameForAll(pos), Author: m.authorName(r.of.Author, pos)}
-			want = append(want, replica.Report{Hit: hit, ID: r.since, By: r.by.shownName(pos), Date: r.date, Reason: r.reason})
+			hit := replica.Hit{Message: moment{pos, at.asked}.text(v, r.of), In: v.nameForAll(pos),
+				Author: m.authorName(r.of.Author, pos)}
+			want = append(want,
+				replica.Report{Hit: hit, ID: r.since, By: r.by.shownName(pos), Date: r.date, Reason: r.reason})
 		}
 		return listsDifferBy(same, got.Reports, want, fields)
 	})
@@ -187,7 +199,9 @@ func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportLis
 }
 
 func (m *Model) actionsDifference(q replica.ListActions, got *replica.ActionList, pos uint64) *difference {
-	list := slices.DeleteFunc(slices.Clone(m.actions), func(a chat.Action) bool { return a.Index > pos || a.Index >= cmp.Or(q.Before, Now) })
+	list := slices.DeleteFunc(slices.Clone(m.actions), func(a chat.Action) bool {
+		return a.Index > pos || a.Index >= cmp.Or(q.Before, Now)
+	})
 	slices.Reverse(list)
 	page, more := pageOf(list, q.Limit, 100, 500)
 	next := uint64(0)

@@ -65,12 +65,14 @@ func (f Factors) passkey(id uint64) int {
 }
 
 func (m *Model) needsFactor(a *Account, pos uint64) bool {
-	return m.settings.texts["second-factor"].at(pos) == "required" && m.refuseFactors(a, pos) == chat.OK && !m.mustLink(a, pos)
+	return m.settings.texts["second-factor"].at(pos) == "required" && m.refuseFactors(a, pos) == chat.OK &&
+		!m.mustLink(a, pos)
 }
 
 // refuseFactors says why an account can have no second factor.
 func (m *Model) refuseFactors(a *Account, pos uint64) chat.Code {
-	return cmp.Or(when(!m.settings.passwords, chat.NoPasswords), when(a.IsProgram(), chat.IsBot), when(m.isLinked(a, pos), chat.CompanySignIn))
+	return cmp.Or(when(!m.settings.passwords, chat.NoPasswords), when(a.IsProgram(), chat.IsBot),
+		when(m.isLinked(a, pos), chat.CompanySignIn))
 }
 
 func (m *Model) refuseChallenge(a *Account, p chat.Proof) chat.Code {
@@ -87,20 +89,23 @@ func (m *Model) refuseEnrolment(a *Account, p chat.Proof) chat.Code {
 			return f.Passkey.Credential == p.Factor.Passkey.Credential
 		})
 	})
-	return cmp.Or(p.Refusal, when(p.Way != chat.ByNewFactor || !whole || taken, chat.BadProof), when(key, m.refuseChallenge(a, p)),
+	return cmp.Or(p.Refusal, when(p.Way != chat.ByNewFactor || !whole || taken, chat.BadProof),
+		when(key, m.refuseChallenge(a, p)),
 		when(key && len(a.Factors().Passkeys) >= m.sizes.Passkeys, chat.TooManyPasskeys))
 }
 
 func (m *Model) refuseFactor(a *Account, p chat.Proof) chat.Result {
 	switch f := a.Factors(); p.Way {
 	case chat.ByNewFactor:
-		return refusal(cmp.Or(when(a.hasFactors(Now), chat.CodeNeeded), m.refuseFactors(a, Now), m.refuseEnrolment(a, p)))
+		return refusal(cmp.Or(when(a.hasFactors(Now), chat.CodeNeeded), m.refuseFactors(a, Now),
+			m.refuseEnrolment(a, p)))
 	case chat.ByRecoveryCode:
 		return refusal(when(p.Refusal != chat.OK || !slices.Contains(f.Recovery, p.Data), chat.BadCode))
 	case chat.ByPasskey:
 		i := f.passkey(p.Version)
 		copied := i >= 0 && p.Counter != 0 && p.Counter <= f.Passkeys[i].Counter
-		return refusal(cmp.Or(p.Refusal, when(i < 0, chat.BadProof), m.refuseChallenge(a, p), when(copied, chat.BadProof)))
+		return refusal(cmp.Or(p.Refusal, when(i < 0, chat.BadProof), m.refuseChallenge(a, p),
+			when(copied, chat.BadProof)))
 	}
 	return m.refuseCode(a, p)
 }
@@ -131,7 +136,8 @@ func (m *Model) refuseCode(a *Account, p chat.Proof) chat.Result {
 
 func (m *Model) spendFactor(a *Account, p chat.Proof) {
 	f := a.Factors()
-	added := Factor{ID: m.at.Index, Seed: p.Factor.Seed, Passkey: p.Factor.Passkey, Counter: p.Counter, added: m.at.Date}
+	added := Factor{ID: m.at.Index, Seed: p.Factor.Seed, Passkey: p.Factor.Passkey,
+		Counter: p.Counter, added: m.at.Date}
 	m.metIf(p.Way != chat.ByNewFactor, coverage.FactorUsed)
 	f.failures = 0
 	f.lockedUntil = 0
@@ -160,9 +166,11 @@ func (m *Model) spendFactor(a *Account, p chat.Proof) {
 
 func (m *Model) addFactor(e *Entry, d *Device) chat.Code {
 	complies := m.isFresh(d) && m.needsFactor(d.Account, Now)
-	code := cmp.Or(m.refuseFactors(d.Account, Now), when(!complies, m.refuseUnproved(d)), m.refuseEnrolment(d.Account, e.proof()))
+	code := cmp.Or(m.refuseFactors(d.Account, Now), when(!complies, m.refuseUnproved(d)),
+		m.refuseEnrolment(d.Account, e.proof()))
 	if code == chat.OK {
-		if a, n := d.Account, e.proof().Factor; a.hasFactors(Now) && (n.Recovery != "" || (n.Seed != "" && a.Factors().App.ID != 0)) {
+		if a, n := d.Account, e.proof().Factor; a.hasFactors(Now) &&
+			(n.Recovery != "" || (n.Seed != "" && a.Factors().App.ID != 0)) {
 			a.endGrants()
 			a.endProofs(d)
 		}
@@ -178,7 +186,8 @@ func (m *Model) removeFactor(d *Device, c chat.RemoveFactor) chat.Code {
 	had := len(f.all())
 	f.App = when(f.App.ID != c.ID, f.App)
 	f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return key.ID == c.ID })
-	code := cmp.Or(m.refuseUnproved(d), when(len(f.all()) == had, chat.NoSuchFactor), when(had == 1 && m.needsFactor(a, Now), chat.FactorNeeded))
+	code := cmp.Or(m.refuseUnproved(d), when(len(f.all()) == had, chat.NoSuchFactor),
+		when(had == 1 && m.needsFactor(a, Now), chat.FactorNeeded))
 	if code == chat.OK {
 		a.factors.set(m.at.Index, when(had > 1, &f))
 		a.endGrants()
@@ -208,8 +217,9 @@ func (a *Account) listFactors(pos uint64) *chat.FactorList {
 	list := &chat.FactorList{Recovery: len(f.Recovery)}
 	for _, one := range f.all() {
 		key := one.Passkey
-		list.List = append(list.List, chat.Factor{ID: one.ID, Passkey: key.Key != "", Name: key.Name, Host: key.Host, Credential: key.Credential,
-			Added: one.added, Used: one.used})
+		list.List = append(list.List,
+			chat.Factor{ID: one.ID, Passkey: key.Key != "", Name: key.Name, Host: key.Host, Credential: key.Credential,
+				Added: one.added, Used: one.used})
 	}
 	return list
 }

@@ -30,7 +30,8 @@ func (m *Model) hasSpace(a *Account) bool {
 func (member *Membership) upToDate() bool { return member.announced && member.fed == member.In.Last() }
 
 func (m *Model) tell(a *Account, v *Conversation, kind chat.EventKind, from, to uint64) {
-	e := chat.Event{Account: a.UID, N: uint64(len(a.events)) + 1, Kind: kind, Index: m.at.Index, Conversation: v.ID, From: from, To: to}
+	e := chat.Event{Account: a.UID, N: uint64(len(a.events)) + 1, Kind: kind, Index: m.at.Index, Conversation: v.ID,
+		From: from, To: to}
 	if kind == chat.EditEvent {
 		e.Said = v.Messages[from-1].Index
 	}
@@ -75,8 +76,8 @@ func (m *Model) tellDirect(v *Conversation, by, to *Account) {
 	}
 }
 
-// tellEdit tells those who may read the message, unless their feed is long or they block its author in a direct conversation.
-// A removal is told despite a block.
+// tellEdit tells those who may read the message, unless their feed is long or they block its author in a direct
+// conversation. A removal is told despite a block.
 func (m *Model) tellEdit(v *Conversation, by *Account, msg *Message) {
 	for _, member := range v.Members {
 		a := member.Account
@@ -124,7 +125,8 @@ func (m *Model) catchUp(a *Account) {
 	}
 }
 
-// hear takes acknowledgements. It ignores those of a device that was fenced or has logged in since, and what does not exist.
+// hear takes acknowledgements. It ignores those of a device that was fenced or has logged in since, and
+// what does not exist.
 func (m *Model) hear(c chat.Heard) {
 	for _, item := range c.Items {
 		d := m.Device(item.Device)
@@ -148,8 +150,8 @@ func (m *Model) hear(c chat.Heard) {
 	}
 }
 
-// dropAcknowledged drops the events that all open devices have, some blocks of 16 at a time. From level Upkeep on, each account does so
-// up to a step later.
+// dropAcknowledged drops the events that all open devices have, some blocks of 16 at a time. From level Upkeep on, each
+// account does so up to a step later.
 func (m *Model) dropAcknowledged(a *Account) {
 	all := a.cursor.now()
 	step := 16 * uint64(m.sizes.TrimmedBlocks)
@@ -184,5 +186,6 @@ func (m *Model) wrongEvent(rule string, got, want *chat.Event) {
 		expected = m.eventText(want)
 		cause = want.Index
 	}
-	m.broken(ofFeed, rule, "entry", m.entryText(cause), "feed", m.feedText(got.Account), "got", m.eventText(got), "expected", expected)
+	m.broken(ofFeed, rule, "entry", m.entryText(cause), "feed", m.feedText(got.Account), "got", m.eventText(got),
+		"expected", expected)
 }

@@ -14,7 +14,8 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// The rows of files, and who may name and read them, by docs/using/attachments.md. The checker "files" has the rules about their bytes.
+// The rows of files, and who may name and read them, by docs/using/attachments.md. The checker "files" has the rules
+// about their bytes.
 
 // File is a file from its reservation on.
 type File struct {
@@ -70,7 +71,9 @@ func (m *Model) Files() []*File { return m.files }
 
 // File finds one by its id, or gives nil.
 func (m *Model) File(id chat.FileID) *File {
-	if i, found := slices.BinarySearchFunc(m.files, id, func(f *File, id chat.FileID) int { return cmp.Compare(f.file.ID, id) }); found {
+	if i, found := slices.BinarySearchFunc(m.files, id, func(f *File, id chat.FileID) int {
+		return cmp.Compare(f.file.ID, id)
+	}); found {
 		return m.files[i]
 	}
 	return nil
@@ -100,7 +103,8 @@ func (m *Model) InBucket(f *File, pos, epoch uint64) bool {
 
 func (m *Model) setBucket(c chat.SetBucket) {
 	if old := m.Bucket(Now); c.URL != old.URL || (c.URL != "" && c.Epoch != old.Epoch) {
-		m.buckets = append(m.buckets, chat.Bucket{Since: m.at.Index, URL: c.URL, Folder: cmp.Or(old.Folder, c.Folder), Epoch: c.Epoch})
+		m.buckets = append(m.buckets,
+			chat.Bucket{Since: m.at.Index, URL: c.URL, Folder: cmp.Or(old.Folder, c.Folder), Epoch: c.Epoch})
 	}
 }
 
@@ -109,7 +113,8 @@ func (m *Model) uploaded(u chat.Upload, pos uint64) *File {
 	return first(m.files, func(f *File) bool { return f.upload == u && f.Waits(pos) })
 }
 
-// refuseFile is the refusal of one more file, or without an account that of an operator. Workloads set limits in bytes, and any other is beyond their files.
+// refuseFile is the refusal of one more file, or without an account that of an operator. Workloads set limits in bytes,
+// and any other is beyond their files.
 func (m *Model) refuseFile(a *Account, size int64, pos uint64) chat.Result {
 	var own, all, waiting int64
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(pos) }) {
@@ -123,8 +128,10 @@ func (m *Model) refuseFile(a *Account, size int64, pos uint64) chat.Result {
 		return when(err == nil && used+size > most, chat.Result{Code: code, Label: limit + "=" + text})
 	}
 	r := cmp.Or(refusal(cmp.Or(when(a != nil && !a.has(pos), chat.NoSuchUser), when(size == 0, chat.Empty))),
-		exceeds("max-file", 0, chat.TooLarge), when(a != nil, exceeds("file-quota", own, chat.Quota)), exceeds("file-quota-cluster", all, chat.Quota),
-		when(waiting >= int64(m.sizes.WaitingFiles), chat.Result{Code: chat.Quota, Label: "waiting-files=" + strconv.Itoa(m.sizes.WaitingFiles)}))
+		exceeds("max-file", 0, chat.TooLarge), when(a != nil, exceeds("file-quota", own, chat.Quota)),
+		exceeds("file-quota-cluster", all, chat.Quota),
+		when(waiting >= int64(m.sizes.WaitingFiles),
+			chat.Result{Code: chat.Quota, Label: "waiting-files=" + strconv.Itoa(m.sizes.WaitingFiles)}))
 	if r.Code == chat.Quota {
 		m.observer.Met(coverage.FileOverQuota)
 	}
@@ -143,8 +150,10 @@ func (m *Model) reserveFile(c chat.ReserveFile) chat.Result {
 	} else if spent.bytes > 0 {
 		m.Account(c.Owner).uploads.set(m.at.Index, spent)
 	}
-	f := &File{Owner: m.Account(c.Owner), span: span{since: m.at.Index}, upload: c.Upload, expires: m.at.Time + c.LifeNs,
-		file: chat.File{ID: chat.FileID(m.at.Index), Sum: c.Sum, Size: c.Size, Name: c.Name, Type: c.Type, Width: c.Width, Height: c.Height}}
+	f := &File{Owner: m.Account(c.Owner), span: span{since: m.at.Index}, upload: c.Upload,
+		expires: m.at.Time + c.LifeNs,
+		file: chat.File{ID: chat.FileID(m.at.Index), Sum: c.Sum, Size: c.Size, Name: c.Name, Type: c.Type,
+			Width: c.Width, Height: c.Height}}
 	m.files = append(m.files, f)
 	m.setFile(f, chat.FileReserved, 0)
 	return chat.Result{}
@@ -252,7 +261,9 @@ func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {
 
 // photoOf is the key of an account's photo, unless that is lost.
 func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
-	if f := first(m.files, func(f *File) bool { return f.Owner == a && f.isPhoto(pos) }); f.State(pos) == chat.FileStored {
+	if f := first(
+		m.files, func(f *File) bool { return f.Owner == a && f.isPhoto(pos) },
+	); f.State(pos) == chat.FileStored {
 		m.observer.Met(coverage.PhotoShown)
 		return f.Key()
 	}
@@ -319,7 +330,8 @@ func (msg *Message) filesAt(pos uint64) (list []chat.File) {
 }
 
 func fileText(f *chat.File) string {
-	state := [...]string{"without a state", chat.FileReserved: "reserved", chat.FileStored: "stored", chat.FileLost: "lost"}[f.State]
+	state := [...]string{"without a state", chat.FileReserved: "reserved", chat.FileStored: "stored",
+		chat.FileLost: "lost"}[f.State]
 	return fmt.Sprintf("file %d (%q, %d bytes, sum %s, %s, %d×%d), %s", f.ID, f.Name, f.Size, describe.Hex(f.Sum[:2]),
 		f.Type, f.Width, f.Height, state)
 }
@@ -337,12 +349,13 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 		return fileText(&f.File) + unlessZero(", in the bucket of entry %d", f.Bucket)
 	}
 	if diff := listsDiffer(rows, m.want.files, text); diff != nil {
-		m.broken(ofAccounts, "an entry changes other files than it should", "entry", m.entryText(m.at.Index), "got", diff.got, "expected", diff.want)
+		m.broken(ofAccounts, "an entry changes other files than it should",
+			"entry", m.entryText(m.at.Index), "got", diff.got, "expected", diff.want)
 	}
 }
 
-// MayReadFile gives a file the rights of its message, or of seeing whose photo it is. Before that only its uploader has any.
-// An emoji is for everybody.
+// MayReadFile gives a file the rights of its message, or of seeing whose photo it is. Before that only its uploader has
+// any. An emoji is for everybody.
 func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 	switch {
 	case f.Waits(pos), f.item != nil && (f.Message == nil || pos < f.Message.Index):
@@ -368,8 +381,11 @@ func (s *Server) showsFiles(got *chat.Message, of *Message) {
 	} else if of == nil || of.files == nil {
 		return
 	}
-	if diff := s.leastDifference(0, func(pos uint64) *difference { return listsDiffer(list, of.filesAt(pos), fileText) }); diff != nil {
-		s.model.broken(ofAnswers, s.name+" shows a message with other files than it has", "entry", s.model.entryText(got.Index), "got", diff.got, "expected", diff.want)
+	if diff := s.leastDifference(0, func(pos uint64) *difference {
+		return listsDiffer(list, of.filesAt(pos), fileText)
+	}); diff != nil {
+		s.model.broken(ofAnswers, s.name+" shows a message with other files than it has", "entry",
+			s.model.entryText(got.Index), "got", diff.got, "expected", diff.want)
 	}
 	if slices.ContainsFunc(list, func(f chat.File) bool { return f.State == chat.FileLost }) {
 		s.model.observer.Met(coverage.LostFileShown)
@@ -392,8 +408,8 @@ type fileAnswer struct {
 	file   chat.File
 }
 
-// answersAboutFile checks the answer to a query about one file, and says false for any other query. An upload is answered, and a
-// download is told of a loss, when it has waited: its device may have been closed meanwhile.
+// answersAboutFile checks the answer to a query about one file, and says false for any other query. An upload is
+// answered, and a download is told of a loss, when it has waited: its device may have been closed meanwhile.
 func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 	m := s.model
 	d := s.model.devices[chat.DeviceID(c.Device)]
@@ -421,7 +437,8 @@ func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 		if !q.ByOperator && !d.MayRead(pos) && (d == nil || r.Code == string(chat.Fenced)) {
 			return false
 		}
-		u := chat.Upload{Owner: uploader.uid(), Key: q.Key, Size: q.Size, Sum: q.Sum, Name: q.Name[strings.LastIndex(q.Name, "/")+1:]}
+		u := chat.Upload{Owner: uploader.uid(), Key: q.Key, Size: q.Size, Sum: q.Sum,
+			Name: q.Name[strings.LastIndex(q.Name, "/")+1:]}
 		if f := m.uploaded(u, pos); f.State(pos) == chat.FileStored {
 			want.file = f.At(pos)
 		} else if want.result = m.refusalOf(u, pos); want.result.Code == chat.OK {
@@ -449,7 +466,8 @@ func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 		return join(m.resultText(a.result), when(a.file.ID != 0, fileText(&a.file)))
 	}
 	if got != want || (r.Class == session.Applied) != (r.Code == "") {
-		m.broken(ofAnswers, s.name+" takes, refuses or serves a file against the rules", "query", m.queryText(d, c.Query, pos), "got", text(&got), "expected", text(&want))
+		m.broken(ofAnswers, s.name+" takes, refuses or serves a file against the rules", "query",
+			m.queryText(d, c.Query, pos), "got", text(&got), "expected", text(&want))
 	}
 	return true
 }

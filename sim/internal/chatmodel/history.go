@@ -13,8 +13,9 @@ import (
 
 // History lists the entries about the things that the text of a failure names, the most telling first.
 //
-// An entry counts for more the more of these things it is about, the fewer other entries are about them, and the newer it is. It
-// counts for less with each better entry of its kind, so that a hundred sends do not hide one change of a role.
+// An entry counts for more the more of these things it is about, the fewer other entries are about them, and the newer
+// it is. It counts for less with each better entry of its kind, so that a hundred sends do not hide one change of a
+// role.
 func (m *Model) History(checker, text string) (list []uint64) {
 	about := m.subjectsOfEntries()
 	wanted, last := m.subjectsOfFailure(checker, text, about)

@@ -125,7 +125,8 @@ func (m *Model) subjectsOfCommand(e *entry, index uint64) (s subjects) {
 func governed(e *entry) string {
 	switch c := e.given().(type) {
 	case chat.Set:
-		return c.Name + when(strings.HasPrefix(c.Name, "push"), " notification") + when(c.Name == "login-policy", " device")
+		return c.Name + when(strings.HasPrefix(c.Name, "push"), " notification") +
+			when(c.Name == "login-policy", " device")
 	case chat.SetBucket:
 		return "file bucket"
 	case chat.ConfirmRestore:
@@ -147,13 +148,16 @@ func (m *Model) sharingIdentifiers(cmd chat.Command) (list []thing) {
 		}
 	case chat.Notified:
 		for _, item := range c.Items {
-			list = append(list, first(m.everOpen(), func(d *Device) bool { return slices.Contains(d.subscription.entries(), item.Subscription) }))
+			list = append(list, first(m.everOpen(), func(d *Device) bool {
+				return slices.Contains(d.subscription.entries(), item.Subscription)
+			}))
 		}
 	}
 	return list
 }
 
-// conversationsCalled returns what an account means by a name at a position, and all rooms that have ever had that name.
+// conversationsCalled returns what an account means by a name at a position, and all rooms that have ever
+// had that name.
 func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list []thing) {
 	if other := m.Named(name, pos); other != nil && by != nil {
 		return []thing{first(by.directs, func(v *Conversation) bool { return v.Partner(by) == other })}
@@ -178,8 +182,10 @@ func (s span) ends() []uint64 { return []uint64{s.since, s.until} }
 // eachChange tells for each thing which entries have changed it.
 func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) {
 	for _, a := range m.accounts {
-		tell(a, changed, a.span.ends(), a.admin.entries(), a.guest.entries(), a.suspended.entries(), a.profile.entries(), a.notify.entries(),
-			a.choices.entries(), a.reset.entries(), a.link.entries(), a.factors.entries(), a.inDoubt.entries(), []uint64{a.password, a.erased})
+		tell(a, changed, a.span.ends(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
+			a.profile.entries(), a.notify.entries(),
+			a.choices.entries(), a.reset.entries(), a.link.entries(), a.factors.entries(), a.inDoubt.entries(),
+			[]uint64{a.password, a.erased})
 		for _, b := range a.blocks {
 			tell(a, changed, []uint64{b.since, b.until})
 		}
@@ -189,7 +195,8 @@ func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) 
 		}
 	}
 	for _, v := range m.conversations {
-		tell(v, changed, v.name.entries(), v.archived.entries(), v.shared.entries(), v.retention.entries(), v.erased.entries(),
+		tell(v, changed, v.name.entries(), v.archived.entries(), v.shared.entries(), v.retention.entries(),
+			v.erased.entries(),
 			v.topic.entries(), v.ownersOnly.entries(), v.autoJoin.entries(), []uint64{uint64(v.ID), v.deleted})
 		for _, member := range v.memberships {
 			tell(v, named, member.span.ends(), member.owner.entries())
@@ -212,7 +219,8 @@ func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) 
 	}
 }
 
-// subjectsOfFailure returns what a text names by a number, a name, a quotation or an entry, and the last entry that can be its cause.
+// subjectsOfFailure returns what a text names by a number, a name, a quotation or an entry, and the last entry that can
+// be its cause.
 func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s subjects, last uint64) {
 	last = uint64(len(m.entries))
 	s.addTopics(aside+1, checker+" "+text)
@@ -240,7 +248,8 @@ func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s sub
 	return s, last
 }
 
-// idLabels are the words that stand before an id, in sentences, fields and columns. An id is the index of the entry that made the thing.
+// idLabels are the words that stand before an id, in sentences, fields and columns. An id is the index of the entry
+// that made the thing.
 const idLabels = "id uid account author owner partner creator maker other conversation conv room file files"
 
 func (s *subjects) addOfEntry(entry subjects) {
@@ -286,7 +295,9 @@ func (m *Model) addQuoted(s *subjects, text string) {
 		}
 		for _, v := range m.conversations {
 			for _, msg := range v.Messages {
-				s.add(changed, when(!msg.Notice && slices.ContainsFunc(msg.versions(), func(e Edit) bool { return e.Body == body }), msg))
+				s.add(changed, when(!msg.Notice && slices.ContainsFunc(msg.versions(), func(e Edit) bool {
+					return e.Body == body
+				}), msg))
 			}
 		}
 	}

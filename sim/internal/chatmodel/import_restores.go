@@ -39,7 +39,8 @@ func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 	former := m.Conversation(c.Former)
 	members := c.Finish.Members
 	firstFits := func() bool {
-		return v.Private && len(c.First) == len(members) && slices.Min(c.First) != 0 && slices.Max(c.First) <= v.Last()+1
+		return v.Private && len(c.First) == len(members) && slices.Min(c.First) != 0 &&
+			slices.Max(c.First) <= v.Last()+1
 	}
 	switch {
 	case former == nil || !former.Deleted(Now) || former.ID > v.ID:
@@ -51,7 +52,9 @@ func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 		return chat.NotAllowed
 	case slices.ContainsFunc(members, m.isLabel):
 		return chat.NoSuchUser
-	case slices.ContainsFunc(members, func(uid chat.UID) bool { return m.Account(uid).Lives() && m.Account(uid).Suspended }):
+	case slices.ContainsFunc(members, func(uid chat.UID) bool {
+		return m.Account(uid).Lives() && m.Account(uid).Suspended
+	}):
 		return chat.Suspended
 	}
 	return chat.OK

@@ -9,8 +9,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Updates of finished imports, by core/chat/rules/imports.md. The model never reads a step's basis: it knows the message. So it notices
-// when core takes an outdated one for the truth.
+// Updates of finished imports, by core/chat/rules/imports.md. The model never reads a step's basis: it knows the
+// message. So it notices when core takes an outdated one for the truth.
 
 // update is the import of a later export, from the entry that opens it to the one that ends or outdates it.
 type update struct {
@@ -26,7 +26,8 @@ type continuation struct {
 
 func (v *Conversation) privateAt(pos uint64) bool { return v.Private && pos >= v.madePrivate }
 
-// ImportedMessages lists the imported messages in the order of their import. An ordinal is a place in this list, from 1.
+// ImportedMessages lists the imported messages in the order of their import. An ordinal is a place in
+// this list, from 1.
 func (v *Conversation) ImportedMessages() []*Message {
 	return slices.Concat(v.Messages[:v.imported(Now)], v.late)
 }
@@ -75,9 +76,11 @@ func (m *Model) HasApplied(c *chat.ImportMessage, pos uint64) bool {
 	return u != nil && c.Late.Step-1 < uint64(len(u.steps)) && u.steps[c.Late.Step-1] <= pos
 }
 
-// outdateUpdate ends the open update if its importer may have read a message that changes. nil stands for the whole conversation.
+// outdateUpdate ends the open update if its importer may have read a message that changes. nil stands for the whole
+// conversation.
 func (m *Model) outdateUpdate(v *Conversation, msg *Message) {
-	if u := m.openUpdate(); v.Source != "" && uint64(v.ID) < u.since && (msg == nil || slices.Contains(v.ImportedMessages(), msg)) {
+	if u := m.openUpdate(); v.Source != "" && uint64(v.ID) < u.since &&
+		(msg == nil || slices.Contains(v.ImportedMessages(), msg)) {
 		u.until = m.at.Index
 	}
 }
@@ -177,7 +180,9 @@ func (m *Model) replyLate(root *subject, msg *Message) {
 	}
 	kept := root.replies[max(len(root.replies)-m.sizes.KeptNumbers, 0):]
 	for i, f := range root.followers {
-		if f.read != 0 && first(kept, func(r *Message) bool { return r.Seq > f.read && r.Author != f.account.UID }) == nil {
+		if f.read != 0 && first(kept, func(r *Message) bool {
+			return r.Seq > f.read && r.Author != f.account.UID
+		}) == nil {
 			root.followers[i].read = msg.Seq
 		}
 	}
@@ -227,7 +232,8 @@ func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
 	case c.Op == chat.AdjustTopic:
 		deed = when(v.topic.now() != c.Text, "set the topic")
 		v.topic.set(m.at.Index, c.Text)
-	case v.IsGeneral(), c.Op == chat.AdjustName && v.archived.now(), c.Op == chat.AdjustReopen && v.Private && len(v.Members) == 0:
+	case v.IsGeneral(), c.Op == chat.AdjustName && v.archived.now(),
+		c.Op == chat.AdjustReopen && v.Private && len(v.Members) == 0:
 		return refusal(chat.NotAllowed)
 	case c.Op == chat.AdjustMakePrivate && !v.Private:
 		deed = "made"

@@ -10,7 +10,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Imports, by core/chat/rules/imports.md. The model leaves out the sizes of sources, marks and reactions, and accounts that never were.
+// Imports, by core/chat/rules/imports.md. The model leaves out the sizes of sources, marks and reactions, and accounts
+// that never were.
 
 // CustomEmoji is the one that workspaces have. People can give it where somebody has, or once it is added.
 const CustomEmoji = ":party:"
@@ -38,7 +39,8 @@ func (v *Conversation) Importing(pos uint64) bool {
 	return v.Source != "" && !v.Deleted(pos) && (v.finished == 0 || pos < v.finished)
 }
 
-// isRoom says that the conversation is no group and no direct one at a position. All are rooms while they are imported. It may be nil.
+// isRoom says that the conversation is no group and no direct one at a position. All are rooms while they are imported.
+// It may be nil.
 func (v *Conversation) isRoom(pos uint64) bool { return v != nil && isRoomName(v.name.at(pos)) }
 
 // HasImported says that a message has been imported by a position. The conversation may be nil.
@@ -227,7 +229,9 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 	return chat.OK
 }
 
-func (m *Model) writeImported(v *Conversation, author *Account, c chat.ImportMessage, replyTo uint64, got *chat.Outcome) *Message {
+func (m *Model) writeImported(
+	v *Conversation, author *Account, c chat.ImportMessage, replyTo uint64, got *chat.Outcome,
+) *Message {
 	m.at.Date = c.Date
 	m.write(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: replyTo, Placement: c.Placement})
 	msg := m.want.message
@@ -247,7 +251,8 @@ func (m *Model) writeImported(v *Conversation, author *Account, c chat.ImportMes
 func (m *Model) importReactions(own *subject, list []chat.ImportedReaction) {
 	for _, r := range list {
 		for _, uid := range r.By {
-			if by := m.Account(uid); !by.Erased(Now) && !slices.Contains(own.reactions, reaction{plainEmoji(r.Emoji), by}) {
+			if by := m.Account(uid); !by.Erased(Now) &&
+				!slices.Contains(own.reactions, reaction{plainEmoji(r.Emoji), by}) {
 				own.emoji = append(own.emoji, when(len(own.reactors(r.Emoji)) == 0, []string{r.Emoji})...)
 				own.reactions = append(own.reactions, reaction{plainEmoji(r.Emoji), by})
 			}
@@ -268,8 +273,8 @@ func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 	}
 }
 
-// importActivities gives the last message its reactions and its pin, and counts it for its thread. From the last reply on, the
-// living authors of the root, of that reply and of the kept ones before it follow the thread.
+// importActivities gives the last message its reactions and its pin, and counts it for its thread. From the last reply
+// on, the living authors of the root, of that reply and of the kept ones before it follow the thread.
 func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) {
 	own := &subject{v, m.want.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
 	m.importReactions(own, c.Reactions)
@@ -353,7 +358,9 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 		return a.Lives() && (slices.Contains(people, a) || (replaces && old.Member(a, Now) != nil))
 	})
 	archived := c.Archived || (v.Private && len(members) == 0)
-	if r := cmp.Or(refusal(when(old != nil && !archived && !replaces, chat.NameTaken)), m.limitImported(members)); r.Code != chat.OK {
+	if r := cmp.Or(
+		refusal(when(old != nil && !archived && !replaces, chat.NameTaken)), m.limitImported(members),
+	); r.Code != chat.OK {
 		return r
 	}
 	if replaces {
@@ -401,8 +408,10 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 func (m *Model) limitImported(members []*Account) chat.Result {
 	s := &m.settings
 	return cmp.Or(when(s.reached("max-members", len(members)-1), s.refusalBy("max-members", chat.RoomFull)),
-		when(s.reached("cluster-rooms", m.Usage("cluster-rooms", nil, nil, nil)), s.refusalBy("cluster-rooms", chat.TooManyRooms)),
-		when(s.reached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)+len(members)-1), s.refusalBy("cluster-memberships", chat.TooManyRooms)))
+		when(s.reached("cluster-rooms", m.Usage("cluster-rooms", nil, nil, nil)),
+			s.refusalBy("cluster-rooms", chat.TooManyRooms)),
+		when(s.reached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)+len(members)-1),
+			s.refusalBy("cluster-memberships", chat.TooManyRooms)))
 }
 
 func (m *Model) showImported(v *Conversation, name string, archived bool, members []*Account) {
@@ -432,7 +441,8 @@ func (m *Model) finishDirect(v *Conversation) chat.Result {
 	return chat.Result{}
 }
 
-// SiteDifference says in what a server tells an importer something else of earlier runs than the log has made by a position, or nothing.
+// SiteDifference says in what a server tells an importer something else of earlier runs than the log has made by a
+// position, or nothing.
 func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 	var is, want []string
 	for _, a := range site.Accounts {
@@ -444,7 +454,9 @@ func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 	for _, c := range site.Conversations {
 		is = append(is, fields(&c))
 	}
-	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.Source != "" && v.exists(pos) && !v.Deleted(pos) }) {
+	for _, v := range filter(m.conversations, func(v *Conversation) bool {
+		return v.Source != "" && v.exists(pos) && !v.Deleted(pos)
+	}) {
 		o := v.originAt(pos)
 		c := chat.ImportedConversation{Source: o.Source, ID: v.ID, Name: v.name.at(pos), Done: !v.Importing(pos),
 			Messages: o.Messages, Mark: o.Mark}

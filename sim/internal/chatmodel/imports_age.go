@@ -38,7 +38,8 @@ func (v *Conversation) OldByDate(todayMs int64, age time.Duration, pos uint64) (
 func (m *Model) expireImported(c chat.ExpireImported) {
 	for _, item := range c.Items {
 		v := m.Conversation(item.Conversation)
-		if v != nil && v.Erased(Now) < item.Through && item.Through <= v.OldByDate(m.Today(Now, m.at.Time), m.Retention(v, Now), Now) {
+		if v != nil && v.Erased(Now) < item.Through &&
+			item.Through <= v.OldByDate(m.Today(Now, m.at.Time), m.Retention(v, Now), Now) {
 			m.observer.Met(coverage.ExpiredByDate)
 			m.eraseThrough(v, item.Through)
 		}

@@ -40,7 +40,9 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 	}
 	isNew := a.since == m.at.Index
 	m.want.action = cmp.Or(m.want.action, "joined with company sign-in")
-	leavers := m.names(func(o *Account) bool { return o.Lives() && o.Suspended && !o.IsProgram() && !m.isLinked(o, Now) })
+	leavers := m.names(func(o *Account) bool {
+		return o.Lives() && o.Suspended && !o.IsProgram() && !m.isLinked(o, Now)
+	})
 	if n := len(leavers); n > 10 {
 		leavers = append(leavers[:10], fmt.Sprint("and ", n-10, " more"))
 	}

@@ -11,7 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The lists of mentions, followed threads, pins and files, by core/chat/rules/conversations.md and docs/using/messages.md.
+// The lists of mentions, followed threads, pins and files, by core/chat/rules/conversations.md and
+// docs/using/messages.md.
 
 // listed is a message in a list. The highest place comes first.
 type listed struct {
@@ -19,7 +20,8 @@ type listed struct {
 	*Message
 }
 
-// listMention puts a message on an account's list of mentions, or takes it off. shared says that it is listed once for many.
+// listMention puts a message on an account's list of mentions, or takes it off. shared says that it is
+// listed once for many.
 func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 	switch had := a.mentionIn(msg); {
 	case m.at.Level < chat.Teams:
@@ -32,12 +34,14 @@ func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 	}
 }
 
-// relist follows a text that changes whom a message mentions. A message that is listed once for many is then listed anew, for those who
-// count it: former members lose it.
+// relist follows a text that changes whom a message mentions. A message that is listed once for many is then listed
+// anew, for those who count it: former members lose it.
 func (m *Model) relist(v *Conversation, msg *Message, gained, kept, lost []*Account) {
 	all := slices.Concat(gained, kept)
 	shared := m.at.Level >= chat.Upkeep && len(all) >= m.sizes.ManyMentioned
-	anew := shared || slices.ContainsFunc(lost, func(a *Account) bool { return slices.Contains(v.mentionedWithMany, a) })
+	anew := shared || slices.ContainsFunc(lost, func(a *Account) bool {
+		return slices.Contains(v.mentionedWithMany, a)
+	})
 	for _, a := range when(anew, v.mentionedWithMany) {
 		if had := a.mentionIn(msg); had != nil && had.onlyShared && !slices.Contains(all, a) {
 			lost = append(lost, a)
@@ -65,7 +69,8 @@ func (a *Account) mentionIn(msg *Message) *mention {
 	return first(a.mentions, func(x *mention) bool { return x.of == msg && x.until == 0 })
 }
 
-// list gives what stands in a list at a position, whether the account may read it or not. shrunk says that something has left its place.
+// list gives what stands in a list at a position, whether the account may read it or not. shrunk says that something
+// has left its place.
 func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []listed, shrunk bool) {
 	if shrunk = q.Kind == replica.Mentions && a.sharesMentions; shrunk { // others' mentions stand between its own
 		m.observer.Met(coverage.ManyMentioned)
@@ -111,16 +116,19 @@ func ofConversation(kind replica.ListKind) bool { return kind == replica.Pins ||
 
 func (m *Model) listMessagesRefusal(a *Account, q replica.ListMessages, pos uint64) chat.Code {
 	_, code := m.Find(a, q.In, pos)
-	return when(ofConversation(q.Kind) && code != chat.NoSuchMessage, code) // those who have said nothing yet have an empty list
+	// those who have said nothing yet have an empty list
+	return when(ofConversation(q.Kind) && code != chat.NoSuchMessage, code)
 }
 
-// listDifference holds the places of a page to the answer's position, and what it shows of them to the moment at which it leaves.
+// listDifference holds the places of a page to the answer's position, and what it shows of them to the
+// moment at which it leaves.
 func (s *Server) listDifference(d *Device, c Call, r *replica.Reply) *difference {
 	m := s.model
 	q := c.Query.(replica.ListMessages)
 	pos := uint64(r.Pos.Index)
 	got := r.Found
-	table := [...]string{replica.Mentions: "mention", replica.FollowedThreads: "followed", replica.Pins: "pin", replica.Files: "shared_file"}[q.Kind]
+	table := [...]string{replica.Mentions: "mention", replica.FollowedThreads: "followed", replica.Pins: "pin",
+		replica.Files: "shared_file"}[q.Kind]
 	all, shrunk := m.list(d.Account, q, pos)
 	owner := uint64(d.Account.UID)
 	if v, _ := m.Find(d.Account, q.In, pos); ofConversation(q.Kind) && v != nil {
@@ -139,11 +147,14 @@ func (s *Server) listDifference(d *Device, c Call, r *replica.Reply) *difference
 			next = page[len(page)-1].place
 		}
 		// The store may still have had rows that are gone. Then the page ends early, at the place of one of them.
-		if n := count(list, func(x listed) bool { return x.place >= got.Next }); shrunk && got.Next != 0 && got.Next < cmp.Or(q.Before, Now) && n <= len(page) {
+		if n := count(list, func(x listed) bool { return x.place >= got.Next }); shrunk && got.Next != 0 &&
+			got.Next < cmp.Or(q.Before, Now) && n <= len(page) {
 			page = page[:n]
 			next = got.Next
 		}
-		return cmp.Or(differ(got.Next, next, func(n *uint64) string { return fmt.Sprint("the next page begins before ", *n) }),
+		return cmp.Or(differ(got.Next, next, func(n *uint64) string {
+			return fmt.Sprint("the next page begins before ", *n)
+		}),
 			s.atSomeMoment(pos, func(at moment) *difference {
 				if !d.MayRead(at.pos) {
 					return &difference{"a list", "a refusal: the device was closed or fenced meanwhile"}
@@ -160,10 +171,12 @@ func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listed, at 
 		switch msg := at.text(v, x.Message); {
 		case !v.readableBy(a, at.pos), msg.Seq < v.FirstFor(a, at.pos):
 		case kind != replica.FollowedThreads && msg.Body == "":
-		case kind == replica.FollowedThreads && (v.Member(a, at.pos) == nil || (v.IsDirect() && a.Blocks(v.Partner(a), at.pos))):
+		case kind == replica.FollowedThreads &&
+			(v.Member(a, at.pos) == nil || (v.IsDirect() && a.Blocks(v.Partner(a), at.pos))):
 		default:
-			m.observer.Met([...]plan.Mark{replica.Mentions: coverage.MentionListed, replica.FollowedThreads: coverage.ThreadListed,
-				replica.Pins: coverage.PinListed, replica.Files: coverage.FileListed}[kind])
+			m.observer.Met([...]plan.Mark{replica.Mentions: coverage.MentionListed,
+				replica.FollowedThreads: coverage.ThreadListed,
+				replica.Pins:            coverage.PinListed, replica.Files: coverage.FileListed}[kind])
 			hits = append(hits, m.hit(a, v, msg, at))
 		}
 	}
@@ -178,8 +191,8 @@ type loss struct {
 	until uint64 // the server's position when it was last seen to be lost
 }
 
-// Lost says that a server lacks a row that lists a message, as of the present step. A list, or either end of a page of a thread, may then
-// lack that message.
+// Lost says that a server lacks a row that lists a message, as of the present step. A list, or either end of a page of
+// a thread, may then lack that message.
 func (s *Server) Lost(table string, owner, entry uint64) {
 	if msg := s.model.MessageOf(entry); msg != nil && table == "mentioned" {
 		msg.mentionsLost = true

@@ -10,8 +10,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The pushes that are no events: a change of an activity, and who is typing. Each goes to exactly the feeds that have asked for them
-// and whose accounts may see it.
+// The pushes that are no events: a change of an activity, and who is typing. Each goes to exactly the feeds that have
+// asked for them and whose accounts may see it.
 
 // typingBurst is how many Typings of an account a server passes on before it limits them.
 const typingBurst = 3
@@ -57,7 +57,9 @@ func (s *Server) pushedActivity(f *subscription, got *replica.ActivityChange, po
 func (s *Server) toldActivities(f *subscription) {
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		want := s.model.activityPush(f.device.Account, pos)
-		if want != nil && !s.pushes(f, func(p *replica.Push) bool { return p.Activity != nil && uint64(p.Pos.Index) == pos }) {
+		if want != nil && !s.pushes(f, func(p *replica.Push) bool {
+			return p.Activity != nil && uint64(p.Pos.Index) == pos
+		}) {
 			s.wrongFeed(f, "does not tell a device a new activity", pos, "nothing", s.model.changeText(want))
 		}
 	}
@@ -104,7 +106,9 @@ func (s *Server) passesOn(t *replica.Typist) {
 		return
 	}
 	for _, asked := range slices.Backward(s.typings) {
-		if s.sometime(0, func(pos uint64) bool { return *cmp.Or(s.model.typist(asked, pos), &replica.Typist{}) == *t }) {
+		if s.sometime(0, func(pos uint64) bool {
+			return *cmp.Or(s.model.typist(asked, pos), &replica.Typist{}) == *t
+		}) {
 			return
 		}
 	}
@@ -134,14 +138,17 @@ func (s *Server) toldTypist(t *replica.Typist, pos uint64) {
 // typed follows the answer to a Typing. The model has no clock, so it demands only those that no limit can stop.
 func (s *Server) typed(asked typing, pos uint64) {
 	if t := s.model.typist(asked, pos); t != nil {
-		if s.typists = append(s.typists, t.UID); count(s.typists, func(uid chat.UID) bool { return uid == t.UID }) <= typingBurst {
+		if s.typists = append(s.typists, t.UID); count(
+			s.typists, func(uid chat.UID) bool { return uid == t.UID },
+		) <= typingBurst {
 			s.toldTypist(t, pos)
 		}
 	}
 }
 
 func (m *Model) typistText(t *replica.Typist) string {
-	return join(fmt.Sprintf("%q (account %d) types in %s", t.Name, t.UID, m.conversationText(t.Conversation)), unlessZero("in the thread of %d", t.Root))
+	return join(fmt.Sprintf("%q (account %d) types in %s", t.Name, t.UID, m.conversationText(t.Conversation)),
+		unlessZero("in the thread of %d", t.Root))
 }
 
 func (m *Model) changeText(c *replica.ActivityChange) string {

@@ -11,8 +11,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Whom the names of user groups reach, and what each reader is told of a message, by core/chat/rules/user-groups.md. No text of a
-// world names 20 groups.
+// Whom the names of user groups reach, and what each reader is told of a message, by core/chat/rules/user-groups.md. No
+// text of a world names 20 groups.
 
 // mentionedText is whom one text of a message mentions.
 type mentionedText struct {
@@ -44,13 +44,14 @@ func (msg *Message) NamesUserGroup() bool {
 
 // namesIn lists the names behind an '@' in a text, from level Everyday on.
 func (m *Model) namesIn(text string) []string {
-	return slices.DeleteFunc(when(m.at.Level >= chat.Everyday, mentioned(prose(text), m.at.Level)), func(name string) bool {
+	return slices.DeleteFunc(when(m.at.Level >= chat.Everyday,
+		mentioned(prose(text), m.at.Level)), func(name string) bool {
 		return strings.TrimRight(name, punctuation) == ""
 	})
 }
 
-// groupsIn finds the user groups in a message's newest text, and notes whom they miss. A name keeps whom it has reached in the text
-// that the leader has read.
+// groupsIn finds the user groups in a message's newest text, and notes whom they miss. A name keeps whom it has reached
+// in the text that the leader has read.
 func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []groupMention) {
 	names := m.namesIn(msg.At(Now).Body)
 	var earlier []groupMention
@@ -67,16 +68,19 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 			groups = append(groups, earlier[kept])
 		case g != nil:
 			others := filter(g.state.now().members, func(a *Account) bool { return a != by })
-			groups = append(groups, groupMention{name, filter(others, func(a *Account) bool { return v.Member(a, Now) != nil })})
-			missed = append(missed, filter(others, func(a *Account) bool { return v.Member(a, Now) == nil || a.Suspended })...)
+			groups = append(groups,
+				groupMention{name, filter(others, func(a *Account) bool { return v.Member(a, Now) != nil })})
+			missed = append(missed, filter(others, func(a *Account) bool {
+				return v.Member(a, Now) == nil || a.Suspended
+			})...)
 		}
 	}
 	m.want.unreached = m.names(func(a *Account) bool { return slices.Contains(missed, a) && m.sees(by, a, Now) })
 	return groups
 }
 
-// groupsRead returns the user groups of the newest of some texts that the leader can have read. If that is not the last, it notes
-// from when on the leader could have known.
+// groupsRead returns the user groups of the newest of some texts that the leader can have read. If that is not the
+// last, it notes from when on the leader could have known.
 func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 	read := m.evidence.UserGroups
 	if read == "" && msg.mentionsLost && msg.groupsLackKeyCopy {
@@ -90,7 +94,8 @@ func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 			return t.groups
 		}
 	}
-	m.broken(ofAccounts, "the leader gives an entry other user groups than its message has had", "entry", m.entryText(m.at.Index),
+	m.broken(ofAccounts, "the leader gives an entry other user groups than its message has had",
+		"entry", m.entryText(m.at.Index),
 		"message", m.messageText(&msg.Message), "got", fmt.Sprintf("%q", read))
 	return nil
 }
@@ -113,7 +118,8 @@ func (m *Model) tellMentioned(v *Conversation, msg *Message, accounts []*Account
 	}
 	t := &mentionedText{written: m.at.Index, accounts: accounts}
 	for _, g := range groups {
-		t.groups = append(t.groups, groupMention{g.name, filter(g.reached, func(a *Account) bool { return slices.Contains(accounts, a) })})
+		t.groups = append(t.groups,
+			groupMention{g.name, filter(g.reached, func(a *Account) bool { return slices.Contains(accounts, a) })})
 	}
 	if len(groups) > 0 && m.at.Level < chat.Safeguards {
 		msg.groupsLackKeyCopy = true
@@ -159,10 +165,12 @@ func (t *mentionedText) toldTo(a *Account) (chat.Mention, string) {
 }
 
 func mentionText(mention chat.Mention, as string) string {
-	return [...]string{"nothing", "it does not mention the reader", "it mentions the reader"}[mention] + unlessZero(" as %q", as)
+	return [...]string{"nothing", "it does not mention the reader", "it mentions the reader"}[mention] +
+		unlessZero(" as %q", as)
 }
 
-// compareMentions demands that an entry would tell each account the right thing, whether anybody reads the message or not.
+// compareMentions demands that an entry would tell each account the right thing, whether anybody reads
+// the message or not.
 func (m *Model) compareMentions(got *chat.Outcome) {
 	want := cmp.Or(m.want.mentioned, &mentionedText{})
 	msg := cmp.Or(got.Message, got.Edited, &chat.Message{})
@@ -176,7 +184,8 @@ func (m *Model) compareMentions(got *chat.Outcome) {
 	}
 }
 
-// tellsMention demands that a reader is told exactly what holds for the text that it gets. Other comparisons use withoutMention.
+// tellsMention demands that a reader is told exactly what holds for the text that it gets. Other comparisons use
+// withoutMention.
 func (s *Server) tellsMention(checker string, a *Account, got *chat.Message) {
 	m := s.model
 	want := &mentionedText{}

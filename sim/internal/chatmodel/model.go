@@ -90,7 +90,8 @@ const (
 
 // New makes the model of a cluster that is founded with these settings.
 func New(founded chat.Settings, sizes chat.Sizes, o Observer) *Model {
-	m := &Model{observer: o, settings: newSettings(founded), sizes: withDefaults(sizes), devices: map[chat.DeviceID]*Device{}}
+	m := &Model{observer: o, settings: newSettings(founded), sizes: withDefaults(sizes),
+		devices: map[chat.DeviceID]*Device{}}
 	m.level.set(0, chat.FirstLevel)
 	if founded.InviteOnly {
 		m.level.set(0, chat.Administrators)
@@ -160,7 +161,8 @@ type outcome struct {
 // Apply takes the next entry that runs, and what core has made of it.
 func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	w := &m.want
-	given := &entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level, device: e.Device, invite: e.Evidence.Invite}
+	given := &entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level, device: e.Device,
+		invite: e.Evidence.Invite}
 	m.at = e.Stamp
 	m.evidence = &e.Evidence
 	*w = outcome{given, w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
@@ -226,7 +228,8 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 
 func forAdministrators(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms, chat.CreateReset,
+	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set,
+		chat.CleanRooms, chat.CreateReset,
 		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken,
 		chat.Offboard, chat.Unlink, chat.ResetFactors,
 		chat.SetBotOption:
@@ -244,8 +247,10 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.signup(e, d, c)
 	case chat.Login:
 		return m.login(e, d, c)
-	case chat.SignIn, chat.Prove, chat.ApproveDevice, chat.CreateSinglePassword, chat.CreateRescue, chat.AddFactor, chat.RemoveFactor, chat.ResetFactors,
-		chat.SetProvider, chat.LinkProvider, chat.Unlink, chat.SetClaimAddress, chat.EndProviderSession, chat.Refreshed, chat.RefreshFailed:
+	case chat.SignIn, chat.Prove, chat.ApproveDevice, chat.CreateSinglePassword, chat.CreateRescue, chat.AddFactor,
+		chat.RemoveFactor, chat.ResetFactors,
+		chat.SetProvider, chat.LinkProvider, chat.Unlink, chat.SetClaimAddress, chat.EndProviderSession,
+		chat.Refreshed, chat.RefreshFailed:
 		return m.signInCommand(e, d, c)
 	case chat.MoveProvider:
 		return m.moveProvider(c)
@@ -325,7 +330,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		m.confirmItems(c.Epoch)
 	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.HoldScheduled, chat.Fire, chat.TellWriter:
 		return m.laterCommand(e, by, c, got)
-	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe, chat.Unsubscribe, chat.Notified:
+	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe,
+		chat.Unsubscribe, chat.Notified:
 		return m.notifyCommand(d, c)
 	case chat.ConfigureRoom:
 		return m.configureRoom(by, c)
@@ -417,7 +423,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.set(c, got.Result)
 	case chat.Warn:
 		return m.warn(c)
-	case chat.SetDomain, chat.BeginOrder, chat.UpdateOrder, chat.RenewCertificates: // the checker "certificates" has their rules
+	case chat.SetDomain, chat.BeginOrder, chat.UpdateOrder, chat.RenewCertificates:
+		// the checker "certificates" has their rules
 		return got.Result
 	case chat.ByOperator:
 		if c.Seq != m.operatorSeq+1 {
@@ -439,7 +446,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.CloseIdle:
 		m.closeIdle(c)
 	default:
-		m.observer.Broken(ofAccounts, fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/model.go", cmd))
+		m.observer.Broken(ofAccounts,
+			fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/model.go", cmd))
 	}
 	return chat.Result{}
 }
@@ -477,7 +485,8 @@ func (m *Model) compare(got *chat.Outcome) {
 	said.Files = nil // compareFiles has them
 	switch {
 	case got.Result.Code != w.result.Code:
-		differs(ofAccounts, "a command is refused or allowed against the rules", m.resultText(got.Result), m.resultText(w.result))
+		differs(ofAccounts, "a command is refused or allowed against the rules",
+			m.resultText(got.Result), m.resultText(w.result))
 	case said != message:
 		d := differ(said, message, m.messageText)
 		differs(ofFeed, "an entry writes another message than it should", d.got, d.want)
@@ -503,7 +512,8 @@ func (m *Model) compareEvents(got []chat.Event) {
 		is := slices.DeleteFunc(slices.Clone(got), ofOthers)
 		want := slices.DeleteFunc(slices.Clone(m.want.events), ofOthers)
 		if !slices.Equal(is, want) {
-			m.broken(cmp.Or(m.want.checker, ofFeed), "an entry gives a feed other events than it should", "entry", m.entryText(m.at.Index),
+			m.broken(cmp.Or(m.want.checker, ofFeed), "an entry gives a feed other events than it should",
+				"entry", m.entryText(m.at.Index),
 				"feed", m.feedText(e.Account), "got", m.eventsText(is), "expected", m.eventsText(want))
 			return
 		}

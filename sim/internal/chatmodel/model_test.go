@@ -87,7 +87,8 @@ func (l *log) want(t *testing.T, words ...string) {
 func TestFeedFailureNamesCommandAndEvent(t *testing.T) {
 	l := inPrivateRoom()
 	l.run(bob, chat.ChangeRoom{Op: chat.LeaveRoom, Room: ops}, func(out *chat.Outcome) { out.Events = nil })
-	l.want(t, `7 by bob (account 3) at level 7: leave "#ops"`, "got:      no event", "expected: event 3 of entry 7: left private #ops (4) after message 2")
+	l.want(t, `7 by bob (account 3) at level 7: leave "#ops"`,
+		"got:      no event", "expected: event 3 of entry 7: left private #ops (4) after message 2")
 }
 
 // A member's feed must have the present text of a message, and a former member's only word that it was edited.
@@ -106,12 +107,14 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 			}
 			out := replica.Output{
 				Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 1, Pos: replica.Pos{Index: 6}}},
-				Pushes:   []replica.Push{{Event: *l.model.Event(3, 2), Pos: replica.Pos{Index: 6}, Message: &l.said, Room: "#ops", Author: "ann"}},
+				Pushes: []replica.Push{{Event: *l.model.Event(3, 2), Pos: replica.Pos{Index: 6}, Message: &l.said,
+					Room: "#ops", Author: "ann"}},
 			}
 			server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
 			server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 1, Rooms: true}, &out, l.last)
 			if removed == showsEdit {
-				l.want(t, "n1 shows an account another event or text than it may see", `change message 2 of "#ops" to "second"`)
+				l.want(t, "n1 shows an account another event or text than it may see",
+					`change message 2 of "#ops" to "second"`)
 			} else {
 				l.want(t)
 			}
@@ -129,7 +132,8 @@ func TestSearchMayMissOnlyALostMessage(t *testing.T) {
 		server.Stepped(replica.Matched{ID: 1, Entries: []uint64{6}, Indexed: 6}, &replica.Output{}, l.last)
 		server.Lacks(func(entry uint64) bool { return entry == lost })
 		call := replica.Call{Device: session.DeviceID(bob), Query: replica.Search{Words: "first"}}
-		server.Replied(chatmodel.Call{Call: &call}, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}, Found: &replica.Found{Indexed: 6}})
+		server.Replied(chatmodel.Call{Call: &call},
+			&replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}, Found: &replica.Found{Indexed: 6}})
 		if lost == 6 {
 			l.want(t)
 		} else {
@@ -160,7 +164,8 @@ func TestSearchKeepsToItsFilters(t *testing.T) {
 		server.Stepped(replica.Matched{ID: 1, Entries: []uint64{6}, Indexed: 6}, &replica.Output{}, l.last)
 		call := replica.Call{Device: session.DeviceID(bob), Query: replica.Search{From: c.from, Since: c.since}}
 		found := &replica.Found{Indexed: 6, Hits: []replica.Hit{{Message: l.said, In: "#ops", Author: "ann"}}}
-		server.Replied(chatmodel.Call{Call: &call}, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}, Found: found})
+		server.Replied(chatmodel.Call{Call: &call},
+			&replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}, Found: found})
 		l.want(t, c.want...)
 	}
 }
@@ -172,7 +177,8 @@ func TestOlderServerReadsNoRoom(t *testing.T) {
 		server := l.model.Watch("n1", older, chatmodel.Acknowledgements{})
 		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
 		call := replica.Call{Device: session.DeviceID(bob), Query: replica.History{Conversation: 4}}
-		server.Replied(chatmodel.Call{Call: &call}, &replica.Reply{Class: session.Rejected, Code: string(chat.NoSuchUser), Pos: replica.Pos{Index: 6}})
+		server.Replied(chatmodel.Call{Call: &call},
+			&replica.Reply{Class: session.Rejected, Code: string(chat.NoSuchUser), Pos: replica.Pos{Index: 6}})
 		if older {
 			l.want(t)
 		} else {
@@ -192,7 +198,9 @@ func TestModelTracksSweeps(t *testing.T) {
 			if !l.model.Walking() {
 				t.Fatalf("no sweep is running before step %d: %s", i, l.failure)
 			}
-			l.run(chat.DeviceID{}, chat.BlankErased{Walk: walk}, func(out *chat.Outcome) { out.Swept = out.Swept != (i == planted) })
+			l.run(chat.DeviceID{}, chat.BlankErased{Walk: walk}, func(out *chat.Outcome) {
+				out.Swept = out.Swept != (i == planted)
+			})
 		}
 		if l.model.Walking() {
 			t.Error("the sweep is still running after its last step")

@@ -34,7 +34,8 @@ func (m *Model) Reported() (list []*Message) {
 
 // reported finds a message on which a report is open at a position, or gives nil.
 func (m *Model) reported(id chat.ConversationID, seq, pos uint64) *Message {
-	return cmp.Or(first(m.openReports(pos), func(r *report) bool { return r.of.Conversation == id && r.of.Seq == seq }), &report{}).of
+	return cmp.Or(first(m.openReports(pos), func(r *report) bool { return r.of.Conversation == id && r.of.Seq == seq }),
+		&report{}).of
 }
 
 // reportedIn is reported for an administrator, who need not be able to read the conversation that an id names.
@@ -112,7 +113,8 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 	const longestReason = 500
 	msg, code := m.readable(by, c.In, c.Seq)
 	if code == chat.OK {
-		code = cmp.Or(refuseTextless(e, msg), when(msg.Author == by.UID, chat.Yourself), when(len(c.Reason) > longestReason, chat.TooLarge),
+		code = cmp.Or(refuseTextless(e, msg), when(msg.Author == by.UID, chat.Yourself),
+			when(len(c.Reason) > longestReason, chat.TooLarge),
 			refuseLine("", c.Reason, longestReason).Code)
 	}
 	switch own := filter(m.openReports(Now), func(r *report) bool { return r.by == by }); {
@@ -126,7 +128,9 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 	default:
 		m.observer.Met(coverage.MessageReported)
 		if m.reported(msg.Conversation, msg.Seq, Now) == nil && first(m.accounts, (*Account).isWarned) != nil {
-			m.tellAdministrators("A message was reported. The page has it under Administration, Reports; so has the command parley reports.")
+			m.tellAdministrators(
+				"A message was reported. The page has it under Administration, Reports; so has the command parley reports.",
+			)
 		}
 		m.reports = append(m.reports, &report{span{since: m.at.Index}, msg, by, m.at.Date, c.Reason})
 	}
@@ -146,7 +150,8 @@ func (m *Model) dismissReport(by *Account, c chat.DismissReport) chat.Result {
 
 // actionOn names a message in the record.
 func (m *Model) actionOn(msg *Message) string {
-	return fmt.Sprintf("message %d of %s in %s", msg.Seq, m.authorName(msg.Author, Now), m.Conversation(msg.Conversation).nameForAll(Now))
+	return fmt.Sprintf("message %d of %s in %s",
+		msg.Seq, m.authorName(msg.Author, Now), m.Conversation(msg.Conversation).nameForAll(Now))
 }
 
 // nameForAll is the name of a room or a group, or those of the two partners.
@@ -164,16 +169,23 @@ func (m *Model) recorded(cmd chat.Command) (must, may bool) {
 		return m.recorded(c.Command)
 	case chat.Post:
 		return m.recorded(Carried(c))
-	case chat.RemoveMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.SetRoomOption, chat.Offboard, chat.TakeHook,
-		chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.RecordImport, chat.RecordExport, chat.ImportAccount,
-		chat.SignIn, chat.CreateRescue, chat.ResetFactors, chat.SetProvider, chat.MoveProvider, chat.LinkProvider, chat.Unlink,
+	case chat.RemoveMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.SetRoomOption,
+		chat.Offboard, chat.TakeHook,
+		chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.RecordImport,
+		chat.RecordExport, chat.ImportAccount,
+		chat.SignIn, chat.CreateRescue, chat.ResetFactors, chat.SetProvider, chat.MoveProvider,
+		chat.LinkProvider, chat.Unlink,
 		chat.AddEmoji, chat.RemoveEmoji,
-		chat.AdjustImport, chat.RematchImport, chat.SetBotOption, chat.SetHookOption, chat.HoldScheduled, chat.ChangeUserGroup:
+		chat.AdjustImport, chat.RematchImport, chat.SetBotOption, chat.SetHookOption, chat.HoldScheduled,
+		chat.ChangeUserGroup:
 		return m.want.action != "", m.want.action != ""
-	case chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.SetPassword, chat.CreateInvite, chat.RevokeInvite, chat.CreateReset,
-		chat.UseReset, chat.Set, chat.SetBucket, chat.ConfirmRestore, chat.LoseFiles, chat.SetDomain, chat.RenewCertificates, chat.AgeImports:
+	case chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.SetPassword, chat.CreateInvite,
+		chat.RevokeInvite, chat.CreateReset,
+		chat.UseReset, chat.Set, chat.SetBucket, chat.ConfirmRestore, chat.LoseFiles, chat.SetDomain,
+		chat.RenewCertificates, chat.AgeImports:
 		return true, true
-	case chat.DeleteUser, chat.ManageRoom, chat.CleanRooms, chat.EndDevices, chat.ChangeRoom, chat.ConfigureRoom: // if a role has made a difference
+	case chat.DeleteUser, chat.ManageRoom, chat.CleanRooms, chat.EndDevices, chat.ChangeRoom, chat.ConfigureRoom:
+		// if a role has made a difference
 		return false, m.want.caller == nil || m.want.caller.admin.at(m.at.Index-1)
 	}
 	return false, false
@@ -191,7 +203,8 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 	}
 	rows := written(got, "admin_action")
 	wrong := func(is string) {
-		m.broken(ofErasure, "an entry leaves another line in the record of actions than it should", "entry", m.entryText(m.at.Index), "got", is, "expected", m.want.action)
+		m.broken(ofErasure, "an entry leaves another line in the record of actions than it should",
+			"entry", m.entryText(m.at.Index), "got", is, "expected", m.want.action)
 	}
 	if len(rows) < when(must, 1) || len(rows) > when(may, 1) {
 		wrong(fmt.Sprint(len(rows), " lines"))

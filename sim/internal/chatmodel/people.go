@@ -43,7 +43,8 @@ func (m *Model) setProfile(by *Account, c chat.SetProfile) chat.Result {
 	if c.Parts&chat.ProfileStatus != 0 {
 		p.status = c.Status
 	}
-	r := cmp.Or(refuseLine("display-name", p.displayName, 80), refuseLine("title", p.title, 80), refuseLine("status", p.status, 140))
+	r := cmp.Or(refuseLine("display-name", p.displayName, 80), refuseLine("title", p.title, 80),
+		refuseLine("status", p.status, 140))
 	if r.Code == chat.OK {
 		by.profile.set(m.at.Index, p)
 	}
@@ -59,7 +60,9 @@ func (a *Account) Guest() bool { return a.guest.now() }
 // sees says that an account may know of another at a position.
 func (m *Model) sees(a, other *Account, pos uint64) bool {
 	if !a.guest.at(pos) || a == other || direct(a, other, pos) != nil ||
-		first(m.rooms, func(v *Conversation) bool { return v.Member(a, pos) != nil && v.Member(other, pos) != nil }) != nil {
+		first(m.rooms, func(v *Conversation) bool {
+			return v.Member(a, pos) != nil && v.Member(other, pos) != nil
+		}) != nil {
 		return true
 	}
 	m.observer.Met(coverage.PersonHidden)
@@ -81,9 +84,11 @@ func (m *Model) listPeople(a *Account, q replica.ListPeople, pos uint64) *replic
 	for _, name := range names {
 		if o := m.seen(a, name, pos); o != nil {
 			p := o.profile.at(pos)
-			list = append(list, chat.Person{UID: o.UID, Name: o.Name, DisplayName: p.displayName, Title: p.title, Status: p.status,
-				Online: o.online.at(pos), Admin: o.admin.at(pos), Guest: o.guest.at(pos), Photo: m.photoOf(o, pos), Bot: o.IsProgram(), Suspended: o.suspended.at(pos),
-				Unclaimed: m.Unclaimed(o, pos)})
+			list = append(list,
+				chat.Person{UID: o.UID, Name: o.Name, DisplayName: p.displayName, Title: p.title, Status: p.status,
+					Online: o.online.at(pos), Admin: o.admin.at(pos), Guest: o.guest.at(pos), Photo: m.photoOf(o, pos),
+					Bot: o.IsProgram(), Suspended: o.suspended.at(pos),
+					Unclaimed: m.Unclaimed(o, pos)})
 			if p != (profile{}) {
 				m.observer.Met(coverage.ProfileShown)
 			}
@@ -98,7 +103,8 @@ func isGroupName(name string) bool { return !isRoomName(name) && strings.Contain
 // IsGroup says that the conversation is a group.
 func (v *Conversation) IsGroup() bool { return isGroupName(v.Name) }
 
-// group gives the people whom an account means by a list of names, in the order of their names. Their group is nil if they have none.
+// group gives the people whom an account means by a list of names, in the order of their names. Their group is nil if
+// they have none.
 func (m *Model) group(a *Account, names string, pos uint64) ([]*Account, *Conversation, chat.Code) {
 	people := []*Account{a}
 	for name := range strings.SplitSeq(names, ",") {
@@ -112,7 +118,8 @@ func (m *Model) group(a *Account, names string, pos uint64) ([]*Account, *Conver
 		return nil, nil, chat.BadGroup
 	}
 	return people, first(m.rooms, func(v *Conversation) bool {
-		return v.IsGroup() && v.Active(pos) && len(v.memberships) == len(people) && count(people, v.WasMember) == len(people)
+		return v.IsGroup() && v.Active(pos) && len(v.memberships) == len(people) &&
+			count(people, v.WasMember) == len(people)
 	}), chat.OK
 }
 
@@ -136,7 +143,8 @@ func (m *Model) sendToGroup(e *Entry, by *Account, c chat.Send) chat.Result {
 func (m *Model) refuseGroup(by *Account, people []*Account, c chat.Send) chat.Result {
 	blocked := slices.ContainsFunc(people, func(a *Account) bool { return by.Blocks(a, Now) })
 	unwanted := slices.ContainsFunc(people, func(a *Account) bool { return a.Blocks(by, Now) })
-	r := cmp.Or(refusal(cmp.Or(when(c.ToUID != 0, chat.NoSuchRoom), when(blocked, chat.Blocked), when(unwanted, chat.NotAllowed),
+	r := cmp.Or(refusal(cmp.Or(when(c.ToUID != 0, chat.NoSuchRoom), when(blocked, chat.Blocked),
+		when(unwanted, chat.NotAllowed),
 		m.refuseBody(c.Body), when(c.ReplyTo != 0, chat.NoSuchMessage))), m.roomLimit(by, by, nil))
 	for _, a := range people {
 		if r.Code == chat.OK && a != by {
@@ -144,7 +152,8 @@ func (m *Model) refuseGroup(by *Account, people []*Account, c chat.Send) chat.Re
 		}
 	}
 	exceeds := func(limit string, more int) chat.Result {
-		return when(m.settings.reached(limit, m.Usage(limit, by, by, nil)+more-1), m.settings.refusalBy(limit, chat.TooManyRooms))
+		return when(m.settings.reached(limit, m.Usage(limit, by, by, nil)+more-1),
+			m.settings.refusalBy(limit, chat.TooManyRooms))
 	}
 	r = cmp.Or(r, exceeds("max-added", len(people)-1), exceeds("cluster-memberships", len(people)))
 	return r

@@ -64,7 +64,8 @@ func (m *Model) RoomOfHook(id chat.UID) *Conversation {
 	return nil
 }
 
-// Posted lists the entries in which a post with a key took effect. There are several only if the key was forgotten in between.
+// Posted lists the entries in which a post with a key took effect. There are several only if the key was
+// forgotten in between.
 func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
 	for _, post := range p.posts {
 		if post.key == key {
@@ -97,11 +98,12 @@ func (m *Model) addAuthor(name string) *Account {
 // authorsCalled lists the accounts of a name that never lived, labels first, and then its bearers.
 func (m *Model) authorsCalled(name string) []*Account {
 	authors := filter(m.accounts, func(a *Account) bool { return a.neverLived() && a.key == lower(name) })
-	return slices.Concat(filter(authors, (*Account).IsProgram), filter(authors, func(a *Account) bool { return !a.IsProgram() }), m.bearers(name))
+	return slices.Concat(filter(authors, (*Account).IsProgram),
+		filter(authors, func(a *Account) bool { return !a.IsProgram() }), m.bearers(name))
 }
 
-// authorsMeant lists those whom a reader's search for a name means at a position: the last who has got it, and unless that is a living
-// person, all others of that name that never lived. A guest sees the webhooks of its rooms.
+// authorsMeant lists those whom a reader's search for a name means at a position: the last who has got it, and unless
+// that is a living person, all others of that name that never lived. A guest sees the webhooks of its rooms.
 func (m *Model) authorsMeant(reader *Account, name string, pos uint64) (uids []chat.UID) {
 	all := filter(m.authorsCalled(name), func(a *Account) bool { return a.since <= pos })
 	if len(all) == 0 {
@@ -110,7 +112,8 @@ func (m *Model) authorsMeant(reader *Account, name string, pos uint64) (uids []c
 	last := all[len(all)-1]
 	others := filter(all[:len(all)-1], (*Account).neverLived)
 	for _, a := range slices.Concat([]*Account{last}, when(!last.has(pos) || last.IsProgram(), others)) {
-		if m.sees(reader, a, pos) || (a.IsProgram() && a.program.Room != nil && a.program.Room.Member(reader, pos) != nil) {
+		if m.sees(reader, a, pos) ||
+			(a.IsProgram() && a.program.Room != nil && a.program.Room.Member(reader, pos) != nil) {
 			uids = append(uids, a.UID)
 		}
 	}
@@ -217,8 +220,10 @@ func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) answer {
 
 func (p *Program) hook(pos uint64) chat.Hook {
 	maker := p.maker.at(pos)
-	return chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos), Maker: maker.shownName(pos),
-		Date: p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos), RoomArchived: !p.Room.Active(pos)}
+	return chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos),
+		Maker: maker.shownName(pos),
+		Date:  p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos),
+		RoomArchived: !p.Room.Active(pos)}
 }
 
 func (m *Model) createBot(c chat.CreateBot) chat.Result {
@@ -269,7 +274,8 @@ func (m *Model) setPassword(by *Account, name string) chat.Result {
 	return m.manage(by, name, m.resetPassword)
 }
 
-// storePost stores only the first post with a key. The maker of a webhook answers for it, also with a daily limit for all of them.
+// storePost stores only the first post with a key. The maker of a webhook answers for it, also with a
+// daily limit for all of them.
 func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Result {
 	m.want.checker = ofPrograms
 	m.at.Date = c.Date

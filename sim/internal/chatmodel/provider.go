@@ -10,7 +10,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Company sign-in, by core/chat/rules/sign-in.md. Workloads draw only valid providers, addresses and names, and no display names.
+// Company sign-in, by core/chat/rules/sign-in.md. Workloads draw only valid providers, addresses and names, and no
+// display names.
 
 const byProvider = "your company's sign-in"
 
@@ -30,7 +31,8 @@ func (m *Model) isLinked(a *Account, pos uint64) bool {
 }
 
 func (m *Model) mustLink(a *Account, pos uint64) bool {
-	return m.settings.texts["company-sign-in"].at(pos) == "required" && !a.IsProgram() && !a.guest.at(pos) && !m.isLinked(a, pos)
+	return m.settings.texts["company-sign-in"].at(pos) == "required" && !a.IsProgram() && !a.guest.at(pos) &&
+		!m.isLinked(a, pos)
 }
 
 // Subject is who an account is at the present provider, or empty. The account may be nil.
@@ -55,7 +57,8 @@ func (m *Model) providerCommand(e *Entry, d *Device, cmd chat.Command) (r chat.R
 	case chat.LinkProvider:
 		return m.linkProvider(e, d)
 	case chat.Unlink:
-		if m.manage(m.want.caller, c.Name, func(*Account) {}).Code == chat.OK && d != nil && m.refuseUnproved(d) != chat.OK {
+		if m.manage(m.want.caller, c.Name, func(*Account) {}).Code == chat.OK && d != nil &&
+			m.refuseUnproved(d) != chat.OK {
 			return refusal(chat.ProofNeeded)
 		}
 		return m.manage(m.want.caller, c.Name, m.unlink)
@@ -101,14 +104,19 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 
 // refuseRequirement says why the setting company-sign-in cannot become required. An administrator must be linked first.
 func (m *Model) refuseRequirement() chat.Code {
-	tried := first(m.accounts, func(a *Account) bool { return a.isWarned() && m.isLinked(a, Now) && !a.link.now().removed })
-	return when(m.Setting("company-sign-in") != "required", cmp.Or(when(m.provider.Issuer == "", chat.NoProvider), when(tried == nil, chat.LinkNeeded)))
+	tried := first(m.accounts, func(a *Account) bool {
+		return a.isWarned() && m.isLinked(a, Now) && !a.link.now().removed
+	})
+	return when(m.Setting("company-sign-in") != "required",
+		cmp.Or(when(m.provider.Issuer == "", chat.NoProvider), when(tried == nil, chat.LinkNeeded)))
 }
 
 // matches says that a rule of the provider admits the claims.
 func (m *Model) matches(c chat.Claims) bool {
 	p := &m.provider
-	return p.Everybody || slices.Contains(p.Domains, c.Domain) || count(p.Groups, func(g string) bool { return slices.Contains(c.Groups, g) }) > 0
+	return p.Everybody || slices.Contains(p.Domains, c.Domain) || count(p.Groups, func(g string) bool {
+		return slices.Contains(c.Groups, g)
+	}) > 0
 }
 
 // passes says that the claims match, or that the provider has no rules.
@@ -121,27 +129,34 @@ func (m *Model) notAdmitted(c chat.Claims) chat.Result {
 }
 
 func (m *Model) refuseClaims(p chat.Proof) chat.Code {
-	return cmp.Or(when(m.provider.Issuer == "", chat.NoProvider), when(p.Way != chat.ByProvider, chat.BadProof), p.Refusal,
+	return cmp.Or(when(m.provider.Issuer == "", chat.NoProvider),
+		when(p.Way != chat.ByProvider, chat.BadProof), p.Refusal,
 		when(p.Version != m.provider.Version, chat.ProofSpent), when(p.Claims.Subject == "", chat.BadProof))
 }
 
 func (m *Model) refuseIdentity(a *Account, c chat.Claims) chat.Code {
-	return cmp.Or(when(m.Subject(a) != c.Subject, chat.OtherIdentity), when(a.link.now().matched && !m.passes(c), chat.NotAdmitted))
+	return cmp.Or(when(m.Subject(a) != c.Subject, chat.OtherIdentity),
+		when(a.link.now().matched && !m.passes(c), chat.NotAdmitted))
 }
 
-// admission finds the account for an identity that is not linked, or nil for a new one. It also gives the invite that is used up.
+// admission finds the account for an identity that is not linked, or nil for a new one. It also gives the
+// invite that is used up.
 func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invite, chat.Result) {
 	if r := m.refuseAddress(c); r.Code != chat.OK {
 		return nil, nil, r
 	}
-	if a := first(m.accounts, func(a *Account) bool { return a.Lives() && a.HadReset(code, Now) && m.at.Time < a.reset.now().expires }); a != nil {
+	if a := first(m.accounts, func(a *Account) bool {
+		return a.Lives() && a.HadReset(code, Now) && m.at.Time < a.reset.now().expires
+	}); a != nil {
 		if m.Level() >= chat.Continuity && !m.passes(c) {
 			return nil, nil, m.notAdmitted(c)
 		}
 		return a, nil, refusal(m.tooWeak(a, chat.ByPassword))
 	}
 	v := m.openInvite(code)
-	waiting := filter(m.accounts, func(a *Account) bool { return a.Lives() && a.address != "" && a.address == c.Address })
+	waiting := filter(m.accounts, func(a *Account) bool {
+		return a.Lives() && a.address != "" && a.address == c.Address
+	})
 	switch {
 	case code != chat.InviteHash{} && v == nil:
 		return nil, nil, refusal(chat.NoSuchInvite)
@@ -171,7 +186,9 @@ func (m *Model) mayBeLeaver(a *Account, c chat.Claims) bool {
 func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	claims := e.proof().Claims
 	a, v, r := m.admission(claims, e.Evidence.Invite)
-	if r = cmp.Or(r, refusal(when(d != nil, chat.DeviceInUse)), refusal(when(a != nil && a.Suspended, chat.Suspended))); r.Code != chat.OK {
+	if r = cmp.Or(
+		r, refusal(when(d != nil, chat.DeviceInUse)), refusal(when(a != nil && a.Suspended, chat.Suspended)),
+	); r.Code != chat.OK {
 		return r
 	}
 	if v != nil {
@@ -180,7 +197,8 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	if a == nil {
 		a = m.addNewcomer(cmp.Or(c.Name, claims.Username), cmp.Or(v, &invite{}))
 	} else {
-		m.observer.Met(cmp.Or(when(a.HadReset(e.Evidence.Invite, Now), coverage.LinkedByInvite), coverage.ClaimedByAddress))
+		m.observer.Met(cmp.Or(when(a.HadReset(e.Evidence.Invite, Now), coverage.LinkedByInvite),
+			coverage.ClaimedByAddress))
 		m.newPassword(a)
 		m.endAllDevices(a, byProvider)
 		m.want.action = "claimed the account"
@@ -251,7 +269,8 @@ func (m *Model) unlink(a *Account) {
 }
 
 func (m *Model) logOutAtProvider(c chat.EndProviderSession) (r chat.Result) {
-	r.Code = m.refuseClaims(chat.Proof{Way: chat.ByProvider, Version: c.Version, Claims: chat.Claims{Subject: c.Subject + c.Session}})
+	r.Code = m.refuseClaims(chat.Proof{Way: chat.ByProvider, Version: c.Version,
+		Claims: chat.Claims{Subject: c.Subject + c.Session}})
 	ends := func(p proof) bool { return p.issuedAt <= c.IssuedAt && cmp.Or(c.Session, p.session) == p.session }
 	for _, a := range when(r.Code == chat.OK, m.accounts) {
 		if !m.isLinked(a, Now) || cmp.Or(c.Subject, m.Subject(a)) != m.Subject(a) {

@@ -94,7 +94,9 @@ func (m *Model) signedInAtProvider(a *Account, p chat.Proof) {
 	}
 	if p.Claims.RefreshToken != "" {
 		a.tokens = append(filter(when(keepsSpares, a.tokens), func(t *refreshToken) bool {
-			return !t.covers(next.of) && slices.ContainsFunc(a.Devices, func(d *Device) bool { return t.covers(d.proof) })
+			return !t.covers(next.of) && slices.ContainsFunc(a.Devices, func(d *Device) bool {
+				return t.covers(d.proof)
+			})
 		}), next)
 	}
 }
@@ -169,7 +171,8 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 		return m.tellOfProvider(fmt.Sprintf("The identity provider has signed %[1]s out on all devices, "+
 			"and does not renew the sign-in%[2]s. "+
 			"That can follow a new password, a new policy or the end of a session, so %[1]s may only need to sign in again. "+
-			"Invites by %[1]s have ended. If %[1]s does not come back, look at the account at the provider.", a.Name, reason), c.Date)
+			"Invites by %[1]s have ended. If %[1]s does not come back, look at the account at the provider.",
+			a.Name, reason), c.Date)
 	default:
 		m.metIf(!c.Final, coverage.DoubtTooLong)
 		m.dropToken(a, false)

@@ -41,7 +41,8 @@ func (s *Server) Replied(c Call, r *replica.Reply) {
 	}
 }
 
-// result demands the result of the entry that a reply names. That it names the right one is for the checker of sessions.
+// result demands the result of the entry that a reply names. That it names the right one is for the
+// checker of sessions.
 func (s *Server) result(c Call, r *replica.Reply) {
 	m := s.model
 	index := uint64(r.Pos.Index)
@@ -52,8 +53,8 @@ func (s *Server) result(c Call, r *replica.Reply) {
 	wrong := func(rule, got, want string) {
 		m.broken(ofAnswers, s.name+" "+rule, "entry", m.entryText(index), "got", got, "expected", want)
 	}
-	// The first message has a warning about the partner. Only an older server, or one that does not know the device any more, repeats
-	// a recorded one about the sender.
+	// The first message has a warning about the partner. Only an older server, or one that does not know the device any
+	// more, repeats a recorded one about the sender.
 	want := e.result
 	hasWarning := want.Recreated != 0 && want.Seq != 0
 	if v, d := m.Conversation(want.Conversation), m.devices[chat.DeviceID(c.Device)]; hasWarning && !s.older &&
@@ -65,7 +66,8 @@ func (s *Server) result(c Call, r *replica.Reply) {
 	case r.Result != want:
 		wrong("answers a command with another result than its entry has", m.resultText(r.Result), m.resultText(want))
 	case e.knowable != 0 && e.knowable <= max(c.Told, c.Applied) && c.Only && !r.Replayed:
-		wrong("proposes a command without evidence, though it knew all that it needed when the call came", cmp.Or(r.Code, "no mention"), "the evidence")
+		wrong("proposes a command without evidence, though it knew all that it needed when the call came",
+			cmp.Or(r.Code, "no mention"), "the evidence")
 	case !s.sometime(0, func(pos uint64) bool { return r.Name == name(pos) }):
 		wrong("tells a wrong spelling of a name", fmt.Sprintf("%q", r.Name), fmt.Sprintf("%q", name(s.applied)))
 	}
@@ -76,7 +78,8 @@ func warning(v *Conversation, a *Account) int64 {
 	return when(v.Partner(a) != a, v.Partner(a).recreated)
 }
 
-// respelled is the name of the account that a command names, if the command spells it otherwise and its device may know.
+// respelled is the name of the account that a command names, if the command spells it otherwise and its
+// device may know.
 func (m *Model) respelled(call Call, pos uint64) string {
 	asked := ""
 	switch c := call.Command.(type) {
@@ -111,7 +114,8 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	case replica.TryNotify: // its answer comes later than its rights are checked: see the checker "notifications"
 		return
 	}
-	if q, ok := c.Query.(replica.PreviewErasure); ok && r.Preview != nil && (d.MayRead(pos) || d.MayRead(c.Applied)) { // it answers when it has counted
+	// it answers when it has counted
+	if q, ok := c.Query.(replica.PreviewErasure); ok && r.Preview != nil && (d.MayRead(pos) || d.MayRead(c.Applied)) {
 		s.previewed(d.Account, q, c, r)
 		return
 	}
@@ -131,7 +135,8 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 		s.typed(typing{q, d.ID}, pos)
 	case replica.Search:
 		_, _, want.code = m.searchScope(d.Account, q, pos)
-	case replica.ListDevices, replica.ListAccounts, replica.ListAllRooms, replica.ListSettings, replica.ListReports, replica.ListActions:
+	case replica.ListDevices, replica.ListAccounts, replica.ListAllRooms, replica.ListSettings, replica.ListReports,
+		replica.ListActions:
 		want.code = m.listRefusal(d, q, pos)
 	case replica.PreviewErasure:
 		s.previewed(d.Account, q, c, r)
@@ -141,11 +146,13 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 		want.code = when(!d.Account.admin.at(pos), chat.NotAdmin)
 	default:
 		if !known {
-			m.observer.Broken(ofAnswers, fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/answers.go", q))
+			m.observer.Broken(ofAnswers,
+				fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/answers.go", q))
 		}
 	}
 	if r.Code != string(want.code) {
-		wrong("refuses or answers a query against the rules", cmp.Or(r.Code, "an answer"), cmp.Or(string(want.code), "an answer"))
+		wrong("refuses or answers a query against the rules",
+			cmp.Or(r.Code, "an answer"), cmp.Or(string(want.code), "an answer"))
 	} else if diff := s.difference(d, c, r, &want); diff != nil {
 		wrong("shows an account something else than it may see", diff.got, diff.want)
 	}
@@ -217,15 +224,22 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 	switch granted := want.code == chat.OK; {
 	case (r.Class == session.Applied) != granted,
 		(r.Found != nil) != (granted && (asks[replica.Search](c) || asks[replica.ListMessages](c))),
-		(r.People == nil) != (want.people == nil), (r.Choices == nil) != (want.choices == nil), (r.Invites != nil) != (granted && asks[replica.ListInvites](c)),
-		(r.Devices != nil) != (granted && asks[replica.ListDevices](c)), (r.Accounts != nil) != (granted && asks[replica.ListAccounts](c)),
-		(r.Rooms != nil) != (granted && asks[replica.ListAllRooms](c)), (r.Settings != nil) != (granted && asks[replica.ListSettings](c)),
-		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
-		(r.Erased != nil) != (granted && asks[replica.ListErased](c)), (r.Reports != nil) != (granted && asks[replica.ListReports](c)),
-		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil, (r.Hooks == nil) != (want.hooks == nil),
+		(r.People == nil) != (want.people == nil), (r.Choices == nil) != (want.choices == nil),
+		(r.Invites != nil) != (granted && asks[replica.ListInvites](c)),
+		(r.Devices != nil) != (granted && asks[replica.ListDevices](c)),
+		(r.Accounts != nil) != (granted && asks[replica.ListAccounts](c)),
+		(r.Rooms != nil) != (granted && asks[replica.ListAllRooms](c)),
+		(r.Settings != nil) != (granted && asks[replica.ListSettings](c)),
+		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil),
+		(r.Thread == nil) != (want.thread == nil),
+		(r.Erased != nil) != (granted && asks[replica.ListErased](c)),
+		(r.Reports != nil) != (granted && asks[replica.ListReports](c)),
+		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil,
+		(r.Hooks == nil) != (want.hooks == nil),
 		(r.Factors == nil) != (want.factors == nil), (r.UserGroups == nil) != (want.userGroups == nil),
 		(r.Emoji == nil) != (want.emoji == nil), (r.Scheduled == nil) != (want.scheduled == nil),
-		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil), (r.Identity == nil) != (want.identity == nil):
+		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil),
+		(r.Identity == nil) != (want.identity == nil):
 		return &difference{"another kind of answer", "the one that belongs to the query"}
 	case r.Page != nil:
 		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, fields), differ(r.Page.More, want.page.More, moreText))
@@ -235,8 +249,11 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 			i.Linked, i.MustLink, i.NoPassword, i.MustEnrol}, *want.identity, fields)
 	case r.Listing != nil:
 		return cmp.Or(listsDiffer(r.Listing.Conversations, want.listing.Conversations, m.summaryText),
-			listsDiffer(r.Listing.Members, want.listing.Members, fields), differ(r.Listing.More, want.listing.More, moreText),
-			listsDiffer(r.Listing.OldNames, want.listing.OldNames, func(name *string) string { return "the old name " + *name }))
+			listsDiffer(r.Listing.Members, want.listing.Members, fields),
+			differ(r.Listing.More, want.listing.More, moreText),
+			listsDiffer(r.Listing.OldNames, want.listing.OldNames, func(name *string) string {
+				return "the old name " + *name
+			}))
 	case r.Factors != nil:
 		return contentsDiffer(r.Factors, want.factors)
 	case r.UserGroups != nil:
@@ -252,13 +269,15 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 	case r.Belongings != nil:
 		return belongingsDifference(r.Belongings, want.belongings)
 	case r.People != nil:
-		return cmp.Or(listsDiffer(r.People.List, want.people.List, fields), differ(r.People.More, want.people.More, moreText))
+		return cmp.Or(listsDiffer(r.People.List, want.people.List, fields),
+			differ(r.People.More, want.people.More, moreText))
 	case r.Thread != nil:
 		return despiteLosses(s.lostDuring(c, "reply", uint64(r.Thread.Conversation)), func(lost []uint64) *difference {
 			if lost == nil {
 				return s.threadDifference(d, c, r, want.thread)
 			}
-			return s.threadDifference(d, c, r, m.history(d.Account, c.Query.(replica.History), uint64(r.Pos.Index), lost).thread)
+			return s.threadDifference(d, c, r,
+				m.history(d.Account, c.Query.(replica.History), uint64(r.Pos.Index), lost).thread)
 		})
 	case r.Found != nil && asks[replica.ListMessages](c):
 		return s.listDifference(d, c, r)
@@ -305,10 +324,13 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 		x.RemovedBy = y.RemovedBy
 		return withoutMention(x) == y
 	}
-	if diff := cmp.Or(listsDifferBy(sameText, t.Messages, want.Messages, m.messageText), differ(headOf(t), headOf(want), fields)); diff != nil {
+	if diff := cmp.Or(
+		listsDifferBy(sameText, t.Messages, want.Messages, m.messageText), differ(headOf(t), headOf(want), fields),
+	); diff != nil {
 		return diff
 	}
-	// A lost run of replies shows only if one of them would be on the page. Beyond the page they pass for further messages.
+	// A lost run of replies shows only if one of them would be on the page. Beyond the page they pass for
+	// further messages.
 	if t.More != want.More && (!t.More || s.lostDuring(c, "reply_run", uint64(t.Conversation)) == nil) {
 		return differ(t.More, want.More, moreText)
 	}
@@ -318,7 +340,9 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 			return diff
 		}
 		for _, msg := range t.Messages {
-			if by := when(!msg.AuthorErased && msg.Body == "", m.MessageOf(msg.Index).removedBy(pos)); msg.RemovedBy != by {
+			if by := when(
+				!msg.AuthorErased && msg.Body == "", m.MessageOf(msg.Index).removedBy(pos),
+			); msg.RemovedBy != by {
 				return &difference{m.messageText(&msg), fmt.Sprintf("removed by %q", by)}
 			}
 		}
@@ -332,15 +356,16 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	overtaken := slices.ContainsFunc(t.Messages, func(msg chat.Message) bool { return msg.Edited > c.Applied })
 	for at := pos; !m.warnsOf(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
 		if !overtaken || at <= c.Applied {
-			return &difference{cmp.Or(unlessZero("a warning of a name that was deleted at %d", t.Namesake), "no warning of a namesake"),
+			return &difference{cmp.Or(unlessZero("a warning of a name that was deleted at %d", t.Namesake),
+				"no warning of a namesake"),
 				"a warning, with the date of the deletion, exactly if the reader is older than the namesake and has not written to it"}
 		}
 	}
 	return diff
 }
 
-// activitiesDifference demands that a page has the activities of a position, and that its reader may still see them then. A page may
-// have none if its conversation had none at the answer's own position.
+// activitiesDifference demands that a page has the activities of a position, and that its reader may still see them
+// then. A page may have none if its conversation had none at the answer's own position.
 func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.Message, pos uint64) *difference {
 	m := s.model
 	got := r.Thread.Messages
@@ -362,8 +387,8 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 	return nil
 }
 
-// invitesDifference takes the server's cluster time from the list: it runs on from that of its last entry. An empty list can
-// only be compared with the invites that outlast the longest leap of a clock.
+// invitesDifference takes the server's cluster time from the list: it runs on from that of its last entry. An empty
+// list can only be compared with the invites that outlast the longest leap of a clock.
 func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64, entryTime int64) *difference {
 	earliest := entryTime - int64(time.Millisecond) // a drifting clock may step back a little
 	time := m.at.Time + 100*day
@@ -382,8 +407,8 @@ type search struct {
 	lost []uint64 // those of its entries whose message a fault had taken from the disk while the search was under way
 }
 
-// Lacks says which messages a fault has taken from the server's disk, as of the present step. A search may leave these out: a server
-// cannot tell them from entries that the index names wrongly. Every other read must notice the loss.
+// Lacks says which messages a fault has taken from the server's disk, as of the present step. A search may leave these
+// out: a server cannot tell them from entries that the index names wrongly. Every other read must notice the loss.
 func (s *Server) Lacks(lost func(entry uint64) bool) {
 	for _, x := range s.searches {
 		for _, entry := range x.Entries {
@@ -394,7 +419,8 @@ func (s *Server) Lacks(lost func(entry uint64) bool) {
 	}
 }
 
-// foundDifference compares the hits with the messages that the index has named and that the account may see when the reply leaves.
+// foundDifference compares the hits with the messages that the index has named and that the account may see when the
+// reply leaves.
 func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) *difference {
 	m := s.model
 	pos := uint64(r.Pos.Index)
@@ -410,19 +436,23 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	}
 	everywhere, spans, _ := m.searchScope(d.Account, q, pos)
 	entries, more := pageOf(x.Entries, q.Limit, 20, 100)
-	want := scope{Account: when(everywhere, d.Account.UID), Before: min(cmp.Or(q.Before, Now), pos+1), UpToDate: min(uint64(x.Indexed), pos)}
+	want := scope{Account: when(everywhere, d.Account.UID), Before: min(cmp.Or(q.Before, Now), pos+1),
+		UpToDate: min(uint64(x.Indexed), pos)}
 	if more {
 		want.Next = entries[len(entries)-1]
 	}
 	entries = slices.DeleteFunc(slices.Clone(entries), func(entry uint64) bool {
-		return slices.Contains(x.lost, entry) && !slices.ContainsFunc(r.Found.Hits, func(h replica.Hit) bool { return h.Message.Index == entry })
+		return slices.Contains(x.lost, entry) && !slices.ContainsFunc(r.Found.Hits, func(h replica.Hit) bool {
+			return h.Message.Index == entry
+		})
 	})
 	authors := m.authorsMeant(d.Account, q.From, pos)
 	notFrom, notIn, _ := m.leftOut(d.Account, q, pos)
 	isLeftOut := func(h replica.Hit) bool {
 		return slices.Contains(notFrom, h.Message.Author) || slices.Contains(notIn, h.Message.Conversation)
 	}
-	wantFilter := replica.Filter{Author: cmp.Or(authors...), Since: q.Since, Until: q.Until, With: q.With, Without: q.Without}
+	wantFilter := replica.Filter{Author: cmp.Or(authors...), Since: q.Since, Until: q.Until,
+		With: q.With, Without: q.Without}
 	var hidden []chat.ConversationID
 	for _, v := range filter(m.rooms, func(v *Conversation) bool {
 		wasPublic := v.madePrivate != 0 && v.privateAt(pos) && !v.Deleted(pos) && v.Member(d.Account, pos) == nil
@@ -434,10 +464,13 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	if len(r.Found.Hits) > 0 {
 		m.observer.Met(coverage.SearchHit)
 	}
-	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText), differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
-		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields), differ(x.Filter, wantFilter, fields), differ(x.Forgiving, q.Forgiving, fields),
+	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText),
+		differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
+		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields), differ(x.Filter, wantFilter, fields),
+		differ(x.Forgiving, q.Forgiving, fields),
 		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], fields), listsDiffer(x.Hidden, hidden, fields),
-		listsDiffer(x.NotFrom, notFrom, fields), listsDiffer(x.NotIn, notIn, fields), differ(x.Aliases, q.Aliases, fields),
+		listsDiffer(x.NotFrom, notFrom, fields), listsDiffer(x.NotIn, notIn, fields),
+		differ(x.Aliases, q.Aliases, fields),
 		s.atSomeMoment(pos, func(at moment) *difference {
 			if !d.MayRead(at.pos) {
 				return &difference{"hits", "a refusal: the device was closed or fenced meanwhile"}

@@ -10,7 +10,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Ending devices, reset links and the lists of administrators, as docs/reference/administration.md and docs/operating/security.md have them.
+// Ending devices, reset links and the lists of administrators, as docs/reference/administration.md and
+// docs/operating/security.md have them.
 
 // resetLink is the link of an account. The zero value is none.
 type resetLink struct {
@@ -174,12 +175,15 @@ func (m *Model) listRefusal(d *Device, query replica.Query, pos uint64) chat.Cod
 }
 
 // devicesDifference leaves out when each device was used: the model keeps no past of that.
-func (m *Model) devicesDifference(from *Device, q replica.ListDevices, got *replica.DeviceList, pos uint64) *difference {
+func (m *Model) devicesDifference(
+	from *Device, q replica.ListDevices, got *replica.DeviceList, pos uint64,
+) *difference {
 	m.observer.Met(coverage.DevicesListed)
 	a, _ := m.devicesOf(q.Name, from.Account, pos)
 	var want []chat.Device
 	for i, d := range m.loggedIn(a, pos) {
-		want = append(want, chat.Device{ID: d.ID, Label: d.login.at(pos).label, Since: d.login.at(pos).date, Current: d == from})
+		want = append(want, chat.Device{ID: d.ID, Label: d.login.at(pos).label, Since: d.login.at(pos).date,
+			Current: d == from})
 		if i < len(got.Devices) {
 			want[i].IdleNs = got.Devices[i].IdleNs
 			want[i].Online = got.Devices[i].Online
@@ -192,8 +196,10 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 	var want []chat.Account
 	for _, name := range m.names(func(a *Account) bool { return a.has(pos) && a.key >= lower(q.From) }) {
 		a := m.Named(name, pos)
-		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos), Devices: len(m.loggedIn(a, pos)), Recreated: a.recreated,
-			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos), Unclaimed: m.Unclaimed(a, pos),
+		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos),
+			Devices: len(m.loggedIn(a, pos)), Recreated: a.recreated,
+			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos),
+			Unclaimed: m.Unclaimed(a, pos),
 			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos)})
 		m.showSignIn(&want[len(want)-1], a, pos)
 		m.showBot(&want[len(want)-1], a.program, pos)
@@ -206,7 +212,9 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 
 func (m *Model) roomsDifference(q replica.ListAllRooms, got []chat.RoomOverview, pos uint64) *difference {
 	var want []chat.RoomOverview
-	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.ID > q.After && v.isRoom(pos) && !v.Deleted(pos) }) {
+	for _, v := range filter(m.conversations, func(v *Conversation) bool {
+		return v.ID > q.After && v.isRoom(pos) && !v.Deleted(pos)
+	}) {
 		want = append(want, m.overview(v, nil, pos))
 	}
 	return listsDifferBy(func(x, y chat.RoomOverview) bool { return fields(&x) == fields(&y) }, got, want, fields)
@@ -214,8 +222,11 @@ func (m *Model) roomsDifference(q replica.ListAllRooms, got []chat.RoomOverview,
 
 // overview leaves one account out of the owners, unless that is nil.
 func (m *Model) overview(v *Conversation, but *Account, pos uint64) chat.RoomOverview {
-	r := chat.RoomOverview{ID: v.ID, Name: v.name.at(pos), Members: count(m.accounts, func(a *Account) bool { return v.Member(a, pos) != nil }),
-		Private: v.privateAt(pos) || v.IsDirect(), Archived: !v.Active(pos), RetentionSec: v.retention.at(pos), Importing: v.Importing(pos)}
+	r := chat.RoomOverview{ID: v.ID, Name: v.name.at(pos), Members: count(m.accounts, func(a *Account) bool {
+		return v.Member(a, pos) != nil
+	}),
+		Private: v.privateAt(pos) || v.IsDirect(), Archived: !v.Active(pos), RetentionSec: v.retention.at(pos),
+		Importing: v.Importing(pos)}
 	for _, a := range m.owners(v, pos) {
 		if a != but && len(r.Owners) < m.sizes.ShownOwners {
 			r.Owners = append(r.Owners, a.Name)

@@ -36,7 +36,8 @@ func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
 	return chat.Result{Conversation: v.ID, Seq: v.Last()}
 }
 
-// allowsAutoJoin says that AutoJoin may be set to this value. A private room lacks the option, and #general keeps it on.
+// allowsAutoJoin says that AutoJoin may be set to this value. A private room lacks the option, and
+// #general keeps it on.
 func (v *Conversation) allowsAutoJoin(on bool) bool { return !v.Private && (on || !v.IsGeneral()) }
 
 func (v *Conversation) repliesOnly(a *Account, pos uint64) bool {

@@ -40,7 +40,8 @@ func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 	return standsIn || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
-// KnowsMakers says that servers know who made each room and membership, now and from now on. Below level Teams they do not.
+// KnowsMakers says that servers know who made each room and membership, now and from now on. Below level
+// Teams they do not.
 func (m *Model) KnowsMakers() bool { return m.commandLevel >= chat.Teams && !m.olderRooms }
 
 // inviter is who made the membership for its member, or nil if nobody is known to have.
@@ -347,11 +348,14 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 	r.Seq = m.archiveAll(m.sizes.Cleaned, func(v *Conversation) bool { return theirs(v) && (!spares || !v.IsGroup()) })
 	for _, v := range filter(m.rooms, theirs) {
 		if spares && (v.IsGroup() || (v.Private && v.Last() > 1)) {
-			reader := first(v.Members, func(member *Membership) bool { return member.invitedBy(meant) && !member.hasWritten() })
+			reader := first(v.Members, func(member *Membership) bool {
+				return member.invitedBy(meant) && !member.hasWritten()
+			})
 			r.Queued += when((v.IsGroup() && v.Active(Now)) || reader != nil, uint64(1))
 			continue
 		}
-		r.Discarded += m.dismissSilent(v.Members, m.sizes.Cleaned-int(r.Seq+r.Discarded), true, func(member *Membership) bool {
+		r.Discarded += m.dismissSilent(v.Members, m.sizes.Cleaned-
+			int(r.Seq+r.Discarded), true, func(member *Membership) bool {
 			return member.invitedBy(meant)
 		})
 	}
@@ -366,14 +370,17 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 	stays := func(member *Membership) bool {
 		return m.at.Level >= chat.Upkeep && member.In.IsGroup() && member.In.Active(Now)
 	}
-	spared := count(by.rooms, func(member *Membership) bool { return stays(member) && member.invitedBy(meant) && !member.hasWritten() })
-	return chat.Result{Queued: uint64(spared), Discarded: m.dismissSilent(by.rooms, m.sizes.Cleaned, false, func(member *Membership) bool {
-		return (member.invitedBy(meant) && !stays(member)) || (c.InvitedBy == "" && !member.In.Active(Now))
-	})}
+	spared := count(by.rooms, func(member *Membership) bool {
+		return stays(member) && member.invitedBy(meant) && !member.hasWritten()
+	})
+	return chat.Result{Queued: uint64(spared),
+		Discarded: m.dismissSilent(by.rooms, m.sizes.Cleaned, false, func(member *Membership) bool {
+			return (member.invitedBy(meant) && !stays(member)) || (c.InvitedBy == "" && !member.In.Active(Now))
+		})}
 }
 
-// createdBy says that one of the accounts is known to have created a room. If the creator left below level Teams, that is known
-// only of a room that has nothing but the creator's notices of its creation and its end.
+// createdBy says that one of the accounts is known to have created a room. If the creator left below level Teams, that
+// is known only of a room that has nothing but the creator's notices of its creation and its end.
 func (v *Conversation) createdBy(accounts []*Account) bool {
 	if v.Creator != nil || v.ofCluster() || v.Source != "" {
 		return slices.Contains(accounts, v.Creator)

@@ -9,8 +9,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// What writers do with scheduled messages, reminders and the ends of statuses, by core/chat/rules/later.md. All three are items.
-// scheduled_delivery.go has what happens when one is due, and scheduled_answers.go what its writer sees.
+// What writers do with scheduled messages, reminders and the ends of statuses, by core/chat/rules/later.md. All three
+// are items. scheduled_delivery.go has what happens when one is due, and scheduled_answers.go what its writer sees.
 
 // Item is a scheduled message, a reminder or the end of a status, also after it has gone.
 type Item struct {
@@ -173,7 +173,9 @@ func fitsKind(c chat.Schedule) bool {
 }
 
 func isRepeat(r chat.Repeat) bool {
-	isZoneName := r.Zone != "" && len(r.Zone) <= 64 && !strings.ContainsFunc(r.Zone, func(c rune) bool { return c < ' ' || c > '~' })
+	isZoneName := r.Zone != "" && len(r.Zone) <= 64 && !strings.ContainsFunc(r.Zone, func(c rune) bool {
+		return c < ' ' || c > '~'
+	})
 	byWeek := r.Days >= 1 && r.Days <= 127 && r.MonthDay == 0
 	byMonth := r.Days == 0 && r.MonthDay >= 1 && r.MonthDay <= 31
 	isMinute := r.Minute >= 0 && r.Minute < minutesOfDay
@@ -184,7 +186,8 @@ func isRepeat(r chat.Repeat) bool {
 func (m *Model) refuseTime(e *Entry, kind chat.ScheduledKind, due int64, r chat.Repeat) chat.Result {
 	repeats := r != chat.Repeat{}
 	isUnknown := ZoneSpans(r.Zone, 0, 0) == nil || (r.Zone == newZone && e.Evidence.UnknownZone)
-	label := cmp.Or(when(repeats && (kind != chat.Reminder || !isRepeat(r)), "repeat"), when(repeats && isUnknown, "zone"),
+	label := cmp.Or(when(repeats && (kind != chat.Reminder || !isRepeat(r)), "repeat"),
+		when(repeats && isUnknown, "zone"),
 		when(due <= m.at.Date, "past"), when(due > m.at.Date+furthestAhead, "max-ahead=366d"))
 	return when(label != "", chat.Result{Code: chat.BadTime, Label: label, Date: m.at.Date})
 }
@@ -207,7 +210,8 @@ func (m *Model) refuseMore(a *Account, length int) chat.Result {
 	exceeds := func(limit string, have []*Item) chat.Result {
 		return when(m.settings.reached(limit, len(have)), m.settings.refusalBy(limit, chat.TooManyScheduled))
 	}
-	return cmp.Or(exceeds("max-scheduled", m.itemsOf(a, Now)), exceeds("cluster-scheduled", m.Items()), m.refuseBytes(a, length))
+	return cmp.Or(exceeds("max-scheduled", m.itemsOf(a, Now)), exceeds("cluster-scheduled", m.Items()),
+		m.refuseBytes(a, length))
 }
 
 // refuseBytes refuses so many more bytes in an account's items.
@@ -226,7 +230,8 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	if r := m.refuseTime(e, c.Kind, c.Due, c.Repeat); r.Code != chat.OK {
 		return r
 	}
-	it := &Item{ID: chat.ScheduledID(m.at.Index), Kind: c.Kind, Writer: by, span: span{since: m.at.Index}, created: m.at.Date,
+	it := &Item{ID: chat.ScheduledID(m.at.Index), Kind: c.Kind, Writer: by, span: span{since: m.at.Index},
+		created: m.at.Date,
 		replyTo: c.ReplyTo, placement: c.Placement}
 	r := m.bindItem(e, it, c)
 	if replaces := c.Kind == chat.StatusEnd && m.statusEnd(by) != nil; r.Code == chat.OK && !replaces {
@@ -242,7 +247,8 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	m.metIf(by.IsProgram(), coverage.ItemScheduledByBot)
 	m.later.items = append(m.later.items, it)
 	m.holdFiles(it, c.Files)
-	m.setTerms(it, Terms{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files, Version: m.at.Index})
+	m.setTerms(it, Terms{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
+		Version: m.at.Index})
 	return chat.Result{Seq: uint64(it.ID), Date: c.Due}
 }
 
@@ -376,7 +382,8 @@ func (t Terms) pendingAt(due int64) Terms {
 	return t
 }
 
-// reschedule gives an item the terms that its writer has chosen. An entry that the leader has made for the old ones then does nothing.
+// reschedule gives an item the terms that its writer has chosen. An entry that the leader has made for the old ones
+// then does nothing.
 func (m *Model) reschedule(it *Item, t Terms) chat.Result {
 	t.Version = m.at.Index
 	it.untold = ""

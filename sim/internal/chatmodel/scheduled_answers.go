@@ -24,8 +24,10 @@ func (m *Model) listScheduled(a *Account, q replica.ListScheduled, pos uint64) *
 
 func (m *Model) shownItem(it *Item, pos uint64) chat.Scheduled {
 	t := it.At(pos)
-	s := chat.Scheduled{ID: it.ID, Kind: it.Kind, State: t.State, Due: t.Due, Repeat: t.Repeat, Created: it.created, To: it.to,
-		ToUID: it.Partner.uid(), Body: t.Body, ReplyTo: it.replyTo, Placement: it.placement, Cause: t.cause, Label: t.label,
+	s := chat.Scheduled{ID: it.ID, Kind: it.Kind, State: t.State, Due: t.Due, Repeat: t.Repeat,
+		Created: it.created, To: it.to,
+		ToUID: it.Partner.uid(), Body: t.Body, ReplyTo: it.replyTo, Placement: it.placement,
+		Cause: t.cause, Label: t.label,
 		LastDue: t.lastDue, SentIn: t.sentIn, SentSeq: t.sentSeq}
 	if v := it.Room; v != nil {
 		s.To = cmp.Or(when(v.readableBy(it.Writer, pos), v.name.at(pos)), it.to)
@@ -42,7 +44,8 @@ func (m *Model) shownItem(it *Item, pos uint64) chat.Scheduled {
 	return s
 }
 
-// aboutName names the conversation of the message that a reminder is about. It is empty if the writer may not read that message.
+// aboutName names the conversation of the message that a reminder is about. It is empty if the writer may
+// not read that message.
 func (it *Item) aboutName(pos uint64) string {
 	v := it.about
 	switch {
@@ -65,8 +68,8 @@ func (m *Model) scheduledDifference(got, want *replica.ScheduledList) *differenc
 	return cmp.Or(listsDifferBy(sameItem, got.List, want.List, fields), differ(got.More, want.More, moreText))
 }
 
-// CompareItems says whether the last entry has changed the items of an account. If so, it demands that a state has the same.
-// A list shows a wrong item only if somebody asks in time.
+// CompareItems says whether the last entry has changed the items of an account. If so, it demands that a state has the
+// same. A list shows a wrong item only if somebody asks in time.
 func (m *Model) CompareItems(s *chat.State) bool {
 	for _, a := range m.want.itemsChanged {
 		m.compareItemsOf(a, s)
@@ -83,7 +86,9 @@ func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 			"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
 	}
 	// A later erasure would have the text purged too, so a search of the disks seldom finds that this one is missing.
-	if s.LastErasure() != m.at.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool { return t.Gone == m.at.Index }) {
+	if s.LastErasure() != m.at.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool {
+		return t.Gone == m.at.Index
+	}) {
 		m.broken(ofErasure, "an entry drops a scheduled text, and asks for no purge", "entry", m.entryText(m.at.Index))
 	}
 }
@@ -92,13 +97,16 @@ func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 func (s *Server) toldItemChanges(f *subscription) {
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
-		if e := s.model.entry(pos); e != nil && slices.Contains(e.itemsChanged, f.device.Account) && !s.pushes(f, tells) {
-			s.wrongFeed(f, "does not tell a device that its account's scheduled items have changed", pos, "nothing", "a push")
+		if e := s.model.entry(pos); e != nil && slices.Contains(e.itemsChanged, f.device.Account) &&
+			!s.pushes(f, tells) {
+			s.wrongFeed(f, "does not tell a device that its account's scheduled items have changed",
+				pos, "nothing", "a push")
 		}
 	}
 }
 
-// erasedItemTexts lists the texts that were replaced, cancelled or deleted with their account, and never became a message.
+// erasedItemTexts lists the texts that were replaced, cancelled or deleted with their account, and never
+// became a message.
 func (m *Model) erasedItemTexts() (list []ErasedText) {
 	for _, it := range filter(m.later.items, func(it *Item) bool { return it.Kind != chat.StatusEnd }) {
 		for i, t := range it.terms {
@@ -117,6 +125,8 @@ func (m *Model) erasedItemTexts() (list []ErasedText) {
 // ItemText says in words what an item is, and how it stands.
 func (m *Model) ItemText(it *Item) string {
 	t := it.At(Now)
-	return join(fmt.Sprintf("%d, a %s of %s", it.ID, fields(&it.Kind), m.accountText(it.Writer.UID)), unlessZero("to %q", it.to),
-		fields(&t.State), unlessZero("due at %d", t.Due), unlessZero("with its writer yet to be told that it %s", it.untold))
+	return join(fmt.Sprintf("%d, a %s of %s", it.ID, fields(&it.Kind), m.accountText(it.Writer.UID)),
+		unlessZero("to %q", it.to),
+		fields(&t.State), unlessZero("due at %d", t.Due),
+		unlessZero("with its writer yet to be told that it %s", it.untold))
 }

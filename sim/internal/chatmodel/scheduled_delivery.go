@@ -11,8 +11,9 @@ import (
 	"parley/sim/plan"
 )
 
-// What happens to a scheduled item when it is due: it is sent, fails or is held, and its writer is told. The model takes the date
-// and the next time from the leader's entry. The checker "later" compares those with the servers' clocks and with the calendar.
+// What happens to a scheduled item when it is due: it is sent, fails or is held, and its writer is told. The model
+// takes the date and the next time from the leader's entry. The checker "later" compares those with the servers' clocks
+// and with the calendar.
 
 // news is what a notice must say of an item.
 type news string
@@ -27,7 +28,8 @@ const (
 // linesInNotice is how many items a notice names.
 const linesInNotice = 5
 
-// Awaiting gives the first item on which the leader has to act at a date, or nil: it is due, or its writer is yet to be told of it.
+// Awaiting gives the first item on which the leader has to act at a date, or nil: it is due, or its
+// writer is yet to be told of it.
 func (m *Model) Awaiting(date int64) (next *Item) {
 	since := func(it *Item) int64 { return cmp.Or(when[int64](it.untold != "", -1), it.At(Now).Due) }
 	for _, it := range m.later.items {
@@ -143,7 +145,8 @@ func (m *Model) refuseLeaver(a *Account) chat.Result {
 // report notes what the writer is to be told. A bot is told nothing.
 func (it *Item) report(what news) { it.untold = when(!it.Writer.IsProgram(), what) }
 
-// failed follows a refused delivery. t has the terms for the next time, which still comes if the cause passes by itself.
+// failed follows a refused delivery. t has the terms for the next time, which still comes if the cause
+// passes by itself.
 func (m *Model) failed(it *Item, t Terms, r chat.Result) {
 	m.observer.Met(coverage.ItemFailed)
 	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit
@@ -232,7 +235,8 @@ func (it *Item) target() (chat.Send, chat.Code) {
 		return chat.Send{To: v.Name}, when(!v.Active(Now) || !v.readableBy(it.Writer, Now), chat.NoSuchRoom)
 	}
 	isDeleted := func(a *Account) bool { return a != nil && !a.Lives() }
-	return chat.Send{To: it.to}, when(isDeleted(it.Partner) || slices.ContainsFunc(it.people, isDeleted), chat.NoSuchUser)
+	return chat.Send{To: it.to},
+		when(isDeleted(it.Partner) || slices.ContainsFunc(it.people, isDeleted), chat.NoSuchUser)
 }
 
 // remind sends one's own reminder. It names the message that it is about, and has none of that message's text.
@@ -300,8 +304,10 @@ func (m *Model) tellWriter(a *Account, got *chat.Outcome) {
 			isTold = slices.Contains(lines, want)
 		}
 		if i <= linesInNotice && !isTold {
-			m.broken(ofLater, "a writer is not told what has become of a scheduled item", "entry", m.entryText(m.at.Index),
-				"item", m.ItemText(it), "got", fmt.Sprintf("%q", text), "expected", fmt.Sprintf("a line that begins with %q", want))
+			m.broken(ofLater, "a writer is not told what has become of a scheduled item",
+				"entry", m.entryText(m.at.Index),
+				"item", m.ItemText(it), "got", fmt.Sprintf("%q", text), "expected",
+				fmt.Sprintf("a line that begins with %q", want))
 		}
 		it.untold = ""
 		if it.At(Now).State == chat.SentLate {
@@ -311,8 +317,8 @@ func (m *Model) tellWriter(a *Account, got *chat.Outcome) {
 	m.writeToSelf(a, text)
 }
 
-// MayRepeat says that another message may have the same text: this one is a reminder, or was scheduled before a restore.
-// The model sees to it that each time of an item makes one message.
+// MayRepeat says that another message may have the same text: this one is a reminder, or was scheduled before a
+// restore. The model sees to it that each time of an item makes one message.
 func (msg *Message) MayRepeat(fork uint64) bool {
 	return msg.item != nil && (msg.item.Kind == chat.Reminder || msg.item.since <= fork)
 }

@@ -10,8 +10,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Server watches one life of a server, and checks what it shows to clients at the moment at which it leaves. One step may apply many
-// entries, so what has no position of its own must be right at some position of its step.
+// Server watches one life of a server, and checks what it shows to clients at the moment at which it leaves. One step
+// may apply many entries, so what has no position of its own must be right at some position of its step.
 type Server struct {
 	model           *Model
 	older           bool // it is the version before
@@ -34,9 +34,9 @@ type Server struct {
 // fetch is a question to the store, with the positions of the step that asked.
 type fetch struct{ id, before, applied uint64 }
 
-// A moment is when a server shows a message. It reads the edits of only those conversations that have any when it asks its store. So
-// it misses the first edit of a conversation if that comes while the store works, as if it had shown the message a little earlier.
-// The same holds for the first activity.
+// A moment is when a server shows a message. It reads the edits of only those conversations that have any when it asks
+// its store. So it misses the first edit of a conversation if that comes while the store works, as if it had shown the
+// message a little earlier. The same holds for the first activity.
 type moment struct{ pos, asked uint64 }
 
 func (at moment) text(v *Conversation, said *Message) chat.Message {
@@ -74,7 +74,8 @@ func (m *Model) Watch(name string, older bool, acks Acknowledgements) *Server {
 	return &Server{model: m, name: name, older: older, acks: acks, applied: Now}
 }
 
-// Stepped looks at a step after which the server has applied the log up to a position. Its replies come next: see Replied.
+// Stepped looks at a step after which the server has applied the log up to a position. Its replies come
+// next: see Replied.
 func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) {
 	s.before = min(s.applied, applied)
 	s.applied = applied
@@ -85,7 +86,8 @@ func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) 
 		s.fetches = append(s.fetches, fetch{out.Fetches[i].ID, s.before, applied})
 	}
 	for _, match := range out.Matches {
-		s.searches = append(filter(s.searches, func(x *search) bool { return x.Words != match.Words }), &search{Match: match})
+		s.searches = append(filter(s.searches, func(x *search) bool { return x.Words != match.Words }),
+			&search{Match: match})
 	}
 	for i := range out.Attached {
 		s.attached(&out.Attached[i])
@@ -158,12 +160,15 @@ func (s *Server) sometime(since uint64, holds func(pos uint64) bool) bool {
 }
 
 func (s *Server) feed(conn replica.Conn, sub uint64, granted bool) *subscription {
-	return first(s.feeds, func(f *subscription) bool { return f.Conn == conn && f.Sub == sub && (f.device != nil) == granted })
+	return first(s.feeds, func(f *subscription) bool {
+		return f.Conn == conn && f.Sub == sub && (f.device != nil) == granted
+	})
 }
 
 func (s *Server) wrongFeed(f *subscription, rule string, pos uint64, got, want string) {
 	m := s.model
-	m.broken(ofFeed, s.name+" "+rule, "entry", m.entryText(pos), "device", m.deviceText(chat.DeviceID(f.Device)), "got", got, "expected", want)
+	m.broken(ofFeed, s.name+" "+rule, "entry", m.entryText(pos), "device", m.deviceText(chat.DeviceID(f.Device)), "got",
+		got, "expected", want)
 }
 
 // attached demands that a feed begins where it was asked to, unless the servers have dropped those events.
@@ -227,14 +232,15 @@ func (s *Server) closed(c *replica.Closing) {
 		reasons := [...]replica.Why{chat.LoggedOut: replica.LoggedOut, chat.TakenOver: replica.TakenOver,
 			chat.AccountDeleted: replica.AccountDeleted, chat.DeviceClosed: replica.DeviceClosed}
 		if at, end := f.ending(); at != pos || reasons[end.Reason] != c.Why || end.By != c.By {
-			s.wrongFeed(f, "ends a feed for a reason that is not true", pos, endText(chat.EndReason(slices.Index(reasons[:], c.Why)), c.By),
+			s.wrongFeed(f, "ends a feed for a reason that is not true",
+				pos, endText(chat.EndReason(slices.Index(reasons[:], c.Why)), c.By),
 				endText(when(at == pos, end.Reason), end.By))
 		}
 	}
 }
 
-// goesOn looks at a feed that goes on after a step that has applied entries. It must not have ended, and it has all new counts
-// and activities.
+// goesOn looks at a feed that goes on after a step that has applied entries. It must not have ended, and it has all new
+// counts and activities.
 func (s *Server) goesOn(f *subscription) {
 	if f.device == nil {
 		return
@@ -253,7 +259,8 @@ func (s *Server) goesOn(f *subscription) {
 				return p.Read != nil && p.Read.ID == c.conversation && uint64(p.Pos.Index) == pos
 			}
 			if c.account == f.device.Account && f.knows(s.model.Conversation(c.conversation)) && !s.pushes(f, tells) {
-				s.wrongFeed(f, "does not tell a device a new unread count", pos, "nothing", "the count of "+s.model.conversationText(c.conversation))
+				s.wrongFeed(f, "does not tell a device a new unread count",
+					pos, "nothing", "the count of "+s.model.conversationText(c.conversation))
 			}
 		}
 	}
@@ -306,7 +313,8 @@ func (s *Server) pushed(p *replica.Push) {
 			!slices.Contains(cmp.Or(m.entry(pos), &entry{}).changed, counter{a, want.ID}) {
 			s.wrongFeed(f, "tells a device of a conversation unasked", pos, m.summaryText(p.Read), "nothing")
 		} else if *p.Read != want {
-			s.wrongFeed(f, "tells a device a wrong state of a conversation", pos, m.summaryText(p.Read), m.summaryText(&want))
+			s.wrongFeed(f, "tells a device a wrong state of a conversation",
+				pos, m.summaryText(p.Read), m.summaryText(&want))
 		}
 		return
 	}
@@ -321,8 +329,11 @@ func (s *Server) pushed(p *replica.Push) {
 	got.message.Files = nil
 	s.tellsMention(ofFeed, a, &got.message)
 	got.message = withoutMention(got.message)
-	if diff := s.atSomeMoment(e.Index, func(at moment) *difference { return differ(got, s.shown(f, e, at), m.shownText) }); diff != nil {
-		m.broken(ofFeed, s.name+" shows an account another event or text than it may see", "entry", m.entryText(e.Index),
+	if diff := s.atSomeMoment(e.Index, func(at moment) *difference {
+		return differ(got, s.shown(f, e, at), m.shownText)
+	}); diff != nil {
+		m.broken(ofFeed, s.name+" shows an account another event or text than it may see", "entry",
+			m.entryText(e.Index),
 			"feed", m.feedText(a.UID), "since", m.sinceText(e, s.applied), "got", diff.got, "expected", diff.want)
 	}
 }
@@ -338,11 +349,13 @@ type shown struct {
 }
 
 func shownBy(p *replica.Push) shown {
-	got := shown{event: p.Event, members: p.Members, names: p.Names, room: p.Room, author: p.Author, recreated: p.Recreated}
+	got := shown{event: p.Event, members: p.Members, names: p.Names, room: p.Room, author: p.Author,
+		recreated: p.Recreated}
 	if p.Message != nil {
 		got.message = *p.Message
 	}
-	if p.Event.Conversation == 0 && got.message.Time == 0 { // the substitute of an event without a message has the server's date
+	// the substitute of an event without a message has the server's date
+	if p.Event.Conversation == 0 && got.message.Time == 0 {
 		got.message.Date = 0
 	}
 	return got
@@ -371,9 +384,11 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 			want.recreated = cmp.Or(warning(v, a), when(s.older, a.recreated))
 		}
 	}
-	if byNumber := e.Kind == chat.CatchUpEvent || e.Kind == chat.UndeliverableEvent; byNumber && v.IsDirect() && f.Level < chat.Teams {
+	if byNumber := e.Kind == chat.CatchUpEvent || e.Kind == chat.UndeliverableEvent; byNumber && v.IsDirect() &&
+		f.Level < chat.Teams {
 		if e.To <= v.Erased(pos) { // an older client would ask for them, and stop
-			return m.asMessage(a, &want, fmt.Sprintf("messages %d to %d of a direct conversation are erased", e.From, e.To), pos)
+			return m.asMessage(a, &want, fmt.Sprintf("messages %d to %d of a direct conversation are erased",
+				e.From, e.To), pos)
 		}
 		want.event.From = max(e.From, v.Erased(pos)+1)
 	}
@@ -396,8 +411,9 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 	return want
 }
 
-// textInFeed is "Which text is shown" in docs/reference/protocol.md. A feed has the present text. But it withholds one that is newer than the event
-// from who may not read the message any more, and from who blocks its author or cannot block it any more. Taking back always shows.
+// textInFeed is "Which text is shown" in docs/reference/protocol.md. A feed has the present text. But it withholds one
+// that is newer than the event from who may not read the message any more, and from who blocks its author or cannot
+// block it any more. Taking back always shows.
 func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment) chat.Message {
 	said := v.Messages[e.From-1]
 	pos := at.pos
@@ -441,7 +457,8 @@ func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown 
 		words = "a message was erased before it reached you"
 	case msg.Index == 0:
 		words = [...]string{chat.JoinedEvent: "you are a member now", chat.LeftEvent: "you are no longer a member",
-			chat.RemovedEvent: "you are no longer a member", chat.OwnerEvent: "you are an owner now", chat.MemberEvent: "you are no longer an owner"}[e.Kind]
+			chat.RemovedEvent: "you are no longer a member", chat.OwnerEvent: "you are an owner now",
+			chat.MemberEvent: "you are no longer an owner"}[e.Kind]
 	case msg.RemovedBy != "":
 		words = msg.RemovedBy + " removed a message of " + author
 	case msg.AuthorErased:

@@ -30,11 +30,13 @@ type settings struct {
 func newSettings(founded chat.Settings) settings {
 	s := settings{
 		passwords: !founded.OpenAuth, registration: "open", lease: founded.LeaseNs,
-		sendRate: founded.SendPerSec, maxBody: founded.MaxBody, maxQueue: founded.MaxQueue, maxDevices: founded.MaxDevices,
+		sendRate: founded.SendPerSec, maxBody: founded.MaxBody, maxQueue: founded.MaxQueue,
+		maxDevices: founded.MaxDevices,
 		limits: map[string]int{
 			"daily-bytes": 64 << 20, "max-rooms": 1000, "max-created": 10_000, "max-joined": 1000, "max-added": 100_000,
-			"max-added-person": 1000, "max-added-room": 500, "max-members": 1000, "max-invites": 200, "max-blocked": 1000,
-			"max-logins": 1000, "cluster-rooms": 100_000, "cluster-memberships": 1_000_000, "max-reactions": 50,
+			"max-added-person": 1000, "max-added-room": 500, "max-members": 1000, "max-invites": 200,
+			"max-blocked": 1000,
+			"max-logins":  1000, "cluster-rooms": 100_000, "cluster-memberships": 1_000_000, "max-reactions": 50,
 			"max-scheduled": 1000, "cluster-scheduled": 200_000,
 		},
 	}
@@ -60,8 +62,8 @@ func newSettings(founded chat.Settings) settings {
 	return s
 }
 
-// set takes every value of its settings for allowed: the workloads draw no others. A setting that no rule here reads gets core's result,
-// which is for its own checker.
+// set takes every value of its settings for allowed: the workloads draw no others. A setting that no rule here reads
+// gets core's result, which is for its own checker.
 func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 	s := &m.settings
 	n, _ := strconv.Atoi(c.Value)
@@ -206,7 +208,8 @@ func (m *Model) spend(spent *writingDay, cost int64, cmd chat.Command, run func(
 	return r
 }
 
-// reachedMembers is the size of the room in which a command has written @here, @channel, @everyone or the name of a user group, or 0.
+// reachedMembers is the size of the room in which a command has written @here, @channel, @everyone or the name of a
+// user group, or 0.
 func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 	text := ""
 	switch c := cmd.(type) {
@@ -317,7 +320,9 @@ func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) 
 		return when(!v.ManagedBy(by, Now), count(v.Members, invited))
 	}
 	for _, room := range m.rooms {
-		n += count(room.Members, func(member *Membership) bool { return limit == "cluster-memberships" || invited(member) })
+		n += count(room.Members, func(member *Membership) bool {
+			return limit == "cluster-memberships" || invited(member)
+		})
 	}
 	return n
 }

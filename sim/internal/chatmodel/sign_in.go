@@ -8,8 +8,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The ways into an account, fresh proofs and grants, by core/chat/rules/sign-in.md. The model believes an entry's evidence. The checker
-// "sign-in" does not.
+// The ways into an account, fresh proofs and grants, by core/chat/rules/sign-in.md. The model believes an entry's
+// evidence. The checker "sign-in" does not.
 
 const freshFor = hour / 6
 
@@ -129,7 +129,8 @@ func (m *Model) tooWeak(a *Account, way chat.Way) chat.Code {
 
 // refuseWay is tooWeak, and also refuses a way that the settings do not allow.
 func (m *Model) refuseWay(a *Account, way chat.Way) chat.Code {
-	required := cmp.Or(when(m.mustLink(a, Now), chat.LinkNeeded), when(m.needsFactor(a, Now) && !isFactor(way), chat.FactorNeeded))
+	required := cmp.Or(when(m.mustLink(a, Now), chat.LinkNeeded),
+		when(m.needsFactor(a, Now) && !isFactor(way), chat.FactorNeeded))
 	return cmp.Or(m.tooWeak(a, way), when(way != chat.ByRescue, required))
 }
 
@@ -140,7 +141,8 @@ func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
 	case p.Way == chat.ByProvider:
 		return refusal(cmp.Or(m.refuseClaims(p), m.refuseIdentity(a, p.Claims)))
 	}
-	return refusal(when(p.Way == chat.BySinglePassword && (!m.hasGrant(a, p.Way) || a.grants[p.Way].entry != p.Version), chat.Retry))
+	return refusal(when(p.Way == chat.BySinglePassword && (!m.hasGrant(a, p.Way) || a.grants[p.Way].entry != p.Version),
+		chat.Retry))
 }
 
 // behind returns the proof by which an entry is judged. A grant counts as the proof of the device that made it.
@@ -148,7 +150,8 @@ func (m *Model) behind(a *Account, p chat.Proof) proof {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
 		return a.grants[p.Way].proof
 	}
-	return proof{p.Way, p.Claims.Session, p.Claims.IssuedAt + when(p.Way != chat.ByProvider, m.at.Date/1000), when(!p.Claims.OldSession, m.at.Time+freshFor)}
+	return proof{p.Way, p.Claims.Session, p.Claims.IssuedAt + when(p.Way != chat.ByProvider, m.at.Date/1000),
+		when(!p.Claims.OldSession, m.at.Time+freshFor)}
 }
 
 func (m *Model) refuseEntry(e *Entry, a *Account) chat.Result {
@@ -160,14 +163,16 @@ func (m *Model) refuseEntry(e *Entry, a *Account) chat.Result {
 	return r
 }
 
-// entered follows a sign-in that has succeeded. A password alone makes no device fresh, and an approval only one that was open.
+// entered follows a sign-in that has succeeded. A password alone makes no device fresh, and an approval
+// only one that was open.
 func (m *Model) entered(e *Entry, d *Device) {
 	p := e.proof()
 	if d.hasAge = d.hasAge || p.Way != chat.ByPassword || m.limitsAges(); d.hasAge {
 		d.signedIn = m.at.Time
 		d.proof = m.behind(d.Account, p)
 	}
-	if p.Way == chat.ByPassword || p.Way == chat.BySinglePassword || (p.Way == chat.ByApproval && d.since == m.at.Index) {
+	if p.Way == chat.ByPassword || p.Way == chat.BySinglePassword ||
+		(p.Way == chat.ByApproval && d.since == m.at.Index) {
 		d.proof.freshUntil = 0
 	}
 	m.spendProof(d.Account, p)
@@ -244,7 +249,9 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 	if p.Way != chat.ByProvider && p.Way != chat.ByPasskey && m.passwordChanged(e, a) {
 		return refusal(chat.Retry)
 	}
-	if r := cmp.Or(m.refuseProof(a, p), refusal(m.tooWeak(a, p.Way)), refusal(when(p.Claims.OldSession, chat.ProofNeeded))); r.Code != chat.OK {
+	if r := cmp.Or(
+		m.refuseProof(a, p), refusal(m.tooWeak(a, p.Way)), refusal(when(p.Claims.OldSession, chat.ProofNeeded)),
+	); r.Code != chat.OK {
 		return r
 	}
 	d.proof = m.behind(a, p)
@@ -282,7 +289,8 @@ func (m *Model) refuseHolder(e *Entry, d *Device) chat.Code {
 }
 
 func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Code {
-	code := cmp.Or(when(d.Account.IsProgram(), chat.IsBot), m.refuseUnproved(d), when(d.Account.InDoubt(), chat.ProofNeeded),
+	code := cmp.Or(when(d.Account.IsProgram(), chat.IsBot), m.refuseUnproved(d),
+		when(d.Account.InDoubt(), chat.ProofNeeded),
 		when(hash == chat.InviteHash{}, chat.BadProof))
 	if code == chat.OK {
 		d.Account.grants[way] = grant{d.proof, hash, m.at.Index, m.at.Time + freshFor}

@@ -42,7 +42,8 @@ func (m *Model) beginAges() {
 	}
 }
 
-// restartAges counts the ages of some accounts' devices from now, so that a shorter default limit does not end them at once.
+// restartAges counts the ages of some accounts' devices from now, so that a shorter default limit does
+// not end them at once.
 func (m *Model) restartAges(of func(*Account) bool) {
 	for d := range m.openDevices {
 		if of(d.Account) {

@@ -13,7 +13,8 @@ func (m *Model) Ways(a *Account) []chat.Way {
 		return []chat.Way{chat.ByPassword}
 	}
 	own := a.Factors()
-	ways := append(when(own.App.ID != 0, []chat.Way{chat.ByCode}), when(len(own.Passkeys) > 0, []chat.Way{chat.ByPasskey})...)
+	ways := append(when(own.App.ID != 0, []chat.Way{chat.ByCode}),
+		when(len(own.Passkeys) > 0, []chat.Way{chat.ByPasskey})...)
 	return append(ways, when(len(own.Recovery) > 0, []chat.Way{chat.ByRecoveryCode})...)
 }
 
@@ -41,8 +42,8 @@ func (m *Model) NeedsNoPassword(c chat.SignIn) bool {
 	return m.UsualWay(a, c, false) != chat.ByPassword && !m.singlePasswordWorks(a)
 }
 
-// UsualWay returns the way that a command should take. If none can work, it is one that the log refuses: a client that is refused before
-// the log would try for ever. With recovers it prefers a recovery code.
+// UsualWay returns the way that a command should take. If none can work, it is one that the log refuses: a client that
+// is refused before the log would try for ever. With recovers it prefers a recovery code.
 func (m *Model) UsualWay(a *Account, cmd chat.Command, recovers bool) chat.Way {
 	if a == nil {
 		return chat.ByPassword

@@ -6,7 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// withDefaults fills in the sizes that the manual and the pages of rules give. The model has no rule that depends on the others.
+// withDefaults fills in the sizes that the manual and the pages of rules give. The model has no rule that
+// depends on the others.
 func withDefaults(z chat.Sizes) chat.Sizes {
 	return chat.Sizes{
 		KeptPosts:     cmp.Or(z.KeptPosts, 1000),

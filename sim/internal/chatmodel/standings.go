@@ -13,7 +13,8 @@ import (
 // Lost domains and groups from level Everyday on, by core/chat/rules/sign-in.md. Workloads give a provider one rule at
 // most, and never omit groups or change subjects.
 
-// standing is the part of a link that says by which rule the provider admits the person, and whether that rule was lost.
+// standing is the part of a link that says by which rule the provider admits the person, and whether that
+// rule was lost.
 type standing struct {
 	rule  string // that admitted the person last; empty: that was below level Everyday
 	after uint64 // the entry of the loss, or the one after which the last renewal was asked for
@@ -58,7 +59,9 @@ func (m *Model) setState(a *Account, state string) {
 }
 
 func (m *Model) inState(state string) []*Account {
-	return filter(m.accounts, func(a *Account) bool { return m.isLinked(a, Now) && a.link.now().standing.state == state })
+	return filter(m.accounts, func(a *Account) bool {
+		return m.isLinked(a, Now) && a.link.now().standing.state == state
+	})
 }
 
 func (m *Model) withRule(rule string, list []*Account) []*Account {
@@ -160,7 +163,8 @@ func listNames(accounts []*Account) string {
 	for _, a := range accounts[:min(mostNamed, len(accounts))] {
 		names = append(names, a.Name)
 	}
-	return strings.Join(names, ", ") + when(len(accounts) > mostNamed, fmt.Sprintf(", and %d more", len(accounts)-mostNamed))
+	return strings.Join(names, ", ") + when(len(accounts) > mostNamed,
+		fmt.Sprintf(", and %d more", len(accounts)-mostNamed))
 }
 
 // nameThoseNotBack returns what follows the end of the warning about the rules.
@@ -171,7 +175,8 @@ func (m *Model) nameThoseNotBack() string {
 	}
 	absent := filter(all, func(a *Account) bool { return !a.Suspended })
 	return when(absent != nil,
-		"\n\nNot signed in again so far: "+listNames(absent)+". Their invites still work, so offboard those who have left.")
+		"\n\nNot signed in again so far: "+listNames(absent)+
+			". Their invites still work, so offboard those who have left.")
 }
 
 func (m *Model) reportLosses(leavers, together []*Account) string {
@@ -183,16 +188,19 @@ func (m *Model) reportLosses(leavers, together []*Account) string {
 		reports = append(reports, when(i < mostNamed, []string{removalNotice(a, outsideRules)})...)
 	}
 	if more := len(leavers) - mostNamed; more > 0 {
-		reports = append(reports, fmt.Sprintf("The same holds for %d more. `parley user list` marks them as removed.", more))
+		reports = append(reports,
+			fmt.Sprintf("The same holds for %d more. `parley user list` marks them as removed.", more))
 	}
 	if together == nil {
 		return strings.Join(reports, "\n\n")
 	}
 	m.observer.Met(coverage.RuleLostByAll)
-	w := chat.Warn{Topic: "cluster provider rules", Text: "company sign-in has stopped admitting several people at once, " +
-		"and has signed them out: " + listNames(together) +
-		". Probably " + together[0].link.now().standing.cause + ". `parleyd sso test` shows what the provider sends, " +
-		"and `parleyd sso set` changes the rules. Then they can sign in again. If they are to stay out, suspend them"}
+	w := chat.Warn{Topic: "cluster provider rules",
+		Text: "company sign-in has stopped admitting several people at once, " +
+			"and has signed them out: " + listNames(together) +
+			". Probably " + together[0].link.now().standing.cause +
+			". `parleyd sso test` shows what the provider sends, " +
+			"and `parleyd sso set` changes the rules. Then they can sign in again. If they are to stay out, suspend them"}
 	isOpen := slices.ContainsFunc(m.warnings, func(open chat.Warn) bool { return open.Topic == w.Topic })
 	if !isOpen && len(m.warnings) < m.sizes.Warnings && first(m.accounts, (*Account).isWarned) != nil {
 		m.warnings = append(m.warnings, w)

@@ -6,12 +6,15 @@ import (
 	"parley/core/chat"
 )
 
-// CompareState demands that a state at the newest position gives each account its summaries and its alerts. An answer shows a wrong
-// count only if somebody asks in time, and a notification a wrong alert only if that is the newest.
+// CompareState demands that a state at the newest position gives each account its summaries and its alerts. An answer
+// shows a wrong count only if somebody asks in time, and a notification a wrong alert only if that is the newest.
 func (m *Model) CompareState(s *chat.State) {
 	for _, a := range filter(m.accounts, func(a *Account) bool { return len(a.Devices) > 0 }) {
-		if diff := cmp.Or(m.summariesDifference(s, a), m.alertsDifference(s, a), deliveryDifference(s, a)); diff != nil {
-			m.broken(ofAnswers, "the state has something else for an account than it should", "after", m.entryText(m.at.Index),
+		if diff := cmp.Or(
+			m.summariesDifference(s, a), m.alertsDifference(s, a), deliveryDifference(s, a),
+		); diff != nil {
+			m.broken(ofAnswers, "the state has something else for an account than it should",
+				"after", m.entryText(m.at.Index),
 				"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
 			return
 		}

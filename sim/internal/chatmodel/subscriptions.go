@@ -12,7 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The cluster's key, subscriptions, and what accounts choose, by core/chat/rules/notifications.md. alerts.go has the messages that notify.
+// The cluster's key, subscriptions, and what accounts choose, by core/chat/rules/notifications.md. alerts.go has the
+// messages that notify.
 
 // webPush is what the cluster has of notifications, beside its settings.
 type webPush struct {
@@ -55,7 +56,8 @@ func (m *Model) PushDelay(pos uint64) time.Duration {
 	return delay
 }
 
-// PushUnconfirmed says that the cluster of an epoch has its key from an ancestor, and that no operator has let it use that.
+// PushUnconfirmed says that the cluster of an epoch has its key from an ancestor, and that no operator
+// has let it use that.
 func (m *Model) PushUnconfirmed(pos, epoch uint64) bool {
 	return m.PushKey(pos) != chat.PushKey{} && m.push.epoch.at(pos) != epoch
 }
@@ -75,7 +77,8 @@ func (m *Model) notifyCommand(d *Device, cmd chat.Command) chat.Result {
 		return chat.Result{Conversation: member.In.ID}
 	case chat.AskPushKey:
 		key := m.PushKey(Now).Public
-		return cmp.Or(refusal(cmp.Or(when(m.PushOff(Now), chat.PushOff), when(key == "", chat.Retry))), chat.Result{Label: key})
+		return cmp.Or(refusal(cmp.Or(when(m.PushOff(Now), chat.PushOff), when(key == "", chat.Retry))),
+			chat.Result{Label: key})
 	case chat.SetPushKey:
 		if m.PushKey(Now) == (chat.PushKey{}) {
 			m.push.key.set(m.at.Index, c.Key)
@@ -111,7 +114,9 @@ func (m *Model) setPush(c chat.Set) chat.Result {
 		return refusal(chat.NotAllowed)
 	}
 	m.settings.show(m.at.Index, c.Name, c.Value)
-	m.endSubscriptions(coverage.PushHostDropped, func(sub *Subscription) bool { return m.Service(sub.Endpoint, Now).Name == "" })
+	m.endSubscriptions(coverage.PushHostDropped, func(sub *Subscription) bool {
+		return m.Service(sub.Endpoint, Now).Name == ""
+	})
 	for _, a := range m.accounts {
 		m.endAlerts(a, "", func(*Alert) bool { return m.PushOff(Now) })
 	}
@@ -263,7 +268,9 @@ func (m *Model) metIf(so bool, mark plan.Mark) {
 
 // notified takes the leader's word. The checker "notifications" has seen to its truth.
 func (m *Model) notified(item chat.NotifiedItem) {
-	if sub := first(m.push.subscriptions, func(sub *Subscription) bool { return sub.ID == item.Subscription }); sub != nil {
+	if sub := first(m.push.subscriptions, func(sub *Subscription) bool {
+		return sub.ID == item.Subscription
+	}); sub != nil {
 		sub.through.set(m.at.Index, max(sub.through.now(), item.Through))
 		m.endSubscriptions("", func(other *Subscription) bool { return item.Gone && other == sub })
 	}
@@ -284,17 +291,20 @@ func (m *Model) notifyState(d *Device, pos, epoch uint64) (notifyState, []chat.C
 			levels = append(levels, chat.ConversationLevel{Conversation: v.ID, Level: member.level.at(pos)})
 		}
 	}
-	return notifyState{d.Account.notify.at(pos), m.PushKey(pos).Public, cmp.Or(d.Subscription(pos), &Subscription{}).Endpoint,
+	return notifyState{d.Account.notify.at(pos), m.PushKey(pos).Public,
+		cmp.Or(d.Subscription(pos), &Subscription{}).Endpoint,
 		m.PushOff(pos), m.PushUnconfirmed(pos, epoch), m.PushDelay(pos).Milliseconds()}, levels
 }
 
 func (m *Model) notifyDifference(d *Device, r *replica.Reply) *difference {
 	n := r.Notify
 	want, levels := m.notifyState(d, uint64(r.Pos.Index), r.Pos.Epoch)
-	return cmp.Or(differ(notifyState{n.Settings, n.ServerKey, n.Endpoint, n.Off, n.Unconfirmed, n.DelayMs}, want, fields), listsDiffer(n.Levels, levels, fields))
+	return cmp.Or(differ(notifyState{n.Settings, n.ServerKey, n.Endpoint, n.Off, n.Unconfirmed, n.DelayMs}, want,
+		fields), listsDiffer(n.Levels, levels, fields))
 }
 
-// toldNotifyChanges demands that a feed hears of each entry of the present step that changes its answer to ShowNotify or ListChoices.
+// toldNotifyChanges demands that a feed hears of each entry of the present step that changes its answer to ShowNotify
+// or ListChoices.
 func (s *Server) toldNotifyChanges(f *subscription) {
 	m := s.model
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live && m.push.used; pos++ {
@@ -306,7 +316,8 @@ func (s *Server) toldNotifyChanges(f *subscription) {
 			s.wrongFeed(f, "does not tell a device that its account's choices have changed", pos, "nothing", "a push")
 		}
 		if (was != is || !slices.Equal(wasLevels, levels)) && !s.pushes(f, tells) {
-			s.wrongFeed(f, "does not tell a device that its settings for notifications have changed", pos, "nothing", "a push")
+			s.wrongFeed(f, "does not tell a device that its settings for notifications have changed",
+				pos, "nothing", "a push")
 		}
 	}
 }

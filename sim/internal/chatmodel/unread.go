@@ -37,7 +37,8 @@ func (member *Membership) unread(pos uint64) uint64 {
 	return member.In.lastAt(pos) - c.read - c.own
 }
 
-// unreadReplies counts those of them that are shown only in threads. Own replies whose numbers the mark does not keep count too.
+// unreadReplies counts those of them that are shown only in threads. Own replies whose numbers the mark
+// does not keep count too.
 func (m *Model) unreadReplies(member *Membership, pos uint64) uint64 {
 	v := member.In
 	c := member.counts.at(pos)
@@ -50,7 +51,8 @@ func (m *Model) unreadReplies(member *Membership, pos uint64) uint64 {
 	return min(n, member.unread(pos))
 }
 
-// beforeLastRuns returns the number before the last so many runs of replies among the messages after+1…last, or else after.
+// beforeLastRuns returns the number before the last so many runs of replies among the messages
+// after+1…last, or else after.
 func (v *Conversation) beforeLastRuns(after, last uint64, runs int) uint64 {
 	if v.hiddenUpTo(last)-v.hiddenUpTo(after) <= uint64(runs) {
 		return after
@@ -131,7 +133,8 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 	if seq != member.read && c.Back == (seq < member.read) {
 		if m.at.Level >= chat.Teams && (c.Back || member.older > 0) {
 			if gaveUp && !m.suffices(member, evidence, seq) {
-				m.want.knowable = max(v.Messages[v.Last()-1].Index, member.since, member.counts.changed(), v.configured, v.erased.changed(), m.level.changed())
+				m.want.knowable = max(v.Messages[v.Last()-1].Index, member.since, member.counts.changed(), v.configured,
+					v.erased.changed(), m.level.changed())
 				return refusal(chat.Retry)
 			}
 			if !m.keepsAllOwn(member, seq) {
@@ -141,7 +144,9 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 				m.countChanged(by, v.ID)
 				return chat.Result{Conversation: v.ID, Seq: member.read}
 			}
-			member.older = uint64(count(v.Messages[seq:], func(msg *Message) bool { return msg.Author == by.UID && !member.KeepsOwn(msg.Seq) }))
+			member.older = uint64(count(v.Messages[seq:], func(msg *Message) bool {
+				return msg.Author == by.UID && !member.KeepsOwn(msg.Seq)
+			}))
 			if member.older > 0 {
 				m.observer.Met(coverage.OlderOwnCounted)
 			}
@@ -167,11 +172,12 @@ func (m *Model) keepsAllOwn(member *Membership, seq uint64) bool {
 // suffices says that the leader has counted from seq on, and that the mark keeps all own messages that came later.
 func (m *Model) suffices(member *Membership, counted chat.OwnCount, seq uint64) bool {
 	overtaken := len(member.own) == m.sizes.KeptNumbers && member.own[0] > counted.To
-	return counted.Conversation == member.In.ID && counted.After == m.countedFrom(counted, seq) && counted.To >= member.Joined && !overtaken
+	return counted.Conversation == member.In.ID && counted.After == m.countedFrom(counted, seq) &&
+		counted.To >= member.Joined && !overtaken
 }
 
-// countMentions counts a message for the members whom its present text addresses. quoted is whom it answers, or nil. The others lose
-// the mention, unless the text cannot tell whom it has mentioned.
+// countMentions counts a message for the members whom its present text addresses. quoted is whom it answers, or nil.
+// The others lose the mention, unless the text cannot tell whom it has mentioned.
 func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted *Account) {
 	seq := msg.Seq
 	body := msg.At(Now).Body
@@ -222,8 +228,8 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	m.tellMentioned(v, msg, slices.Concat(gained, stayed, quotedOnly), groups)
 }
 
-// mentioned lists the names behind an '@' that is not inside a word. Punctuation at the end may belong to the name or to the sentence.
-// From level Continuity on, a name does not end inside a Latin word.
+// mentioned lists the names behind an '@' that is not inside a word. Punctuation at the end may belong to the name or
+// to the sentence. From level Continuity on, a name does not end inside a Latin word.
 func mentioned(body string, level uint8) (names []string) {
 	for {
 		before, after, found := strings.Cut(body, "@")

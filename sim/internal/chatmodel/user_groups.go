@@ -132,7 +132,9 @@ func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, 
 		s.managers = people
 		s.membersManage = c.MembersManage
 	case chat.AddToUserGroup:
-		s.members = filter(m.accounts, func(a *Account) bool { return slices.Contains(s.members, a) || slices.Contains(people, a) })
+		s.members = filter(m.accounts, func(a *Account) bool {
+			return slices.Contains(s.members, a) || slices.Contains(people, a)
+		})
 	case chat.RemoveFromUserGroup:
 		s.members = filter(s.members, func(a *Account) bool { return !slices.Contains(people, a) })
 	case chat.SetUserGroupMembers:
@@ -145,8 +147,10 @@ func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, 
 		guest = chat.Result{Code: chat.NotAllowed, Label: a.Name}
 	}
 	full := chat.Result{Code: chat.UserGroupFull, Label: fmt.Sprint("user-group-members=", m.sizes.UserGroupMembers)}
-	return s, cmp.Or(refusal(when(!isName(s.name) || reachesMany(lower(strings.TrimRight(s.name, punctuation))), chat.BadName)),
-		refusal(when(isTaken, chat.NameTaken)), refuseLine("description", s.description, 140), when(takesPeople, unknown), guest,
+	return s, cmp.Or(refusal(when(!isName(s.name) || reachesMany(lower(strings.TrimRight(s.name, punctuation))),
+		chat.BadName)),
+		refusal(when(isTaken, chat.NameTaken)), refuseLine("description", s.description, 140),
+		when(takesPeople, unknown), guest,
 		when(len(s.members) > m.sizes.UserGroupMembers, full))
 }
 
@@ -166,7 +170,8 @@ func (m *Model) accountsNamed(list string) (people []*Account, unknown chat.Resu
 // keepGroup gives a group its next state, if that differs.
 func (m *Model) keepGroup(g *UserGroup, next groupState) {
 	s := g.state.now()
-	samePeople := slices.Equal(s.members, next.members) && slices.Equal(s.managers, next.managers) && s.membersManage == next.membersManage
+	samePeople := slices.Equal(s.members, next.members) && slices.Equal(s.managers, next.managers) &&
+		s.membersManage == next.membersManage
 	if !samePeople || s.name != next.name || s.description != next.description {
 		next.updated = m.at.Date
 		g.state.set(m.at.Index, &next)
@@ -196,7 +201,8 @@ func (m *Model) shownGroup(a *Account, g *UserGroup, pos uint64) *chat.UserGroup
 		}
 		return seen
 	}
-	shown := &chat.UserGroup{ID: g.ID, Name: s.name, Description: s.description, Members: people(s.members), Managers: people(s.managers),
+	shown := &chat.UserGroup{ID: g.ID, Name: s.name, Description: s.description, Members: people(s.members),
+		Managers:      people(s.managers),
 		MembersManage: s.membersManage, MayChange: g.MayChange(a, pos), Created: g.created}
 	if a.guest.at(pos) {
 		m.metIf(len(shown.Members) < len(s.members), coverage.GroupMemberHidden)

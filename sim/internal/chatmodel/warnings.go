@@ -41,10 +41,12 @@ func (m *Model) warn(c chat.Warn) chat.Result {
 	return chat.Result{}
 }
 
-// repeatWarnings tells the open warnings again if the entry, whatever its command, has added somebody to those who are warned.
-// Both lists are from before the entry.
+// repeatWarnings tells the open warnings again if the entry, whatever its command, has added somebody to those who are
+// warned. Both lists are from before the entry.
 func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
-	if len(open) == 0 || m.at.Level < chat.Upkeep || first(m.accounts, func(a *Account) bool { return a.isWarned() && !slices.Contains(warned, a) }) == nil {
+	if len(open) == 0 || m.at.Level < chat.Upkeep || first(m.accounts, func(a *Account) bool {
+		return a.isWarned() && !slices.Contains(warned, a)
+	}) == nil {
 		return
 	}
 	m.observer.Met(coverage.WarningsRepeated)

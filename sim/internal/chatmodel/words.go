@@ -22,7 +22,8 @@ func (m *Model) broken(checker string, rule string, details ...string) {
 	m.observer.Broken(checker, rule)
 }
 
-// NameFor is what an account calls a conversation at a position: the partner, "#ops", or "#ops:57" once the name is free.
+// NameFor is what an account calls a conversation at a position: the partner, "#ops", or "#ops:57" once
+// the name is free.
 func (v *Conversation) NameFor(a *Account, pos uint64) string {
 	switch {
 	case v.IsDirect():
@@ -56,7 +57,8 @@ func (m *Model) deviceText(id chat.DeviceID) string {
 
 func (m *Model) feedText(uid chat.UID) string {
 	if a := m.Account(uid); a != nil {
-		return fmt.Sprintf("of %s, where %d events wait; max-queue is %d", m.accountText(uid), a.Waiting(), m.settings.maxQueue)
+		return fmt.Sprintf("of %s, where %d events wait; max-queue is %d",
+			m.accountText(uid), a.Waiting(), m.settings.maxQueue)
 	}
 	return "of " + m.accountText(uid)
 }
@@ -66,7 +68,8 @@ func (m *Model) conversationText(id chat.ConversationID) string {
 	case v == nil:
 		return fmt.Sprint("conversation ", id)
 	case v.IsDirect():
-		return fmt.Sprintf("the conversation of %s and %s (%d)", m.Account(v.pair()[0]).Name, m.Account(v.pair()[1]).Name, id)
+		return fmt.Sprintf("the conversation of %s and %s (%d)",
+			m.Account(v.pair()[0]).Name, m.Account(v.pair()[1]).Name, id)
 	default:
 		return fmt.Sprintf("%s%s (%d)", when(v.Private, "private "), v.Name, id)
 	}
@@ -145,7 +148,8 @@ func (m *Model) eventText(e *chat.Event) string {
 	case chat.UndeliverableEvent:
 		what = fmt.Sprintf("messages %d to %d of %s were not delivered", e.From, e.To, in)
 	case chat.JoinedEvent, chat.LeftEvent, chat.RemovedEvent, chat.OwnerEvent, chat.MemberEvent:
-		did := [...]string{"joined", "left", "was removed from", "became an owner of", "became a plain member of"}[e.Kind-chat.JoinedEvent]
+		did := [...]string{"joined", "left", "was removed from", "became an owner of",
+			"became a plain member of"}[e.Kind-chat.JoinedEvent]
 		what = fmt.Sprintf("%s %s after message %d", did, in, e.From)
 	}
 	return fmt.Sprintf("event %d of entry %d: %s", e.N, e.Index, what)
@@ -175,10 +179,14 @@ func (m *Model) messageText(msg *chat.Message) string {
 		return "no message"
 	}
 	return join(cmp.Or(unlessZero("%q", msg.Body), "no text"), unlessZero("as changed by entry %d", msg.Edited),
-		unlessZero("removed by %s", msg.RemovedBy), when(msg.AuthorErased, "erased with its author"), when(msg.Program, "of a program"),
-		fmt.Sprintf("%s %d of %s by %s", cmp.Or(when(msg.Notice, "notice"), "message"), msg.Seq, m.conversationText(msg.Conversation), m.accountText(msg.Author)),
-		unlessZero("a reply to %d", msg.ReplyTo), when(msg.Placement != chat.InConversation, "in its thread"), when(msg.Placement == chat.InBoth, "and outside"),
-		fmt.Sprintf("from entry %d (time %d, date %d, chain %s)", msg.Index, msg.Time, msg.Date, describe.Hex(msg.Chain[:2])),
+		unlessZero("removed by %s", msg.RemovedBy), when(msg.AuthorErased, "erased with its author"),
+		when(msg.Program, "of a program"),
+		fmt.Sprintf("%s %d of %s by %s", cmp.Or(when(msg.Notice, "notice"), "message"), msg.Seq,
+			m.conversationText(msg.Conversation), m.accountText(msg.Author)),
+		unlessZero("a reply to %d", msg.ReplyTo), when(msg.Placement != chat.InConversation, "in its thread"),
+		when(msg.Placement == chat.InBoth, "and outside"),
+		fmt.Sprintf("from entry %d (time %d, date %d, chain %s)",
+			msg.Index, msg.Time, msg.Date, describe.Hex(msg.Chain[:2])),
 		when(msg.Activity != nil, "with "+activityText(msg.Activity)))
 }
 
@@ -188,15 +196,18 @@ func activityText(a *chat.Activity) string {
 	}
 	texts := []string{fmt.Sprint("the activity of entry ", a.Changed)}
 	for _, r := range a.Reactions {
-		texts = append(texts, fmt.Sprintf("%+q from %d %v%s", r.Emoji, r.Count, r.Names, when(r.Mine, " with the reader")))
+		texts = append(texts,
+			fmt.Sprintf("%+q from %d %v%s", r.Emoji, r.Count, r.Names, when(r.Mine, " with the reader")))
 	}
 	return join(append(texts, unlessZero("pinned by %s", a.PinnedBy),
-		when(a.Replies+a.LastReply > 0, fmt.Sprintf("%d replies up to %d (date %d) by %v", a.Replies, a.LastReply, a.LastReplyDate, a.Repliers)),
+		when(a.Replies+a.LastReply > 0, fmt.Sprintf("%d replies up to %d (date %d) by %v",
+			a.Replies, a.LastReply, a.LastReplyDate, a.Repliers)),
 		when(a.Following, "followed"), unlessZero("read up to %d", a.Read), unlessZero("%d unread", a.Unread))...)
 }
 
 func (m *Model) shownText(s *shown) string {
-	return join(m.eventText(&s.event), when(s.message.Index != 0, "with "+m.messageText(&s.message)), unlessZero("in room %q", s.room),
+	return join(m.eventText(&s.event), when(s.message.Index != 0, "with "+m.messageText(&s.message)),
+		unlessZero("in room %q", s.room),
 		unlessZero("author %q", s.author), unlessZero("between %d", s.members), unlessZero("called %q", s.names),
 		unlessZero("a warning of a name that was deleted at %d", s.recreated))
 }
@@ -213,25 +224,36 @@ func (m *Model) summaryText(s *chat.Summary) string {
 	if *s == (chat.Summary{ID: s.ID}) {
 		return "nothing but the id of " + m.conversationText(s.ID)
 	}
-	return join(fmt.Sprintf("%q (%d)", s.Name, s.ID), unlessZero("partner %d", s.Partner), when(s.Private, "private"), when(s.Archived, "archived"),
+	return join(fmt.Sprintf("%q (%d)", s.Name, s.ID), unlessZero("partner %d", s.Partner), when(s.Private, "private"),
+		when(s.Archived, "archived"),
 		when(s.Group, "a group"), when(s.SharedHistory, "history shared"),
-		when(s.OwnersOnly, "only owners write"), when(s.RepliesOnly, "may only reply"), when(s.AutoJoin, "newcomers join"), when(s.Added, "newly added"),
-		unlessZero("topic %q", s.Topic), unlessZero("%d members", s.Members), unlessZero("%d guests", s.Guests), when(s.Member, "a member"), when(s.Owner, "an owner"),
-		fmt.Sprintf("messages %d to %d (entry %d), read up to %d, %d unread, %d mentions", s.First, s.Last, s.LastIndex, s.Read, s.Unread, s.Mentions),
-		unlessZero("%d unread replies", s.UnreadReplies), unlessZero("erased up to %d", s.Erased), unlessZero("kept for %d s", s.RetentionSec))
+		when(s.OwnersOnly, "only owners write"), when(s.RepliesOnly, "may only reply"),
+		when(s.AutoJoin, "newcomers join"), when(s.Added, "newly added"),
+		unlessZero("topic %q", s.Topic), unlessZero("%d members", s.Members), unlessZero("%d guests", s.Guests),
+		when(s.Member, "a member"), when(s.Owner, "an owner"),
+		fmt.Sprintf("messages %d to %d (entry %d), read up to %d, %d unread, %d mentions",
+			s.First, s.Last, s.LastIndex, s.Read, s.Unread, s.Mentions),
+		unlessZero("%d unread replies", s.UnreadReplies), unlessZero("erased up to %d", s.Erased),
+		unlessZero("kept for %d s", s.RetentionSec))
 }
 
 func (m *Model) resultText(r chat.Result) string {
-	return join(cmp.Or(string(r.Code), "done"), unlessZero("%q", r.Label), when(r.UID != 0, "for "+m.accountText(r.UID)),
-		when(r.Conversation != 0, "in "+m.conversationText(r.Conversation)), unlessZero("between %d", r.Members), unlessZero("number %d", r.Seq),
-		unlessZero("date %d", r.Date), unlessZero("chain %x", r.Chain), when(r.Sent, "sent"), unlessZero("name deleted at %d", r.Recreated),
-		unlessZero("epoch %d", r.Epoch), unlessZero("cursor %d", r.Cursor), unlessZero("%d queued", r.Queued), unlessZero("since %d", r.Since),
-		unlessZero("%d discarded", r.Discarded), unlessZero("%d not reached", r.UnreachedCount), unlessZero("namely %s", r.Unreached))
+	return join(cmp.Or(string(r.Code), "done"), unlessZero("%q", r.Label),
+		when(r.UID != 0, "for "+m.accountText(r.UID)),
+		when(r.Conversation != 0, "in "+m.conversationText(r.Conversation)), unlessZero("between %d", r.Members),
+		unlessZero("number %d", r.Seq),
+		unlessZero("date %d", r.Date), unlessZero("chain %x", r.Chain), when(r.Sent, "sent"),
+		unlessZero("name deleted at %d", r.Recreated),
+		unlessZero("epoch %d", r.Epoch), unlessZero("cursor %d", r.Cursor), unlessZero("%d queued", r.Queued),
+		unlessZero("since %d", r.Since),
+		unlessZero("%d discarded", r.Discarded), unlessZero("%d not reached", r.UnreachedCount),
+		unlessZero("namely %s", r.Unreached))
 }
 
 func endText(why chat.EndReason, by string) string {
-	reasons := [...]string{"the feed goes on", chat.LoggedOut: "logged out", chat.TakenOver: "taken over", chat.AccountDeleted: "account deleted",
-		chat.DeviceClosed: "device closed", "another reason"}
+	reasons := [...]string{"the feed goes on", chat.LoggedOut: "logged out", chat.TakenOver: "taken over",
+		chat.AccountDeleted: "account deleted",
+		chat.DeviceClosed:   "device closed", "another reason"}
 	return reasons[min(int(why), len(reasons)-1)] + unlessZero(" by %q", by)
 }
 

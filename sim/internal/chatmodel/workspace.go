@@ -65,7 +65,8 @@ func (m *Model) essenceOf(msg *Message) essence {
 	shown := msg.At(Now)
 	t := msg.activityAt(Now)
 	e := essence{Author: msg.Author, PinnedBy: t.pinnedBy.uid(), Date: msg.Date, Body: shown.Body, Notice: msg.Notice,
-		Edited: shown.Body != "" && shown.Edited != 0, ReplyTo: msg.ReplyTo, Placement: msg.Placement, Replies: len(t.replies)}
+		Edited: shown.Body != "" && shown.Edited != 0, ReplyTo: msg.ReplyTo, Placement: msg.Placement,
+		Replies: len(t.replies)}
 	for _, r := range t.reactions {
 		e.Reactions += fmt.Sprint(r.emoji, r.by.UID, " ")
 	}
@@ -75,8 +76,9 @@ func (m *Model) essenceOf(msg *Message) essence {
 // essenceOfExported leaves out what has gone with an erased account.
 func (m *Model) essenceOfExported(ch *Channel, i int, person func(chat.UID) *Account, withFile bool) essence {
 	x := &ch.Messages[i]
-	e := essence{Author: person(x.Author).uid(), Date: x.Date, Notice: x.Notice, ReplyTo: max(x.Root, x.Quote), Placement: x.Placement,
-		Replies: count(ch.Messages, func(other Exported) bool { return other.Root == x.Seq })}
+	e := essence{Author: person(x.Author).uid(), Date: x.Date, Notice: x.Notice, ReplyTo: max(x.Root, x.Quote),
+		Placement: x.Placement,
+		Replies:   count(ch.Messages, func(other Exported) bool { return other.Root == x.Seq })}
 	if x.Body == "" || person(x.Author).Erased(Now) {
 		return e
 	}
@@ -89,7 +91,9 @@ func (m *Model) essenceOfExported(ch *Channel, i int, person func(chat.UID) *Acc
 		e.Body += WithoutFile
 	}
 	for _, r := range x.Reactions {
-		for _, by := range slices.DeleteFunc(slices.Clone(r.By), func(by chat.UID) bool { return person(by).Erased(Now) }) {
+		for _, by := range slices.DeleteFunc(slices.Clone(r.By), func(by chat.UID) bool {
+			return person(by).Erased(Now)
+		}) {
 			e.Reactions += fmt.Sprint(plainEmoji(r.Emoji), person(by).UID, " ")
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"parley/sim/internal/view"
 )
 
-// More of the checker "accounts": an operator's command takes effect at most once each time it is given, and its answer is that of
-// an entry made for it.
+// More of the checker "accounts": an operator's command takes effect at most once each time it is given, and its answer
+// is that of an entry made for it.
 
 // operatedRecord is a command of an operator that has run.
 type operatedRecord struct {
@@ -53,7 +53,8 @@ func (k *Checks) operatorGave(cmd chat.Command, more int) {
 		ran += int(bit(o.command == id.fingerprint))
 	}
 	if ran > a.standing[0] {
-		k.fail(ofAccounts, "an operator's command has run %d times, and %d calls may have caused that: %s", ran, a.standing[0], describe.Command(cmd))
+		k.fail(ofAccounts, "an operator's command has run %d times, and %d calls may have caused that: %s",
+			ran, a.standing[0], describe.Command(cmd))
 	}
 }
 
@@ -68,8 +69,10 @@ func (k *Checks) operatorAnswered(s *view.Server, c *OpenCall, r *replica.Reply)
 		k.operatorGave(q.Command, -1)
 	case r.Class == session.Unknown:
 		k.found.Mark(coverage.OperatorInDoubt, s.Name)
-	case r.Pos.Index <= c.committed || !slices.Contains(k.Ledger.operated, operatedRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
-		k.fail(ofAccounts, "n%d answers an operator with entry %d, which has not decided that call: %s", s.ID, r.Pos.Index, describe.Command(q.Command))
+	case r.Pos.Index <= c.committed ||
+		!slices.Contains(k.Ledger.operated, operatedRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
+		k.fail(ofAccounts, "n%d answers an operator with entry %d, which has not decided that call: %s",
+			s.ID, r.Pos.Index, describe.Command(q.Command))
 	default:
 		k.markOn(s.Status.Raft.Role.Kind != raft.Leader, coverage.OperatedOnFollower, s.Name)
 	}

@@ -30,7 +30,8 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 		call = describe.Call(c)
 		call.Dev = lin.Operator
 		call.Dseq = seq
-	case chat.CleanRooms, chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport, chat.FinishImport, chat.FinishRestore,
+	case chat.CleanRooms, chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport,
+		chat.FinishImport, chat.FinishRestore,
 		chat.ChangeUserGroup:
 		if _, person := c.(chat.ImportAccount); person && uint64(uid) != uint64(e.Index) { // it has made no account
 			return
@@ -70,7 +71,8 @@ func (k *Checks) settingChanged(a Applied) {
 	l.Settings[c.Name] = c.Value
 	for _, s := range l.Chat.DescribeSettings() {
 		if want, set := l.Settings[s.Name]; set && s.Value != want {
-			k.fail(ofAccounts, "after entry %d, %s, the setting %s is %s, want %s", a.Entry.Index, describe.Command(c), s.Name, s.Value, want)
+			k.fail(ofAccounts, "after entry %d, %s, the setting %s is %s, want %s",
+				a.Entry.Index, describe.Command(c), s.Name, s.Value, want)
 		}
 	}
 }

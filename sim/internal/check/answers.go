@@ -17,10 +17,10 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "answers" compares every answer with the ledger, when it leaves its server and whether or not anybody waits for
-// it. "Left no trace" is true if the attempt never takes effect. "Forgotten" is true if the device has confirmed the answer, or
-// has been closed for a week. A result is the one in the log, and a query gets exactly what package chatmodel says
-// that its account may see.
+// The checker "answers" compares every answer with the ledger, when it leaves its server and whether or not anybody
+// waits for it. "Left no trace" is true if the attempt never takes effect. "Forgotten" is true if the device has
+// confirmed the answer, or has been closed for a week. A result is the one in the log, and a query gets exactly what
+// package chatmodel says that its account may see.
 
 const ofAnswers = "answers"
 
@@ -98,10 +98,13 @@ func (k *Checks) exchanged(s *view.Server, in replica.Input) {
 func (k *Checks) Calling(s *view.Server, in replica.Input) {
 	switch in := in.(type) {
 	case replica.Hangup:
-		k.Calls[s.ID] = slices.DeleteFunc(k.Calls[s.ID], func(c *OpenCall) bool { return c.Conn == in.Conn && c.Command == nil })
+		k.Calls[s.ID] = slices.DeleteFunc(k.Calls[s.ID], func(c *OpenCall) bool {
+			return c.Conn == in.Conn && c.Command == nil
+		})
 	case replica.Calls:
 		for i := range in.List {
-			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told, applied: s.Status.Applied, came: k.w.Now(), since: k.w.Now()}
+			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told,
+				applied: s.Status.Applied, came: k.w.Now(), since: k.w.Now()}
 			c.appliedAt = k.erasure.lives[s.ID].appliedAt(s.Status.Applied)
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
 			k.intend(s, &c.Call)
@@ -140,7 +143,8 @@ func (k *Checks) truthful(s *view.Server, c *OpenCall, r *replica.Reply) {
 		k.unknownDevice(s, c, r, d)
 	case r.Code == string(session.Window):
 		if d == nil || (c.DSeq > d.through && c.DSeq <= c.Through+session.MaxAhead) {
-			k.fail(ofAnswers, "n%d has forgotten the answer to number %d of device %s, which has not confirmed it", s.ID, c.DSeq, describe.Device(c.Device))
+			k.fail(ofAnswers, "n%d has forgotten the answer to number %d of device %s, which has not confirmed it",
+				s.ID, c.DSeq, describe.Device(c.Device))
 		}
 	case r.Code == string(replica.BadPassword):
 		k.wrongPassword(s, c)
@@ -150,20 +154,22 @@ func (k *Checks) truthful(s *view.Server, c *OpenCall, r *replica.Reply) {
 		k.result(s, c, r, d)
 	}
 	if !k.found.Failed() {
-		k.watch(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.applied), Told: uint64(c.told), Only: k.attempts[c.command].calls() <= 1,
+		k.watch(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.applied), Told: uint64(c.told),
+			Only:   k.attempts[c.command].calls() <= 1,
 			TimeAt: k.timeAt, Elapsed: k.w.LocalTime(s) - c.appliedAt}, r)
 	}
 }
 
-// traceless looks at an attempt that is said to have left no trace. If the command takes effect, now or later, another attempt
-// must have brought it to the leader who wrote the entry.
+// traceless looks at an attempt that is said to have left no trace. If the command takes effect, now or later, another
+// attempt must have brought it to the leader who wrote the entry.
 func (k *Checks) traceless(s *view.Server, c *OpenCall, r *replica.Reply, was *Decision) {
 	a := k.attempts[c.command]
 	a.standing[s.ID]--
 	k.attempts[c.command] = a
 	tookEffect := was != nil && was.At > c.committed && was.Fingerprint == c.command.fingerprint
 	if tookEffect && a.standing[s.ID] == 0 && k.raft.leaders[k.Log[was.At-1].Term] == s.ID {
-		k.fail(ofAnswers, "n%d says that number %d of device %s left no trace (%s), but has made it entry %d, which took effect",
+		k.fail(ofAnswers,
+			"n%d says that number %d of device %s left no trace (%s), but has made it entry %d, which took effect",
 			s.ID, c.DSeq, describe.Device(c.Device), r.Code, was.At)
 	}
 }
@@ -171,7 +177,8 @@ func (k *Checks) traceless(s *view.Server, c *OpenCall, r *replica.Reply, was *D
 // executed is the other half of traceless: a command takes effect.
 func (k *Checks) executed(e *raft.Entry, req *replica.Request) {
 	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].standing[by] == 0 {
-		k.fail(ofAnswers, "n%d has said that number %d of device %s left no trace, but made it entry %d, which takes effect now",
+		k.fail(ofAnswers,
+			"n%d has said that number %d of device %s left no trace, but made it entry %d, which takes effect now",
 			by, req.DSeq, describe.Device(req.Device), e.Index)
 	}
 }
@@ -184,7 +191,8 @@ func (k *Checks) unknownDevice(s *view.Server, c *OpenCall, r *replica.Reply, d 
 	case k.expired(d, at):
 		k.found.Mark(coverage.TombstoneExpired, s.Name)
 	case was != nil && was.At <= at:
-		k.fail(ofAnswers, "n%d has forgotten number %d of device %s, only %v after the device was closed", s.ID, c.DSeq, describe.Device(d.ID),
+		k.fail(ofAnswers, "n%d has forgotten number %d of device %s, only %v after the device was closed",
+			s.ID, c.DSeq, describe.Device(d.ID),
 			k.between(d.Closed, at).Round(time.Second))
 	}
 }
@@ -192,18 +200,25 @@ func (k *Checks) unknownDevice(s *view.Server, c *OpenCall, r *replica.Reply, d 
 func (k *Checks) result(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	switch was := d.Decided(c.DSeq); {
 	case was == nil:
-		k.fail(ofAnswers, "n%d has a result for number %d of device %s, which the log has not decided", s.ID, c.DSeq, describe.Device(c.Device))
+		k.fail(ofAnswers, "n%d has a result for number %d of device %s, which the log has not decided",
+			s.ID, c.DSeq, describe.Device(c.Device))
 	case was.At != r.Pos.Index || was.Code != r.Result.Code:
-		k.fail(ofAnswers, "n%d answers number %d of device %s with %q at entry %d; the log has decided %q at entry %d", s.ID, c.DSeq,
+		k.fail(ofAnswers, "n%d answers number %d of device %s with %q at entry %d; the log has decided %q at entry %d",
+			s.ID, c.DSeq,
 			describe.Device(d.ID), cmp.Or(r.Result.Code, "done"), r.Pos.Index, cmp.Or(was.Code, "done"), was.At)
 	case was.Fingerprint == c.command.fingerprint && r.Code != string(was.Code):
-		k.fail(ofAnswers, "n%d answers number %d of device %s with %q, though it is the command that entry %d has decided with %q", s.ID, c.DSeq,
+		k.fail(ofAnswers,
+			"n%d answers number %d of device %s with %q, though it is the command that entry %d has decided with %q",
+			s.ID, c.DSeq,
 			describe.Device(d.ID), cmp.Or(r.Code, "done"), was.At, cmp.Or(was.Code, "done"))
 	case was.Fingerprint != c.command.fingerprint && r.Code != string(session.SeqReused):
-		k.fail(ofAnswers, "n%d answers number %d of device %s with %q, though entry %d has another command under that number", s.ID, c.DSeq,
+		k.fail(ofAnswers,
+			"n%d answers number %d of device %s with %q, though entry %d has another command under that number",
+			s.ID, c.DSeq,
 			describe.Device(d.ID), cmp.Or(r.Code, "done"), was.At)
 	case k.expired(d, min(c.committed, s.Status.Applied)):
-		k.fail(ofAnswers, "n%d still keeps the answers of device %s, %v after it was closed", s.ID, describe.Device(d.ID),
+		k.fail(ofAnswers, "n%d still keeps the answers of device %s, %v after it was closed",
+			s.ID, describe.Device(d.ID),
 			k.between(d.Closed, s.Status.Applied).Round(time.Second))
 	}
 }

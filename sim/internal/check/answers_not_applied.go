@@ -13,11 +13,11 @@ import (
 	"parley/sim/plan"
 )
 
-// More of the checker "answers": "not applied" is true for the calls that are no commands of devices. Each call has some intents, which
-// are the effects that it asks for. An intent may take effect only if a call with it stands: one that was not answered "not applied".
-// It does not matter whether the answer or the effect comes first. Callers often repeat a call at another server, which would hide
-// a wrong answer. So a server may also pass an intent on to the leader only if a call stands at that server.
-// TestEveryWayInHasIntents fails for a query that intentsOf lacks.
+// More of the checker "answers": "not applied" is true for the calls that are no commands of devices. Each call has
+// some intents, which are the effects that it asks for. An intent may take effect only if a call with it stands: one
+// that was not answered "not applied". It does not matter whether the answer or the effect comes first. Callers often
+// repeat a call at another server, which would hide a wrong answer. So a server may also pass an intent on to the
+// leader only if a call stands at that server. TestEveryWayInHasIntents fails for a query that intentsOf lacks.
 
 const (
 	postNotApplied     plan.Mark = "post of a webhook or a bot answered not applied"
@@ -32,7 +32,8 @@ const (
 
 func notAppliedMarks() []plan.Mark {
 	return []plan.Mark{
-		postNotApplied, commandNotApplied, batchNotApplied, operatorNotApplied, upgradeNotApplied, uploadNotApplied, changeNotApplied,
+		postNotApplied, commandNotApplied, batchNotApplied, operatorNotApplied, upgradeNotApplied,
+		uploadNotApplied, changeNotApplied,
 		testNotApplied,
 	}
 }
@@ -74,8 +75,9 @@ func uploadIntent(key uint64, sum [32]byte) intent {
 // wayIn is what the checker knows of a call.
 type wayIn struct {
 	intents []intent
-	goesOn  []replica.Code // with these, "not applied" means "not yet": the work goes on, and the caller is to ask again
-	mark    plan.Mark
+	// with these, "not applied" means "not yet": the work goes on, and the caller is to ask again
+	goesOn []replica.Code
+	mark   plan.Mark
 }
 
 func intentsOf(c *replica.Call) (w wayIn) {
@@ -91,7 +93,8 @@ func intentsOf(c *replica.Call) (w wayIn) {
 			w.intents = append(w.intents, importIntent(&q.List[i]))
 		}
 	case replica.Operate: // below level Teams, its entry has no date
-		w = wayIn{intents: []intent{operatorIntent(q.Command, c.Date), operatorIntent(q.Command, 0)}, mark: operatorNotApplied}
+		w = wayIn{intents: []intent{operatorIntent(q.Command, c.Date), operatorIntent(q.Command, 0)},
+			mark: operatorNotApplied}
 	case replica.Require:
 		w = wayIn{[]intent{upgradeIntent(q.Level)}, []replica.Code{replica.Busy}, upgradeNotApplied}
 	case replica.Upload: // its row may be reserved by then, but nobody sees a file before a message carries it
@@ -100,7 +103,8 @@ func intentsOf(c *replica.Call) (w wayIn) {
 	case replica.TryNotify: // see testWasAccepted
 		w.mark = testNotApplied
 	case replica.Change: // see changeLeavesNoTrace
-	case replica.Barrier, replica.FindAttachments, replica.MayUpload, replica.OpenFile, replica.PreviewForOperator, replica.SurveyFiles:
+	case replica.Barrier, replica.FindAttachments, replica.MayUpload, replica.OpenFile, replica.PreviewForOperator,
+		replica.SurveyFiles:
 		// They only read.
 	}
 	return w
@@ -139,7 +143,8 @@ func passedOn(p *replica.PeerMessage) (list []chat.Command) {
 	return list
 }
 
-// intentCheck holds the intents that have taken effect or were passed on. Checks.intended counts the calls that stand for each.
+// intentCheck holds the intents that have taken effect or were passed on. Checks.intended counts the
+// calls that stand for each.
 type intentCheck struct {
 	k    *Checks
 	done map[intent]raft.Index // with the entry, or the length of the log at that time
@@ -165,9 +170,11 @@ func (n *intentCheck) checkStands(in intent) {
 	switch at, done := n.done[in]; {
 	case !done || n.k.intended[in] > 0:
 	case in.via == 0:
-		n.k.fail(ofAnswers, "%s takes effect, and every call for it was answered \"not applied\"\nit is entry %d", in.way, at)
+		n.k.fail(ofAnswers, "%s takes effect, and every call for it was answered \"not applied\"\nit is entry %d",
+			in.way, at)
 	default:
-		n.k.fail(ofAnswers, "n%d passes %s on to the leader, and answers every call for it \"not applied\"\n%d entries were committed then",
+		n.k.fail(ofAnswers,
+			"n%d passes %s on to the leader, and answers every call for it \"not applied\"\n%d entries were committed then",
 			in.via, in.way, at)
 	}
 }
@@ -222,7 +229,8 @@ func refusalOf(s *view.Server, c *replica.Call) *replica.Reply {
 	return nil
 }
 
-// testWasAccepted demands that a server which sends a test notification does not refuse all calls for it in the same step.
+// testWasAccepted demands that a server which sends a test notification does not refuse all calls for it
+// in the same step.
 func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
 	refused := false
 	for _, c := range n.k.Calls[s.ID] {
@@ -238,8 +246,8 @@ func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
 	}
 }
 
-// changeLeavesNoTrace demands that a server which refuses a change of members at once neither passes it on nor appends it.
-// E_BUSY means "not yet". Operators repeat a change until it is in force, so some call would always stand for it.
+// changeLeavesNoTrace demands that a server which refuses a change of members at once neither passes it on nor appends
+// it. E_BUSY means "not yet". Operators repeat a change until it is in force, so some call would always stand for it.
 func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 	change, ok := c.Query.(replica.Change)
 	if !ok {
@@ -254,7 +262,8 @@ func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 		return p.Change != nil && p.Change.Change.Kind == change.Kind
 	})
 	if sent || n.hasAppendedMembers(s) {
-		n.k.fail(ofAnswers, "n%d goes on with a change of members that it has answered \"not applied\"\nit says %s, and was asked to %s",
+		n.k.fail(ofAnswers,
+			"n%d goes on with a change of members that it has answered \"not applied\"\nit says %s, and was asked to %s",
 			s.ID, refusal.Code, describe.Change(&change))
 	}
 }
@@ -266,7 +275,8 @@ func (n *intentCheck) relayedChangeLeavesNoTrace(s *view.Server, from *replica.P
 		return isAnswer && p.Changed.Class == session.NotApplied && p.Changed.Code != replica.Busy
 	})
 	if refused && n.hasAppendedMembers(s) {
-		n.k.fail(ofAnswers, "n%d goes on with a change of members that it has answered \"not applied\"\nn%d had asked it to %s",
+		n.k.fail(ofAnswers,
+			"n%d goes on with a change of members that it has answered \"not applied\"\nn%d had asked it to %s",
 			s.ID, from.From, describe.Change(&from.Change.Change))
 	}
 }

@@ -77,7 +77,8 @@ func (k *Checks) letsGo(step view.Step, now time.Duration) {
 	}
 	k.found.Mark(feedsHeld, s.Name)
 	if !k.w.Config(s).TrackLost || now >= min(f.heard, f.leaderless)+timing.HoldFeeds {
-		k.fail(Availability, "n%d has known no leader for %v, and still has %d feeds", s.ID, now-f.leaderless, s.Status.Feeds)
+		k.fail(Availability, "n%d has known no leader for %v, and still has %d feeds",
+			s.ID, now-f.leaderless, s.Status.Feeds)
 	}
 }
 

@@ -32,7 +32,8 @@ func certificatesChecker() Checker {
 					fault = m.differs(k.Ledger.Chat.Domain())
 				}
 				if fault != "" {
-					k.fail(ofCertificates, "entry %d, %s, comes to %q: %s", a.Entry.Index, describe.Command(op), a.Outcome.Result.Code, fault)
+					k.fail(ofCertificates, "entry %d, %s, comes to %q: %s",
+						a.Entry.Index, describe.Command(op), a.Outcome.Result.Code, fault)
 				}
 			}}
 		},
@@ -120,7 +121,8 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	entitled := m.name != "" && (c.Name == m.name || c.Name == fmt.Sprintf("n%d.%s", c.Server, m.name))
 	repeat := c.Order == n.begun.Order
 	spent := len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour
-	pausing := spent && since < time.Duration(c.DateMs-n.have.NotAfterMs)*time.Millisecond/2 // half the time since the certificate ended
+	// half the time since the certificate ended
+	pausing := spent && since < time.Duration(c.DateMs-n.have.NotAfterMs)*time.Millisecond/2
 	lastSucceeded := !n.open && n.failed == nil
 	lastFailed := !n.open && n.failed != nil
 	renewalDue := old && lastSucceeded && since > life/2 && !pausing
@@ -192,7 +194,8 @@ func (m *domainModel) differs(d *chat.Domain) string {
 	}
 	for _, n := range m.names {
 		if got := d.Certificate(n.name); got.Chain != n.have.Chain || got.Token != n.token {
-			return fmt.Sprintf("%s has %q and the challenge %q, want %q and %q", n.name, got.Chain, got.Token, n.have.Chain, n.token)
+			return fmt.Sprintf("%s has %q and the challenge %q, want %q and %q",
+				n.name, got.Chain, got.Token, n.have.Chain, n.token)
 		}
 	}
 	return ""

@@ -76,7 +76,8 @@ func (k *Checks) chatters(step view.Step) {
 		k.flooded()
 	}
 	switch in.(type) {
-	case replica.Calls, replica.Stored, replica.Attach, replica.Ack, replica.Verified, replica.Hashed, replica.ProofChecked, replica.RefreshDone:
+	case replica.Calls, replica.Stored, replica.Attach, replica.Ack, replica.Verified, replica.Hashed,
+		replica.ProofChecked, replica.RefreshDone:
 		l.acts.n++
 	}
 	for i := range s.Out.Sends {
@@ -89,7 +90,8 @@ func (k *Checks) chatters(step view.Step) {
 		sent := &l.sent[s.ID][m.To]
 		if entries := len(m.Entries); entries > 0 && sent.Term == m.Term && m.Index < sent.Index {
 			if c.resends += entries; w.Plan().Network.Streams && c.resends > resendsAtMost+4*len(k.Log) {
-				k.fail(ofChatter, "n%d sends n%d the same entries again and again: %d, now from %d on", s.ID, m.To, c.resends, m.Index+1)
+				k.fail(ofChatter, "n%d sends n%d the same entries again and again: %d, now from %d on",
+					s.ID, m.To, c.resends, m.Index+1)
 			}
 		} else if entries > 0 {
 			l.acts.n++
@@ -110,7 +112,8 @@ func (k *Checks) flooded() {
 				c.floods = 0
 			}
 			if c.floods == chatterAtMost {
-				k.fail(ofChatter, "n%d sends n%d %d messages in %v, in which %d things happened", from, to, c.messages, k.w.Now()-l.acts.since, l.acts.n)
+				k.fail(ofChatter, "n%d sends n%d %d messages in %v, in which %d things happened",
+					from, to, c.messages, k.w.Now()-l.acts.since, l.acts.n)
 			}
 			c.messages = 0
 		}

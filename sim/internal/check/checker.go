@@ -26,17 +26,19 @@ type Checker struct {
 	Name   string      // under which it fails
 	Demand string      // what it wants to be true, for cards
 	Marks  []plan.Mark // that its file declares
-	// Begin is called when a world begins. After a restore or a rollback it is called again, and the entries that stay are
-	// committed and applied anew. So the checker's state belongs in what Begin makes. It may be nil.
+	// Begin is called when a world begins. After a restore or a rollback it is called again, and the entries that stay
+	// are committed and applied anew. So the checker's state belongs in what Begin makes. It may be nil.
 	Begin func(*Checks) Hooks
 }
 
 // Hooks are the events that a checker wants to see. Each may be nil.
 type Hooks struct {
-	Output    func(view.Step)                       // after every step, also of a replica that repairs its log or stops with this step
-	Stepped   func(view.Step)                       // then, unless it does either
-	Writing   func(*view.Server, row.Row)           // for each row that such a step is about to store
-	Replying  func(view.Step)                       // last, before the output is carried out; also while a replica repairs its log
+	// after every step, also of a replica that repairs its log or stops with this step
+	Output  func(view.Step)
+	Stepped func(view.Step)             // then, unless it does either
+	Writing func(*view.Server, row.Row) // for each row that such a step is about to store
+	// last, before the output is carried out; also while a replica repairs its log
+	Replying  func(view.Step)
 	Saved     func(*view.Server, replica.Saved)     // a disk has finished a save
 	Committed func(*raft.Entry)                     // once for each entry, before the ledger has it
 	Applied   func(Applied)                         // once for each command that runs, when the ledger has it

@@ -16,8 +16,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Checks are all checkers of one world. They know what no replica can know: all replicas at once, and all that ever was. The
-// exported fields are for reading.
+// Checks are all checkers of one world. They know what no replica can know: all replicas at once, and all that ever
+// was. The exported fields are for reading.
 type Checks struct {
 	w      view.World
 	found  Findings
@@ -60,10 +60,11 @@ type Checks struct {
 	workspaces  []*chatmodel.Workspace      // that importers have been given. They outlast a restore
 	posts       []replica.Post              // that servers have been given, also before a restore
 	shown       map[shownWith]*proofs.Proof // that people have shown, also before a restore
-	rewinding   bool                        // entries are committed anew after a restore or a rollback, and the disks are not those of that time
-	contact     [plan.MaxMachines + 1]contact
-	hung        [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not
-	timed       time.Duration                       // when the checker "latency" looked last
+	// entries are committed anew after a restore or a rollback, and the disks are not those of that time
+	rewinding bool
+	contact   [plan.MaxMachines + 1]contact
+	hung      [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not
+	timed     time.Duration                       // when the checker "latency" looked last
 }
 
 // Counts are what checkers add to the statistics of a run.
@@ -75,7 +76,8 @@ type Counts struct {
 
 // New returns the checkers of a world that has not begun.
 func New(w view.World, found Findings) *Checks {
-	k := &Checks{w: w, found: found, names: Names(), shown: map[shownWith]*proofs.Proof{}, Counts: &Counts{Looks: make([]uint64, len(checkers))}}
+	k := &Checks{w: w, found: found, names: Names(), shown: map[shownWith]*proofs.Proof{},
+		Counts: &Counts{Looks: make([]uint64, len(checkers))}}
 	k.reset()
 	return k
 }
@@ -83,11 +85,14 @@ func New(w view.World, found Findings) *Checks {
 // reset forgets all but the counts, the workspaces, the posts and the proofs.
 func (k *Checks) reset() {
 	p := k.w.Plan()
-	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces, posts: k.posts, shown: k.shown,
-		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())}, Owners: map[session.DeviceID]chat.UID{},
+	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
+		posts: k.posts, shown: k.shown,
+		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())},
+		Owners: map[session.DeviceID]chat.UID{},
 		Ledger: newLedger(k), attempts: map[commandID]attempts{}, intended: map[intent]int{},
 		questions: map[question]asking{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},
-		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(), feed: newFeedCheck()}
+		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(),
+		feed: newFeedCheck()}
 	for _, checker := range checkers {
 		if begin := checker().Begin; begin != nil {
 			k.on.add(begin(k))

@@ -16,12 +16,12 @@ import (
 	"parley/sim/plan"
 )
 
-// RunCalm runs a calm world, calls plant in the middle of it, and returns the failure. world_test.go sets it: package world
-// imports this one.
+// RunCalm runs a calm world, calls plant in the middle of it, and returns the failure. world_test.go sets it: package
+// world imports this one.
 var RunCalm func(plant func(*Checks)) (checker, text string)
 
-// Every checker speaks when there is something to say. Here what a checker knows is changed in the middle of a calm world. The
-// test of the same name in package world changes the world instead.
+// Every checker speaks when there is something to say. Here what a checker knows is changed in the middle of a calm
+// world. The test of the same name in package world changes the world instead.
 func TestCheckersFindPlantedBugs(t *testing.T) {
 	t.Parallel()
 	for _, bug := range []struct {
@@ -71,7 +71,8 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"a change waits too long on fast links", "configuration", "leaves an operator without an answer", func(k *Checks) {
 			s := *aFollower(k)
 			s.WokeAt = k.w.Now() - 3*holdChange
-			k.Calls[s.ID] = append(k.Calls[s.ID], &OpenCall{Call: replica.Call{Query: replica.Change{}}, came: s.WokeAt})
+			k.Calls[s.ID] = append(k.Calls[s.ID],
+				&OpenCall{Call: replica.Call{Query: replica.Change{}}, came: s.WokeAt})
 			k.changesStepped(&s, replica.Tick{})
 		}},
 		{"a leader reads without its followers", "freshness", "no quorum has followed it", func(k *Checks) {
@@ -80,8 +81,12 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"a follower reads without its leader", "freshness", "no leader has confirmed", func(k *Checks) {
 			k.quorumBehind(aFollower(k), "a read", k.w.Now())
 		}},
-		{"a replica calls a copy its own rows", "quarantine", "counts its rows as its own", func(k *Checks) { k.facts[1].copy = true }},
-		{"a replica serves rows that it knows to be wrong", "quarantine", "is not in quarantine", func(k *Checks) { k.facts[1].condemned = true }},
+		{"a replica calls a copy its own rows", "quarantine", "counts its rows as its own", func(k *Checks) {
+			k.facts[1].copy = true
+		}},
+		{"a replica serves rows that it knows to be wrong", "quarantine", "is not in quarantine", func(k *Checks) {
+			k.facts[1].condemned = true
+		}},
 		{"a leader hands over for nothing", "liveness", "nobody has asked for that", func(k *Checks) {
 			s := k.w.Leader()
 			s.Status.Raft.Transfer = aFollower(k).ID
@@ -109,8 +114,11 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			s := aFollower(k)
 			was := s.Status.Raft
 			was.Role.Kind = raft.PreCandidate
-			s.Out.Sends = []replica.PeerMessage{{To: 2, Raft: &raft.Message{To: 2, Kind: raft.PreVoteReply, Reject: true}}}
-			k.unhindered(s, &raft.Message{From: 2, Kind: raft.PreVote, Term: was.Role.Term + 1, LogTerm: was.Last.Term + 1}, &was)
+			s.Out.Sends = []replica.PeerMessage{
+				{To: 2, Raft: &raft.Message{To: 2, Kind: raft.PreVoteReply, Reject: true}},
+			}
+			k.unhindered(s, &raft.Message{From: 2, Kind: raft.PreVote, Term: was.Role.Term + 1,
+				LogTerm: was.Last.Term + 1}, &was)
 		}},
 		{"somebody else led this term", "raft", "two leaders in term", func(k *Checks) {
 			s := k.w.Leader()
@@ -228,12 +236,14 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"an answer is forgotten before it is confirmed", "answers", "has not confirmed it", func(k *Checks) {
 			d := k.Ledger.Open(0)[0]
 			last := replica.Call{Device: d.ID, Token: d.Token, DSeq: d.through + 1, Through: d.through}
-			k.truthful(k.w.Leader(), &OpenCall{Call: last}, &replica.Reply{Class: session.Rejected, Code: string(session.Window)})
+			k.truthful(k.w.Leader(), &OpenCall{Call: last},
+				&replica.Reply{Class: session.Rejected, Code: string(session.Window)})
 		}},
 		{"a device in use is closed as idle", "accounts", "ends other devices", func(k *Checks) {
 			idle := []chat.DeviceID{chat.DeviceID(k.Ledger.Open(0)[0].ID)}
 			at := chat.Stamp{Index: uint64(len(k.Log) + 1), Time: int64(k.Log[len(k.Log)-1].Time)}
-			k.Ledger.Model.Apply(&chatmodel.Entry{Stamp: at, Command: chat.CloseIdle{Devices: idle}}, &chat.Outcome{Closed: idle})
+			k.Ledger.Model.Apply(&chatmodel.Entry{Stamp: at, Command: chat.CloseIdle{Devices: idle}},
+				&chat.Outcome{Closed: idle})
 		}},
 		{"a device is served without its token", "claims", "does not have its token", func(k *Checks) {
 			for _, d := range k.Ledger.All {
@@ -243,7 +253,9 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"a leader floods its peers", "chatter", "messages in", func(k *Checks) {
 			chatty(k, chatter{messages: 1 << 20, floods: chatterAtMost - 1})
 		}},
-		{"a leader sends the same entries for ever", "chatter", "the same entries", func(k *Checks) { chatty(k, chatter{resends: 1 << 20}) }},
+		{"a leader sends the same entries for ever", "chatter", "the same entries", func(k *Checks) {
+			chatty(k, chatter{resends: 1 << 20})
+		}},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			if checker, text := RunCalm(bug.plant); checker != bug.checker || !strings.Contains(text, bug.says) {

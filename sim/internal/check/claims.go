@@ -30,7 +30,8 @@ func (k *Checks) reported(e *raft.Entry, cmd chat.Command) {
 	for i := range heard.Items {
 		k.Looked(ofClaims)
 		if what := k.feed.shown.Exceeded(&heard.Items[i]); what != "" {
-			k.fail(ofClaims, "entry %d says that device %s has %s", e.Index, describe.Device(session.DeviceID(heard.Items[i].Device)), what)
+			k.fail(ofClaims, "entry %d says that device %s has %s",
+				e.Index, describe.Device(session.DeviceID(heard.Items[i].Device)), what)
 		}
 	}
 }
@@ -42,6 +43,7 @@ func (k *Checks) entitled(s *view.Server, c *OpenCall, r *replica.Reply, d *Devi
 		k.fail(ofClaims, "n%d serves device %s to somebody who does not have its token", s.ID, describe.Device(d.ID))
 	}
 	if k.outdated(c.Pos) && (served || r.Code == string(session.NoSession) || r.Code == string(session.SeqGap)) {
-		k.fail(ofRestore, "n%d takes a call of device %s, which has seen entry %d of the cluster before the restore", s.ID, describe.Device(c.Device), c.Pos.Index)
+		k.fail(ofRestore, "n%d takes a call of device %s, which has seen entry %d of the cluster before the restore",
+			s.ID, describe.Device(c.Device), c.Pos.Index)
 	}
 }

@@ -22,13 +22,15 @@ func (k *Checks) complete(s *view.Server, st *raft.Status) {
 	k.Looked(ofCompleteness)
 	for i := max(1, st.Compact.Index); int(i) <= len(k.Log) && k.since[i-1] < st.Role.Term; i++ {
 		if m, ok := s.Machine.Raft().Mark(i); !ok || m.Chain != k.Log[i-1].Chain {
-			k.fail(ofCompleteness, "n%d leads term %d without the committed entry %d%s", s.ID, st.Role.Term, i, k.overlooked(s, st))
+			k.fail(ofCompleteness, "n%d leads term %d without the committed entry %d%s",
+				s.ID, st.Role.Term, i, k.overlooked(s, st))
 			return
 		}
 	}
 }
 
-// overlooked says whose logs were ahead of the winner's when they voted for it: then the election ignored what was in them.
+// overlooked says whose logs were ahead of the winner's when they voted for it: then the election ignored
+// what was in them.
 func (k *Checks) overlooked(s *view.Server, st *raft.Status) string {
 	had := st.Last
 	for had.Term == st.Role.Term && had.Index > st.Compact.Index { // written since it won

@@ -18,8 +18,10 @@ import (
 //   - Any two groups that could decide now have a server in common.
 //   - Each replica has the last configuration of its log in force, after cuts, snapshots and restarts, too.
 //   - A leader appends a configuration only when the one before and an entry of its own term are committed.
-//   - Voters change through a joint configuration, nobody gets a vote without rows, and no id is used twice. No token outlives a removal.
-//   - What an operator is told agrees with the committed log, and each configuration with the rules: see configuration_rules.go.
+//   - Voters change through a joint configuration, nobody gets a vote without rows, and no id is used twice. No token
+//     outlives a removal.
+//   - What an operator is told agrees with the committed log, and each configuration with the rules: see
+//     configuration_rules.go.
 //
 // It counts majorities by itself, as do the other checkers: core's way to count is under test.
 
@@ -63,8 +65,11 @@ func (k *Checks) configured(s *view.Server, in replica.Input, st *raft.Status) {
 		return
 	}
 	k.Looked(ofConfiguration)
-	if want := k.lastInLog(s, st); c.Index != want.Index || (c != was.members && !bytes.Equal(c.Encode(), want.Encode())) {
-		k.fail(ofConfiguration, "n%d counts by the configuration of entry %d, and its log has that of entry %d\nit has %v, the log %v", s.ID, c.Index, want.Index, c, want)
+	if want := k.lastInLog(s, st); c.Index != want.Index ||
+		(c != was.members && !bytes.Equal(c.Encode(), want.Encode())) {
+		k.fail(ofConfiguration,
+			"n%d counts by the configuration of entry %d, and its log has that of entry %d\nit has %v, the log %v",
+			s.ID, c.Index, want.Index, c, want)
 	}
 	if won || c != was.members {
 		k.intersect()
@@ -101,7 +106,8 @@ func (k *Checks) backers(s *view.Server) Group {
 		if o.Halted != "" || o.Forgetful {
 			return false
 		}
-		return d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term || (d.LastTerm() == last.Term && d.Last() <= last.Index)
+		return d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term ||
+			(d.LastTerm() == last.Term && d.Last() <= last.Index)
 	})
 }
 
@@ -119,7 +125,8 @@ func (k *Checks) intersect() {
 			}
 			for side := ofA; side != 0; side = (side - 1) & ofA {
 				if rest := ofB &^ side; side.Decides(a.InForce()) && rest.Decides(b.InForce()) {
-					k.fail(ofConfiguration, "n%d and n%d could both decide, with no server in common\nn%[1]d with %[3]v, of %[4]v\nn%[2]d with %[5]v, of %[6]v",
+					k.fail(ofConfiguration,
+						"n%d and n%d could both decide, with no server in common\nn%[1]d with %[3]v, of %[4]v\nn%[2]d with %[5]v, of %[6]v",
 						a.ID, b.ID, side.IDs(), a.InForce(), rest.IDs(), b.InForce())
 					return
 				}
@@ -136,17 +143,24 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 	same.Index = to.Index
 	switch {
 	case st.Commit < from.Index || (from.Joint() && (to.Joint() || !slices.Equal(from.Voters, to.Voters))):
-		k.fail(ofConfiguration, "n%d appends a configuration as entry %d while that of entry %d is under way, with commit %d", s.ID, to.Index, from.Index, st.Commit)
+		k.fail(ofConfiguration,
+			"n%d appends a configuration as entry %d while that of entry %d is under way, with commit %d",
+			s.ID, to.Index, from.Index, st.Commit)
 	case st.Commit == 0 || k.Log[st.Commit-1].Term != st.Role.Term:
-		k.fail(ofConfiguration, "n%d appends a configuration as entry %d before it has committed anything of term %d", s.ID, to.Index, st.Role.Term)
+		k.fail(ofConfiguration, "n%d appends a configuration as entry %d before it has committed anything of term %d",
+			s.ID, to.Index, st.Role.Term)
 	case !slices.Equal(from.Voters, to.Voters) && !slices.Equal(from.Voters, to.Old):
 		k.fail(ofConfiguration, "n%d changes the voters with entry %d, without the joint state", s.ID, to.Index)
-	case to.Next < from.Next || slices.ContainsFunc(to.IDs(), func(id raft.ID) bool { return id < from.Next && !from.Has(id) }):
+	case to.Next < from.Next || slices.ContainsFunc(to.IDs(), func(id raft.ID) bool {
+		return id < from.Next && !from.Has(id)
+	}):
 		k.fail(ofConfiguration, "n%d uses an id again in entry %d", s.ID, to.Index)
 	case GroupOf(from.IDs()...)&^GroupOf(to.IDs()...) != 0 && slices.ContainsFunc(to.Tickets, unused):
-		k.fail(ofConfiguration, "n%d removes a server with entry %d, which may still have a token to come back with", s.ID, to.Index)
+		k.fail(ofConfiguration, "n%d removes a server with entry %d, which may still have a token to come back with",
+			s.ID, to.Index)
 	case bytes.Equal(same.Encode(), to.Encode()):
-		k.fail(ofConfiguration, "n%d appends the configuration of entry %d once more, as entry %d", s.ID, from.Index, to.Index)
+		k.fail(ofConfiguration, "n%d appends the configuration of entry %d once more, as entry %d",
+			s.ID, from.Index, to.Index)
 	case to.Joint():
 		k.found.Mark(coverage.JointAppended, s.Name)
 		k.markOn(!slices.Contains(to.Voters, s.ID), coverage.LeaderRemoved, s.Name)
@@ -164,7 +178,8 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 	}
 	for _, id := range to.Voters {
 		if k.server(id).Older && !w.Leaving(id) {
-			k.fail(ofLevels, "n%d appends a configuration as entry %d, and n%d, which is to stay, cannot read it", s.ID, to.Index, id)
+			k.fail(ofLevels, "n%d appends a configuration as entry %d, and n%d, which is to stay, cannot read it",
+				s.ID, to.Index, id)
 		}
 		if o := k.server(id); !from.Votes(id) && o.Disk.Applied == 0 && !o.Forgetful {
 			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, before that has any rows", s.ID, id, to.Index)
@@ -180,7 +195,8 @@ func (k *Checks) reconfigured(e *raft.Entry) {
 	k.markOn(from.Joint() && !w.Healed(), coverage.ChangedInChaos, "")
 	for _, s := range w.Members() {
 		k.markOn(from.Votes(s.ID) && !to.Has(s.ID) && w.Broken(s), coverage.BrokenRemoved, s.Name)
-		k.markOn(s.Moved && from.Server(s.ID).Address != s.Self.Address && to.Server(s.ID).Address == s.Self.Address, coverage.AddressChanged, s.Name)
+		k.markOn(s.Moved && from.Server(s.ID).Address != s.Self.Address && to.Server(s.ID).Address == s.Self.Address,
+			coverage.AddressChanged, s.Name)
 		if !from.Votes(s.ID) && to.Votes(s.ID) {
 			k.found.Mark(coverage.LearnerPromoted, s.Name)
 
@@ -227,6 +243,8 @@ func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change
 		}
 	}
 	if !done {
-		k.fail(ofConfiguration, "n%d says that a change is in force with entry %d, and it is not\nit was asked to %s; there are %v", s.ID, r.Pos.Index, describe.Change(c), at)
+		k.fail(ofConfiguration,
+			"n%d says that a change is in force with entry %d, and it is not\nit was asked to %s; there are %v",
+			s.ID, r.Pos.Index, describe.Change(c), at)
 	}
 }

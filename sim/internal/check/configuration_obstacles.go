@@ -13,8 +13,8 @@ import (
 	"parley/sim/plan"
 )
 
-// More of the checker "configuration": a leader tells an operator to ask again only while something is in the way. The checker finds
-// the obstacles in the inputs that the leader took. The reason that the leader gives must be one of them.
+// More of the checker "configuration": a leader tells an operator to ask again only while something is in the way. The
+// checker finds the obstacles in the inputs that the leader took. The reason that the leader gives must be one of them.
 
 // obstacle is something that keeps a leader from a change.
 type obstacle struct {
@@ -47,10 +47,14 @@ func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code r
 	}
 	switch r := rule(from, c, dateMs, k.levels.at(applied)); {
 	case code == replica.OlderServer && k.tooOldToChange(s, from, leaversOf(c)) == 0:
-		k.fail(ofLevels, "n%d lets a change wait for an upgrade, and all who must have told it that they know changes\nit was asked to %s", s.ID, describe.Change(c))
+		k.fail(ofLevels,
+			"n%d lets a change wait for an upgrade, and all who must have told it that they know changes\nit was asked to %s",
+			s.ID, describe.Change(c))
 	case code != replica.Busy:
 	case r.against != "":
-		k.fail(ofConfiguration, "n%d tells an operator to ask again for a change that it must refuse\nit was asked to %s: %s", s.ID, describe.Change(c), r.against)
+		k.fail(ofConfiguration,
+			"n%d tells an operator to ask again for a change that it must refuse\nit was asked to %s: %s",
+			s.ID, describe.Change(c), r.against)
 	case c.Kind == replica.Lead:
 		k.namesObstacle(s, c, why, k.obstaclesToLead(s, c.IDs[0]))
 	default:
@@ -63,9 +67,12 @@ func (k *Checks) namesObstacle(s *view.Server, c *replica.Change, why string, ob
 	k.Looked(ofConfiguration)
 	switch {
 	case len(obstacles) == 0:
-		k.fail(ofConfiguration, "n%d tells an operator to ask again, and nothing is in the way\nit was asked to %s, and says: %q", s.ID, describe.Change(c), why)
+		k.fail(ofConfiguration,
+			"n%d tells an operator to ask again, and nothing is in the way\nit was asked to %s, and says: %q",
+			s.ID, describe.Change(c), why)
 	case !slices.ContainsFunc(obstacles, func(o obstacle) bool { return o.explains(why) }):
-		k.fail(ofConfiguration, "n%d tells an operator to ask again, and gives a wrong reason\nit was asked to %s, and says: %q; not answering are %v",
+		k.fail(ofConfiguration,
+			"n%d tells an operator to ask again, and gives a wrong reason\nit was asked to %s, and says: %q; not answering are %v",
 			s.ID, describe.Change(c), why, k.mayBeAway(s).IDs())
 	}
 }
@@ -76,14 +83,16 @@ func (o obstacle) explains(why string) bool {
 	}
 	_, rest, found := strings.Cut(why, o.says)
 	for _, word := range strings.Fields(rest) {
-		if kind, id := plan.Target(strings.Trim(word, ",.")).Place(); kind == 'n' && o.servers&GroupOf(raft.ID(id)) == 0 {
+		if kind, id := plan.Target(strings.Trim(word, ",.")).Place(); kind == 'n' &&
+			o.servers&GroupOf(raft.ID(id)) == 0 {
 			return false
 		}
 	}
 	return found
 }
 
-// obstaclesToChange lists what keeps a leader from appending the configuration that a change leads to; nil: it is in force.
+// obstaclesToChange lists what keeps a leader from appending the configuration that a change leads to;
+// nil: it is in force.
 func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.Members) (list []obstacle) {
 	if to == nil {
 		return nil
@@ -120,7 +129,8 @@ func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
 	return list
 }
 
-// handsTo says that a leader has acted on the wish for a successor. One that is short of space may choose another in the same step.
+// handsTo says that a leader has acted on the wish for a successor. One that is short of space may choose another in
+// the same step.
 func (k *Checks) handsTo(s *view.Server, id raft.ID) bool {
 	to := s.Status.Raft.Transfer
 	return to == id || (to != 0 && k.facts[s.ID].short)
@@ -130,11 +140,13 @@ func (k *Checks) handsTo(s *view.Server, id raft.ID) bool {
 func (k *Checks) silentTo(s *view.Server) Group {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
-	return k.those(func(o *view.Server) bool { return o != s && now-l.answers[o.ID].at >= timing.ElectionBase-clockStep })
+	return k.those(func(o *view.Server) bool {
+		return o != s && now-l.answers[o.ID].at >= timing.ElectionBase-clockStep
+	})
 }
 
-// mayBeAway are the members on which a leader need not count. They are silent or full, lack the first entry of its term, need a
-// snapshot, or have yet to confirm where their logs agree with its own.
+// mayBeAway are the members on which a leader need not count. They are silent or full, lack the first entry of its
+// term, need a snapshot, or have yet to confirm where their logs agree with its own.
 func (k *Checks) mayBeAway(s *view.Server) Group {
 	l := &k.facts[s.ID].leading
 	behind := k.those(func(o *view.Server) bool {

@@ -18,9 +18,10 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "configuration" has its own model of the rules in docs/operating/servers.md. Each configuration that a leader appends must be
-// what the model makes of the one before and of the request in that step. So tokens, addresses and places in a configuration are
-// never taken on trust. Each answer to an operator must be the model's for a configuration that was committed during the call.
+// The checker "configuration" has its own model of the rules in docs/operating/servers.md. Each configuration that a
+// leader appends must be what the model makes of the one before and of the request in that step. So tokens, addresses
+// and places in a configuration are never taken on trust. Each answer to an operator must be the model's for a
+// configuration that was committed during the call.
 
 // ruling is what the rules say to a change. With neither field set, it is in force already.
 type ruling struct {
@@ -93,7 +94,8 @@ func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) 
 	}
 	t.UsedBy = append(t.UsedBy, c.Server.Key)
 	newcomer := raft.Server{ID: from.Next, Address: c.Server.Address, Key: c.Server.Key, InsteadOf: t.InsteadOf}
-	if old := from.Server(t.InsteadOf); !from.Votes(t.InsteadOf) { // a learner makes way at once, and hands on what it came for
+	// a learner makes way at once, and hands on what it came for
+	if old := from.Server(t.InsteadOf); !from.Votes(t.InsteadOf) {
 		newcomer.InsteadOf = old.InsteadOf
 		if old.ID != 0 {
 			removed(to, old.ID)
@@ -117,7 +119,8 @@ func sameAddress(a, b string) bool {
 	a, portA, _ := strings.Cut(a, ":")
 	b, portB, _ := strings.Cut(b, ":")
 	sameLetter := func(x, y byte) bool { return x == y || (x|0x20 == y|0x20 && 'a' <= x|0x20 && x|0x20 <= 'z') }
-	return portA == portB && slices.EqualFunc([]byte(strings.TrimSuffix(a, ".")), []byte(strings.TrimSuffix(b, ".")), sameLetter)
+	return portA == portB && slices.EqualFunc([]byte(strings.TrimSuffix(a, ".")),
+		[]byte(strings.TrimSuffix(b, ".")), sameLetter)
 }
 
 // removed takes servers out of a configuration, and cancels all unused tokens.
@@ -179,12 +182,15 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 	cause := ""
 	var leavers []raft.ID
 	if f := &k.facts[s.ID]; f.full || f.condemned || k.keptHandingOver(s, in) {
-		k.fail(ofConfiguration, "n%d appends a configuration as entry %d while it must hand over\nits disk is full: %t; its rows are condemned: %t; its successor: %v",
+		k.fail(ofConfiguration,
+			"n%d appends a configuration as entry %d while it must hand over\nits disk is full: %t; its rows are condemned: %t; its successor: %v",
 			s.ID, to.Index, f.full, f.condemned, f.leading.transfer)
 	}
 	switch own := from.Server(s.ID); {
 	case from.Joint():
-		want.Servers = slices.DeleteFunc(want.Servers, func(o raft.Server) bool { return from.Votes(o.ID) && !slices.Contains(from.Voters, o.ID) })
+		want.Servers = slices.DeleteFunc(want.Servers, func(o raft.Server) bool {
+			return from.Votes(o.ID) && !slices.Contains(from.Voters, o.ID)
+		})
 		want.Old = nil
 		cause = "end the joint state"
 	case to.Server(s.ID).Address != own.Address || to.Server(s.ID).Key != own.Key:
@@ -211,7 +217,8 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 		cause = describe.Change(c)
 		leavers = leaversOf(c)
 		if r.to == nil {
-			k.fail(ofConfiguration, "n%d appends entry %d for a change that it must refuse, or that is in force\nit was asked to %s among %v: %s",
+			k.fail(ofConfiguration,
+				"n%d appends entry %d for a change that it must refuse, or that is in force\nit was asked to %s among %v: %s",
 				s.ID, to.Index, cause, from, r.against)
 			return
 		}
@@ -219,13 +226,15 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 	if !from.Joint() {
 		want.Level = max(chat.Members, level)
 		if older := k.tooOldToChange(s, from, leavers); older != 0 {
-			k.fail(ofLevels, "n%d appends a configuration as entry %d, and %v have not told it that they can read one", s.ID, to.Index, older.IDs())
+			k.fail(ofLevels, "n%d appends a configuration as entry %d, and %v have not told it that they can read one",
+				s.ID, to.Index, older.IDs())
 		}
 		want = viaJoint(from, want)
 	}
 	want.Index = to.Index
 	if !bytes.Equal(want.Encode(), to.Encode()) {
-		k.fail(ofConfiguration, "n%d appends another configuration as entry %d than the rules give\nit is to %s\nbefore: %s\nwanted: %s\nappended: %s",
+		k.fail(ofConfiguration,
+			"n%d appends another configuration as entry %d than the rules give\nit is to %s\nbefore: %s\nwanted: %s\nappended: %s",
 			s.ID, to.Index, cause, inFull(from), inFull(want), inFull(to))
 	}
 	if to.Joint() {
@@ -262,19 +271,26 @@ func (k *Checks) promoted(s *view.Server, from, to *raft.Members) *raft.Members 
 	replacing := slices.ContainsFunc(gained, func(id raft.ID) bool { return from.Votes(from.Server(id).InsteadOf) })
 	switch {
 	case len(gained) == 0:
-		k.fail(ofConfiguration, "n%d appends a configuration as entry %d that nobody has asked for\nbefore: %s\nappended: %s", s.ID, to.Index, inFull(from), inFull(to))
+		k.fail(ofConfiguration,
+			"n%d appends a configuration as entry %d that nobody has asked for\nbefore: %s\nappended: %s",
+			s.ID, to.Index, inFull(from), inFull(to))
 	case replacing && len(gained) > 1:
-		k.fail(ofConfiguration, "n%d gives %v a vote with entry %d; a replacement must come alone, and take the old server's vote", s.ID, gained, to.Index)
+		k.fail(ofConfiguration,
+			"n%d gives %v a vote with entry %d; a replacement must come alone, and take the old server's vote",
+			s.ID, gained, to.Index)
 	case replacing:
 		removed(want, from.Server(gained[0]).InsteadOf)
 	case len(want.Voters)%2 == 0:
-		k.fail(ofConfiguration, "n%d gives %v a vote with entry %d, which makes the number of voters even", s.ID, gained, to.Index)
+		k.fail(ofConfiguration, "n%d gives %v a vote with entry %d, which makes the number of voters even",
+			s.ID, gained, to.Index)
 	}
 	for _, id := range gained {
 		if ready := k.facts[s.ID].leading.ready[id]; ready == 0 || k.w.LocalTime(s) >= ready+readyFor {
-			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, which has not said within %v that it is ready", s.ID, id, to.Index, readyFor)
+			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, which has not said within %v that it is ready",
+				s.ID, id, to.Index, readyFor)
 		} else if why := k.unanswering(s, id); why != "" {
-			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, and commits may have to wait for it: %s", s.ID, id, to.Index, why)
+			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, and commits may have to wait for it: %s",
+				s.ID, id, to.Index, why)
 		}
 	}
 	if k.found.Failed() {
@@ -286,7 +302,8 @@ func (k *Checks) promoted(s *view.Server, from, to *raft.Members) *raft.Members 
 // readyFor is how long a learner's word counts that it is ready.
 const readyFor = time.Second
 
-// majorityRemains demands that a majority of the new voters has just answered. If they were down, nothing could be committed any more.
+// majorityRemains demands that a majority of the new voters has just answered. If they were down, nothing could be
+// committed any more.
 func (k *Checks) majorityRemains(s *view.Server, to *raft.Members) {
 	var answering Group
 	reasons := ""
@@ -298,7 +315,8 @@ func (k *Checks) majorityRemains(s *view.Server, to *raft.Members) {
 		}
 	}
 	if 2*answering.Size() <= len(to.Voters) {
-		k.fail(ofConfiguration, "n%d changes the voters to %v with entry %d, and no majority of them answers%s", s.ID, to.Voters, to.Index, reasons)
+		k.fail(ofConfiguration, "n%d changes the voters to %v with entry %d, and no majority of them answers%s",
+			s.ID, to.Voters, to.Index, reasons)
 	}
 }
 
@@ -310,8 +328,8 @@ func leaversOf(c *replica.Change) []raft.ID {
 	return c.IDs
 }
 
-// tooOldToChange are the members that keep a leader from appending a configuration. Those who are to leave do not, if the others
-// can commit it without them.
+// tooOldToChange are the members that keep a leader from appending a configuration. Those who are to leave do not, if
+// the others can commit it without them.
 func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []raft.ID) Group {
 	if k.levels.at(s.Status.Applied) >= chat.Members {
 		return 0
@@ -331,20 +349,26 @@ func (k *Checks) changeLimit(s *view.Server) time.Duration {
 	return max(holdChange, min(scale(3*k.readTime(s), slowestClock), timing.LongestReadWait))
 }
 
-// changesStepped looks at what a step does with a change that it has not carried out, and at the members that it gives its shell.
+// changesStepped looks at what a step does with a change that it has not carried out, and at the members
+// that it gives its shell.
 func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
-	if given := s.Machine.Members(); given.Index != k.MembersAt(given.Index).Index || given.Index < k.MembersAt(s.Status.Raft.Commit).Index {
-		k.fail(ofConfiguration, "n%d has its shell link by the configuration of entry %d, which is not the newest that it knows to be committed", s.ID, given.Index)
+	if given := s.Machine.Members(); given.Index != k.MembersAt(given.Index).Index ||
+		given.Index < k.MembersAt(s.Status.Raft.Commit).Index {
+		k.fail(ofConfiguration,
+			"n%d has its shell link by the configuration of entry %d, which is not the newest that it knows to be committed",
+			s.ID, given.Index)
 	}
 	for _, call := range k.Calls[s.ID] {
 		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.came, s.WokeAt) > k.changeLimit(s) {
-			k.fail(ofConfiguration, "n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown",
+			k.fail(ofConfiguration,
+				"n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown",
 				s.ID, k.changeLimit(s))
 		}
 	}
 	c, dateMs, _ := changeRequested(s, in)
 	for i := range s.Out.Replies {
-		if r := &s.Out.Replies[i]; c != nil && r.AfterMs == 0 && k.answersChange(s, r) && r.ID == calledWith(in) { // with a time, the caller has too many calls open
+		// with a time, the caller has too many calls open
+		if r := &s.Out.Replies[i]; c != nil && r.AfterMs == 0 && k.answersChange(s, r) && r.ID == calledWith(in) {
 			k.putsOff(s, c, dateMs, replica.Code(r.Code), r.Why)
 		}
 	}
@@ -355,10 +379,12 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 		case p.Change == nil:
 		case p.Change.Change.Kind == replica.Announce:
 			if said := p.Change.Change.Server; said.Address != s.Self.Address || said.Key != s.Self.Key {
-				k.fail(ofConfiguration, "n%d announces the address %q, and it is at %q", s.ID, said.Address, s.Self.Address)
+				k.fail(ofConfiguration, "n%d announces the address %q, and it is at %q",
+					s.ID, said.Address, s.Self.Address)
 			}
 		case c == nil || p.Change.DateMs != dateMs || p.Change.Change.Level != c.Level:
-			k.fail(ofConfiguration, "n%d passes a change on with another date or feature level than the operator has given", s.ID)
+			k.fail(ofConfiguration,
+				"n%d passes a change on with another date or feature level than the operator has given", s.ID)
 		}
 	}
 }
@@ -384,16 +410,19 @@ func (k *Checks) ruledSo(s *view.Server, call *OpenCall, c *replica.Change, r *r
 	before := k.MembersAt(call.committed)
 	level := k.levels.at(raft.Index(len(k.Log)))
 	for _, m := range k.Configs[slices.Index(k.Configs, before):] {
-		if is := rule(m, c, call.Date, level); is.to == nil && (is.against != "") == (r.Class == session.Rejected) && (!m.Joint() || c.Kind == replica.Lead) {
+		if is := rule(m, c, call.Date, level); is.to == nil && (is.against != "") == (r.Class == session.Rejected) &&
+			(!m.Joint() || c.Kind == replica.Lead) {
 			k.markOn(c.Kind == replica.Join && is.against != "", coverage.JoinRefused, s.Name)
 			return
 		}
 	}
 	if r.Class == session.Rejected {
-		k.fail(ofConfiguration, "n%d rejects a change that the rules allow\nasked to %s, it says: %s\ncommitted: %s", s.ID, describe.Change(c), r.Why, inFull(before))
+		k.fail(ofConfiguration, "n%d rejects a change that the rules allow\nasked to %s, it says: %s\ncommitted: %s",
+			s.ID, describe.Change(c), r.Why, inFull(before))
 		return
 	}
-	k.fail(ofConfiguration, "n%d says that a change is in force, and it is not, or must be refused\nit was asked to %s: %s\ncommitted: %s",
+	k.fail(ofConfiguration,
+		"n%d says that a change is in force, and it is not, or must be refused\nit was asked to %s: %s\ncommitted: %s",
 		s.ID, describe.Change(c), rule(k.Members(), c, call.Date, level).against, inFull(k.Members()))
 }
 
@@ -407,7 +436,8 @@ func inFull(c *raft.Members) string {
 		}
 	}
 	for _, t := range c.Tickets {
-		text += fmt.Sprintf("; token %x used %d of %d times, until %d ms", t.Hash[:3], len(t.UsedBy), t.Uses, t.UntilMs-timing.WallClockStart)
+		text += fmt.Sprintf("; token %x used %d of %d times, until %d ms",
+			t.Hash[:3], len(t.UsedBy), t.Uses, t.UntilMs-timing.WallClockStart)
 	}
 	return text
 }

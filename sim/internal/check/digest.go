@@ -22,7 +22,8 @@ func digestChecker() Checker {
 		Name:   ofDigest,
 		Demand: "who has applied the same entries has the same state",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.noteOrigin, Stepped: func(step view.Step) { k.states(step.Server) }, Saved: k.digestSaved, Settled: k.equal}
+			return Hooks{Output: k.noteOrigin, Stepped: func(step view.Step) { k.states(step.Server) },
+				Saved: k.digestSaved, Settled: k.equal}
 		},
 	}
 }
@@ -85,7 +86,8 @@ func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
 	}
 	saved.Digest = k.straightened(s.Disk, saved.Digest)
 	if first, ok := k.digest.rows[at]; ok && first != saved.Digest {
-		k.fail(ofDigest, "n%d has saved other rows than another replica had after as many entries, %d%s", s.ID, at, k.rowDifference(onDisk, s))
+		k.fail(ofDigest, "n%d has saved other rows than another replica had after as many entries, %d%s",
+			s.ID, at, k.rowDifference(onDisk, s))
 	}
 	k.digest.rows[at] = saved.Digest
 }
@@ -99,7 +101,8 @@ func (k *Checks) states(s *view.Server) {
 	k.Looked(ofDigest)
 	now := stateOf(s.Machine)
 	if first, ok := k.digest.states[at]; ok && first != now {
-		k.fail(ofDigest, "n%d has applied %d entries and differs from another replica that had%s", s.ID, at, k.rowDifference(inMemory, s))
+		k.fail(ofDigest, "n%d has applied %d entries and differs from another replica that had%s",
+			s.ID, at, k.rowDifference(inMemory, s))
 	}
 	k.digest.states[at] = now
 }
@@ -112,7 +115,8 @@ func (k *Checks) AllWritten(s *view.Server) {
 	case err != nil:
 		k.fail(ofDigest, "n%d could not start again with the rows that it has written: %v", s.ID, err)
 	case stateOf(m) != stateOf(s.Machine):
-		k.fail(ofDigest, "n%d has written all that it has applied, and its rows differ from its memory%s", s.ID, k.unloadable(s, m))
+		k.fail(ofDigest, "n%d has written all that it has applied, and its rows differ from its memory%s",
+			s.ID, k.unloadable(s, m))
 	}
 }
 
@@ -132,7 +136,8 @@ func (k *Checks) equal() {
 	for _, s := range standing[1:] {
 		k.Looked(ofDigest)
 		if stateOf(s.Machine) != stateOf(one.Machine) {
-			k.fail(ofDigest, "n%d and n%d have applied %d entries and differ%s", one.ID, s.ID, len(k.Log), k.rowDifference(inMemory, s, one))
+			k.fail(ofDigest, "n%d and n%d have applied %d entries and differ%s",
+				one.ID, s.ID, len(k.Log), k.rowDifference(inMemory, s, one))
 		}
 	}
 

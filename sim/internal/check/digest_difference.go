@@ -13,8 +13,9 @@ import (
 	"parley/sim/internal/view"
 )
 
-// Two digests that differ say nothing of why. So the checkers "digest" and "replay" apply the committed log once more, on a replica
-// that no fault reaches, and name the first row in which a server differs from that. This runs only after a failure.
+// Two digests that differ say nothing of why. So the checkers "digest" and "replay" apply the committed log once more,
+// on a replica that no fault reaches, and name the first row in which a server differs from that. This runs only after
+// a failure.
 
 // rowSource says where rows are taken from.
 type rowSource string
@@ -24,8 +25,8 @@ const (
 	inMemory rowSource = "in memory"
 )
 
-// rowDifference names the first row in which one of these servers differs from what the log makes, and the entry that last wrote
-// it. It returns whole lines, each with a line break before it.
+// rowDifference names the first row in which one of these servers differs from what the log makes, and the entry that
+// last wrote it. It returns whole lines, each with a line break before it.
 func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string {
 	for _, s := range append(suspects, k.standing()...) {
 		if text := k.differenceOf(s, where); text != "" {
@@ -35,7 +36,8 @@ func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string
 	return "\nno server differs from the log now, so the first one's rows were wrong only for a time, or were replaced since"
 }
 
-// StoredRows is rowDifference for the disk of one server, which other checkers accuse. It returns nothing if the rows are right.
+// StoredRows is rowDifference for the disk of one server, which other checkers accuse. It returns nothing
+// if the rows are right.
 func (k *Checks) StoredRows(s *view.Server) string { return k.differenceOf(s, onDisk) }
 
 func (k *Checks) differenceOf(s *view.Server, where rowSource) string {
@@ -109,11 +111,14 @@ func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows
 	return sorted(append(hot, cold...)), d.Applied >= at
 }
 
-func (k *Checks) describeDifference(s *view.Server, where rowSource, at raft.Index, r row.Row, have, want []row.Row) string {
+func (k *Checks) describeDifference(
+	s *view.Server, where rowSource, at raft.Index, r row.Row, have, want []row.Row,
+) string {
 	has := find(have, r)
 	wanted := find(want, r)
 	text := fmt.Sprintf("\nthe first row that differs is %s", describe.Key(r))
-	text += fmt.Sprintf("\nn%d has %s %s; the first %d entries make %s", s.ID, contrast(has, wanted), where, at, contrast(wanted, has))
+	text += fmt.Sprintf("\nn%d has %s %s; the first %d entries make %s",
+		s.ID, contrast(has, wanted), where, at, contrast(wanted, has))
 	entry, before := k.lastWritten(s, at, where, r, wanted)
 	if entry == 0 {
 		text += "\nno entry was found that has written this row"
@@ -134,8 +139,8 @@ func (k *Checks) describeDifference(s *view.Server, where rowSource, at raft.Ind
 	return text + fmt.Sprintf("\nn%d is in life %d, which %s", s.ID, s.Life, k.digest.origins[s.ID])
 }
 
-// disksOn says which of the disks that have applied an entry hold a row as that entry left it, and which do not. If none does, the
-// change is never saved. If all do, memory alone is wrong.
+// disksOn says which of the disks that have applied an entry hold a row as that entry left it, and which do not. If
+// none does, the change is never saved. If all do, memory alone is wrong.
 func (k *Checks) disksOn(key, wanted row.Row, entry raft.Index) string {
 	var right, wrong []raft.ID
 	for _, s := range k.standing() {
@@ -160,9 +165,12 @@ func (k *Checks) disksOn(key, wanted row.Row, entry raft.Index) string {
 	return fmt.Sprintf("\nit is wrong on the disks of %v, and right on those of %v", wrong, right)
 }
 
-// lastWritten finds the entry that gave a row the value that it has at an entry, and the row before that. It goes back in ever
-// larger steps and then bisects, so it may miss a value that lasted only briefly. The entry is 0 if it finds none.
-func (k *Checks) lastWritten(s *view.Server, at raft.Index, where rowSource, key, value row.Row) (entry raft.Index, before row.Row) {
+// lastWritten finds the entry that gave a row the value that it has at an entry, and the row before that. It goes back
+// in ever larger steps and then bisects, so it may miss a value that lasted only briefly. The entry is 0 if it finds
+// none.
+func (k *Checks) lastWritten(
+	s *view.Server, at raft.Index, where rowSource, key, value row.Row,
+) (entry raft.Index, before row.Row) {
 	differs := func(i raft.Index) bool {
 		rows, ok := k.rowsByLog(s, i, where)
 		r := find(rows, key)
@@ -198,7 +206,9 @@ func contrast(r, other row.Row) string {
 	if r.Values == nil {
 		return "no such row"
 	}
-	return describe.Columns(r, func(i int) bool { return i >= r.Table.Key && (other.Values == nil || r.Values[i] != other.Values[i]) })
+	return describe.Columns(r, func(i int) bool {
+		return i >= r.Table.Key && (other.Values == nil || r.Values[i] != other.Values[i])
+	})
 }
 
 // firstDifference returns the first row that only one of two sorted lists has in that form.

@@ -31,7 +31,8 @@ func (k *Checks) first(s *view.Server, i raft.Index, m raft.Mark) {
 	// A step that appends a configuration may have counted by the one before, and must have for that one's own entry.
 	disks := k.those(func(o *view.Server) bool { return k.w.HoldsEntry(o, i, m.Chain) })
 	c := s.InForce()
-	if before := k.order.seen[s.ID-1].members; before != nil && (i <= before.Index || (i < c.Index && disks.Decides(before))) {
+	if before := k.order.seen[s.ID-1].members; before != nil &&
+		(i <= before.Index || (i < c.Index && disks.Decides(before))) {
 		c = before
 	}
 	if on, n := disks.short(c); n > 0 {
@@ -76,7 +77,8 @@ func (k *Checks) acknowledged(s *view.Server, m *raft.Message) {
 	k.Looked(ofDurableAck)
 	mark, ok := s.Machine.Raft().Mark(m.Index)
 	if _, on := d.Entry(m.Index); !on || (ok && !k.w.HoldsEntry(s, m.Index, mark.Chain)) {
-		k.fail(ofDurableAck, "n%d acknowledges entry %d in term %d; its disk ends at %d", s.ID, m.Index, m.Term, d.Last())
+		k.fail(ofDurableAck, "n%d acknowledges entry %d in term %d; its disk ends at %d",
+			s.ID, m.Index, m.Term, d.Last())
 	}
 }
 
@@ -85,7 +87,8 @@ func (k *Checks) vote(s *view.Server, t raft.Term, to raft.ID) {
 	k.Looked(ofDurableAck)
 	hard := s.Disk.Durable().Hard
 	if hard.Term < t || (hard.Term == t && hard.Vote != to) {
-		k.fail(ofDurableAck, "n%d votes for n%d in term %d; its disk says n%d in term %d", s.ID, to, t, hard.Vote, hard.Term)
+		k.fail(ofDurableAck, "n%d votes for n%d in term %d; its disk says n%d in term %d",
+			s.ID, to, t, hard.Vote, hard.Term)
 	}
 	if first, ok := k.order.votes[ballot{s.ID, t}]; ok && first != to && !k.order.forgotten[ballot{s.ID, t}] {
 		k.fail(ofOrder, "n%d votes for n%d and n%d in term %d", s.ID, first, to, t)

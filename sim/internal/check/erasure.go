@@ -17,7 +17,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "erasure" has the rules about what servers store. Package chatmodel knows what is erased, and holds each answer to that.
+// The checker "erasure" has the rules about what servers store. Package chatmodel knows what is erased, and holds each
+// answer to that.
 
 const ofErasure = "erasure"
 
@@ -60,7 +61,9 @@ type appliedTime struct {
 
 // appliedAt is when the server had applied an entry, or began with it.
 func (l *purgingLife) appliedAt(index raft.Index) time.Duration {
-	i, _ := slices.BinarySearchFunc(l.applied, index, func(a appliedTime, index raft.Index) int { return int(a.index) - int(index) })
+	i, _ := slices.BinarySearchFunc(l.applied, index, func(a appliedTime, index raft.Index) int {
+		return int(a.index) - int(index)
+	})
 	if i == len(l.applied) {
 		return 0
 	}
@@ -84,7 +87,8 @@ func (k *Checks) erasureApplied(a Applied) {
 		k.walked(a.Entry.Index)
 	}
 	if _, walking := k.Ledger.Chat.Sweeps(); walking != k.Ledger.Model.Walking() {
-		k.fail(ofErasure, "a sweep starts or ends at the wrong entry\nrunning after entry %d: %t", a.Entry.Index, walking)
+		k.fail(ofErasure, "a sweep starts or ends at the wrong entry\nrunning after entry %d: %t",
+			a.Entry.Index, walking)
 	}
 	if !a.Outcome.ErasedChanged {
 		return
@@ -99,7 +103,8 @@ func (k *Checks) erasureApplied(a Applied) {
 	}
 	passed := k.w.Now() + k.w.Now()/1_000_000*2*timing.MaxDriftPpm + k.w.Leapt()
 	if aged := k.between(1, a.Entry.Index); aged > passed {
-		k.fail(ofErasure, "messages have aged by %v at entry %d, and at most %v have passed", aged, a.Entry.Index, passed)
+		k.fail(ofErasure, "messages have aged by %v at entry %d, and at most %v have passed",
+			aged, a.Entry.Index, passed)
 	}
 }
 
@@ -110,7 +115,8 @@ func (k *Checks) walked(at raft.Index) {
 	}
 	k.Looked(ofErasure)
 	if msg := k.Ledger.Model.Unblanked(k.Ledger.Chat.HotRows()); msg != nil {
-		k.fail(ofErasure, "the sweep ends, and a row still has a text or a reaction of an erased account\nit is message %d of conversation %d, from entry %d; entry %d ends the sweep",
+		k.fail(ofErasure,
+			"the sweep ends, and a row still has a text or a reaction of an erased account\nit is message %d of conversation %d, from entry %d; entry %d ends the sweep",
 			msg.Seq, msg.Conversation, msg.Index, at)
 	}
 }
@@ -150,7 +156,9 @@ func (k *Checks) purgeStepped(step view.Step) {
 	}
 	for _, n := range s.Out.Notes {
 		if kept := now - l.appliedAt(n.Index); n.Kind == replica.LogCompacted && l.keepsLog && kept < after {
-			k.fail(ofErasure, "n%d compacts its log %v after it has applied entry %d: a server that is away for %v needs a snapshot", s.ID, kept, n.Index, after)
+			k.fail(ofErasure,
+				"n%d compacts its log %v after it has applied entry %d: a server that is away for %v needs a snapshot",
+				s.ID, kept, n.Index, after)
 		}
 	}
 	status := &s.Status.Erasure
@@ -159,7 +167,9 @@ func (k *Checks) purgeStepped(step view.Step) {
 		k.Looked(ofErasure)
 		k.markOn(status.Purged <= l.applied[0].index, purgedAfterStart, s.Name)
 		if found := k.erasedTextOn(s, uint64(status.Purged)); found != "" {
-			k.fail(ofErasure, "n%d says that it has purged, and has an erased text in %s\nit says so of all up to entry %d", s.ID, found, status.Purged)
+			k.fail(ofErasure,
+				"n%d says that it has purged, and has an erased text in %s\nit says so of all up to entry %d",
+				s.ID, found, status.Purged)
 		}
 	}
 	l.purged = status.Purged
@@ -173,8 +183,8 @@ func (k *Checks) holdsLog(s *view.Server) bool {
 // shortestSearched is the length from which a text is not met by chance, as "2" is in a row that encodes numbers.
 const shortestSearched = 4
 
-// erasedTextOn searches a server for the texts that no row has from an entry on. It says where it has found which, or nothing. A copy
-// that was set aside for a repair may keep them.
+// erasedTextOn searches a server for the texts that no row has from an entry on. It says where it has found which, or
+// nothing. A copy that was set aside for a repair may keep them.
 func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	texts := slices.DeleteFunc(k.Ledger.Model.ErasedTexts(), func(t chatmodel.ErasedText) bool {
 		return t.Gone > upTo || k.erasure.given[t.Text] != 1 || len(t.Text) < shortestSearched
@@ -187,23 +197,29 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	d := s.Disk
 	for i, rows := range [][]row.Row{d.AllRows(), d.Freed.Rows} {
 		for _, r := range rows {
-			if at := slices.IndexFunc(r.Values, func(v row.Value) bool { return len(v.Str) >= shortestSearched && erased[v.Str] }); at >= 0 {
-				return fmt.Sprintf("%s\nit is %q, in the table %s", [...]string{"a row", "a freed row"}[i], r.Values[at].Str, r.Table.Name)
+			if at := slices.IndexFunc(r.Values, func(v row.Value) bool {
+				return len(v.Str) >= shortestSearched && erased[v.Str]
+			}); at >= 0 {
+				return fmt.Sprintf("%s\nit is %q, in the table %s",
+					[...]string{"a row", "a freed row"}[i], r.Values[at].Str, r.Table.Name)
 			}
 		}
 	}
 	for i, entries := range [][]raft.Entry{d.Log, d.Freed.Entries} {
 		for _, e := range entries {
 			req, err := replica.DecodeRequest(e.Data)
-			lateCopy := !req.Numbered && (int(e.Index) > len(k.Log) || k.Log[e.Index-1].Term != e.Term) // of a post or an import, and not counted as given
+			// of a post or an import, and not counted as given
+			lateCopy := !req.Numbered && (int(e.Index) > len(k.Log) || k.Log[e.Index-1].Term != e.Term)
 			if e.Kind == raft.Command && err == nil && erased[textOf(req.Command)] && !lateCopy {
-				return fmt.Sprintf("%s\nit is entry %d: %s", [...]string{"its log", "a freed entry"}[i], e.Index, describe.Entry(e))
+				return fmt.Sprintf("%s\nit is entry %d: %s",
+					[...]string{"its log", "a freed entry"}[i], e.Index, describe.Entry(e))
 			}
 		}
 	}
 	for _, snap := range append(k.w.Exports(s), &d.Staged) {
 		for _, t := range texts {
-			if snap != nil && uint64(snap.Of.Mark.Index) < min(t.Gone, k.Ledger.Chat.LastErasure()) && bytes.Contains(snap.Data, []byte(t.Text)) {
+			if snap != nil && uint64(snap.Of.Mark.Index) < min(t.Gone, k.Ledger.Chat.LastErasure()) &&
+				bytes.Contains(snap.Data, []byte(t.Text)) {
 				return fmt.Sprintf("a snapshot\nit is %q, in that of entry %d", t.Text, snap.Of.Mark.Index)
 			}
 		}
@@ -221,16 +237,22 @@ func (k *Checks) Unerased(upTo uint64) string {
 		keep := m.Retention(v, chatmodel.Now)
 		next := v.Erased(chatmodel.Now)
 		if v.Swept() < v.Erased(upTo) {
-			return fmt.Sprintf("erased messages are not swept\nthey are %d to %d of conversation %d", v.Swept()+1, next, v.ID)
+			return fmt.Sprintf("erased messages are not swept\nthey are %d to %d of conversation %d",
+				v.Swept()+1, next, v.ID)
 		}
 		if keep == 0 || next == v.Last() || v.Messages[next].Index > upTo {
 			continue
 		}
 		if next < v.OldByDate(m.Today(chatmodel.Now, k.timeAt(uint64(len(k.Log)))), keep+keep/10, chatmodel.Now) {
-			return fmt.Sprintf("an imported message does not expire by its date\nit is %d of conversation %d, with a retention of %v", next+1, v.ID, keep)
+			return fmt.Sprintf(
+				"an imported message does not expire by its date\nit is %d of conversation %d, with a retention of %v",
+				next+1, v.ID, keep,
+			)
 		}
-		if age := time.Duration(k.timeAt(uint64(len(k.Log))) - v.Messages[next].Time); keep <= shortRetention || age > keep+keep/10 {
-			return fmt.Sprintf("a message does not expire\nit is %d of conversation %d, with a retention of %v", next+1, v.ID, keep)
+		if age := time.Duration(k.timeAt(uint64(len(k.Log))) - v.Messages[next].Time); keep <= shortRetention ||
+			age > keep+keep/10 {
+			return fmt.Sprintf("a message does not expire\nit is %d of conversation %d, with a retention of %v",
+				next+1, v.ID, keep)
 		}
 	}
 	if k.Ledger.Model.Walking() {
@@ -239,13 +261,15 @@ func (k *Checks) Unerased(upTo uint64) string {
 	last := raft.Index(min(k.Ledger.Chat.LastErasure(), upTo))
 	for _, s := range k.mustErase() {
 		if status := &s.Status.Erasure; status.Purged < last {
-			return fmt.Sprintf("n%d does not purge\nit is at entry %d of %d, and says %q", s.ID, status.Purged, last, status.Why)
+			return fmt.Sprintf("n%d does not purge\nit is at entry %d of %d, and says %q",
+				s.ID, status.Purged, last, status.Why)
 		}
 	}
 	return ""
 }
 
-// mustErase lists the healthy members. One that keeps files until others confirm its rows may wait for a member that has halted for good.
+// mustErase lists the healthy members. One that keeps files until others confirm its rows may wait for a member that
+// has halted for good.
 func (k *Checks) mustErase() []*view.Server {
 	halted := len(k.standing()) < len(k.w.Members())
 	return slices.DeleteFunc(k.standing(), func(s *view.Server) bool {
@@ -254,7 +278,8 @@ func (k *Checks) mustErase() []*view.Server {
 	})
 }
 
-// AllErased is called when Unerased says nothing. No erased text is left then, no row of a swept message, and all other messages are.
+// AllErased is called when Unerased says nothing. No erased text is left then, no row of a swept message, and all other
+// messages are.
 func (k *Checks) AllErased() {
 	m := k.Ledger.Model
 	for _, f := range m.Files() {
@@ -269,7 +294,8 @@ func (k *Checks) AllErased() {
 		}
 		for _, r := range s.Disk.AllRows() {
 			if k.isLeftOver(r) {
-				k.fail(ofErasure, "n%d keeps a row about a message that is swept\nit is of the table %s: %v", s.ID, r.Table.Name, r.Values)
+				k.fail(ofErasure, "n%d keeps a row about a message that is swept\nit is of the table %s: %v",
+					s.ID, r.Table.Name, r.Values)
 			}
 		}
 		for _, v := range m.Conversations() {
@@ -280,7 +306,8 @@ func (k *Checks) AllErased() {
 	}
 }
 
-// proposedBelowTeams goes by an entry's own level, its first byte. One that is proposed just behind a Raise has the level before it.
+// proposedBelowTeams goes by an entry's own level, its first byte. One that is proposed just behind a Raise has the
+// level before it.
 func (k *Checks) proposedBelowTeams(index uint64) bool {
 	return k.LevelAt(raft.Index(index)) < chat.Teams || k.Log[index-1].Data[0] < chat.Teams
 }
@@ -298,11 +325,13 @@ func (k *Checks) isLeftOver(r row.Row) bool {
 	id := chat.ConversationID(column("conversation"))
 	seq := column("seq")
 	switch msg := m.MessageOf(column("message")); {
-	case r.Table.Name == "unsent", r.Table.Name == "erasure": // the first goes after a day, and the second says how far a walk is
+	case r.Table.Name == "unsent", r.Table.Name == "erasure":
+		// the first goes after a day, and the second says how far a walk is
 		return false
 	case r.Table.Name == "post": // a repeat must find its key, or it would bring the text back
 		return false
-	case r.Table.Name == "edit_log" && k.proposedBelowTeams(column("index")): // nothing leads there, and no more of them come
+	case r.Table.Name == "edit_log" && k.proposedBelowTeams(column("index")):
+		// nothing leads there, and no more of them come
 		return false
 	case msg != nil:
 		id = msg.Conversation
@@ -332,6 +361,8 @@ func (k *Checks) stands(s *view.Server, msg *chatmodel.Message) {
 		got.Body = revisions[0].Body
 	}
 	if got.Seq != want.Seq || got.Body != want.Body {
-		k.fail(ofErasure, "n%d has lost a message that is not erased, or its text\nit is %d of conversation %d, which says %q, not %q", s.ID, msg.Seq, msg.Conversation, want.Body, got.Body)
+		k.fail(ofErasure,
+			"n%d has lost a message that is not erased, or its text\nit is %d of conversation %d, which says %q, not %q",
+			s.ID, msg.Seq, msg.Conversation, want.Body, got.Body)
 	}
 }

@@ -13,9 +13,10 @@ import (
 	"parley/sim/internal/view"
 )
 
-// Checkers excuse a replica that is in quarantine, mends its log, resigns or lacks space. A replica that claimed such a state
-// without cause would switch them off. So the checkers keep these facts themselves, from the disk that a life began with and from
-// the inputs that it took. A Status that disagrees fails under the checker that it would have misled.
+// Checkers excuse a replica that is in quarantine, mends its log, resigns or lacks space. A replica that claimed such a
+// state without cause would switch them off. So the checkers keep these facts themselves, from the disk that a life
+// began with and from the inputs that it took. A Status that disagrees fails under the checker that it would have
+// misled.
 
 // facts is what is known of one life of a server without asking its replica.
 type facts struct {
@@ -27,14 +28,15 @@ type facts struct {
 	split       bool // it has heard that replicas differ, and nobody is known to be right
 	keepsAside  bool // it has repaired itself, and has not let go of what its store set aside
 
-	saving        *replica.Save            // that it waits for …
-	busySince     time.Duration            // … as it has for some save since then, by its own clock
-	scrubbing     bool                     // it waits for the scrubber …
-	scrubStale    bool                     // … which may have read rows that were replaced since
-	rotten        raft.Index               // the scrubber has found entries up to here damaged
-	asideUpTo     raft.Index               // what was set aside may hold entries up to here
-	snapshotTerms map[raft.Index]raft.Term // the lowest in which the snapshot of an index was sent to it while it had holes
-	began         remains                  // what its disk held
+	saving     *replica.Save // that it waits for …
+	busySince  time.Duration // … as it has for some save since then, by its own clock
+	scrubbing  bool          // it waits for the scrubber …
+	scrubStale bool          // … which may have read rows that were replaced since
+	rotten     raft.Index    // the scrubber has found entries up to here damaged
+	asideUpTo  raft.Index    // what was set aside may hold entries up to here
+	// the lowest in which the snapshot of an index was sent to it while it had holes
+	snapshotTerms map[raft.Index]raft.Term
+	began         remains // what its disk held
 
 	reads    readFacts
 	leading  leaderFacts
@@ -56,7 +58,8 @@ type facts struct {
 func (k *Checks) Born(s *view.Server) {
 	d := s.Disk
 	spoilt := d.RowDamage() != ""
-	k.facts[s.ID] = facts{condemned: spoilt || (s.Joined != nil && d.Applied == 0), holes: d.Hole() != 0, copy: d.Copied && !spoilt,
+	k.facts[s.ID] = facts{condemned: spoilt || (s.Joined != nil && d.Applied == 0), holes: d.Hole() != 0,
+		copy:       d.Copied && !spoilt,
 		keepsAside: d.Aside != nil, began: remainsOf(d), applied: d.Applied}
 	if d.Aside != nil {
 		k.facts[s.ID].asideUpTo = d.Last()
@@ -78,7 +81,8 @@ func (k *Checks) KeepsAside(id raft.ID) bool { return k.facts[id].keepsAside }
 // LogWasLonger says that somebody once saved an entry behind the last one that is committed.
 func (k *Checks) LogWasLonger() bool { return len(k.book.pages) > len(k.Log) }
 
-// statusAgrees follows a step of a server, and compares its Status with the facts. It comes before the checkers that use them.
+// statusAgrees follows a step of a server, and compares its Status with the facts. It comes before the
+// checkers that use them.
 func (k *Checks) statusAgrees(step view.Step) {
 	s := step.Server
 	in := step.In
@@ -104,25 +108,34 @@ func (k *Checks) statusAgrees(step view.Step) {
 	case f.condemned && !quarantined:
 		k.fail(ofQuarantine, "n%d knows that its rows are wrong or missing, and is not in quarantine", s.ID)
 	case quarantined && !f.condemned:
-		k.fail(ofQuarantine, "n%d is in quarantine, but neither its store nor a comparison has found anything: %s", s.ID, st.Quarantine)
+		k.fail(ofQuarantine, "n%d is in quarantine, but neither its store nor a comparison has found anything: %s",
+			s.ID, st.Quarantine)
 	case st.Copy && !f.copy:
-		k.fail(ofQuarantine, "n%d calls its rows a copy, which has no voice in comparisons, but it has made them itself or proven them", s.ID)
+		k.fail(ofQuarantine,
+			"n%d calls its rows a copy, which has no voice in comparisons, but it has made them itself or proven them",
+			s.ID)
 	case f.copy && !st.Copy:
-		k.fail(ofQuarantine, "n%d counts its rows as its own, but they came in a snapshot and no comparison has proven them", s.ID)
+		k.fail(ofQuarantine,
+			"n%d counts its rows as its own, but they came in a snapshot and no comparison has proven them", s.ID)
 	case st.Resigning != stopping:
 		k.fail(ofLiveness, "n%d says that it resigns: %t; it was asked to: %t", s.ID, st.Resigning, stopping)
 	case st.Short != f.short || st.Full != f.full:
-		k.fail(ofLatency, "n%d says that it is short of space: %t, full: %t; by what its shell has told it, %t and %t", s.ID, st.Short, st.Full, f.short, f.full)
-	case slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) && !(f.full && SoleVoter(s.InForce(), s.ID)):
+		k.fail(ofLatency, "n%d says that it is short of space: %t, full: %t; by what its shell has told it, %t and %t",
+			s.ID, st.Short, st.Full, f.short, f.full)
+	case slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) &&
+		!(f.full && SoleVoter(s.InForce(), s.ID)):
 		k.fail(ofLatency, "n%d asks for its ballast, which is for an only voter whose disk is full", s.ID)
 	case s.Machine.Raft().Starved() && !f.full && !f.condemned:
 		k.fail(ofLatency, "n%d says that it has no room for the leader's entries, and its disk is not full", s.ID)
 	case st.Crowded && st.Applied <= st.Durable+mostBatches:
-		k.fail(ofLatency, "n%d says that too many rows wait for its disk, and only those of %d entries do", s.ID, st.Applied-st.Durable)
+		k.fail(ofLatency, "n%d says that too many rows wait for its disk, and only those of %d entries do",
+			s.ID, st.Applied-st.Durable)
 	case st.Raft.Patience > timing.LongestTimeout:
-		k.fail(ofLiveness, "n%d waits %v for who is silent; the limit is %v", s.ID, st.Raft.Patience, timing.LongestTimeout)
+		k.fail(ofLiveness, "n%d waits %v for who is silent; the limit is %v",
+			s.ID, st.Raft.Patience, timing.LongestTimeout)
 	case st.Durable > s.Disk.Applied:
-		k.fail(ofDurableAck, "n%d says that the rows of %d entries are saved; its disk has those of %d", s.ID, st.Durable, s.Disk.Applied)
+		k.fail(ofDurableAck, "n%d says that the rows of %d entries are saved; its disk has those of %d",
+			s.ID, st.Durable, s.Disk.Applied)
 	case keepsRotten && f.saving == nil && !f.condemned:
 		k.fail(ofRepair, "n%d keeps entry %d in its log, which it has found damaged and has applied", s.ID, f.rotten)
 	case f.condemned && st.Feeds > 0:
@@ -223,7 +236,8 @@ func (k *Checks) staysOut(s *view.Server) {
 	for i := range s.Out.Sends {
 		switch p := &s.Out.Sends[i]; {
 		case p.Entries != nil && p.Entries.Gone:
-			k.fail(ofRepair, "n%d tells n%d that it has rows instead of entry %d, and it has condemned them", s.ID, p.To, p.Entries.From)
+			k.fail(ofRepair, "n%d tells n%d that it has rows instead of entry %d, and it has condemned them",
+				s.ID, p.To, p.Entries.From)
 		case p.Change != nil && p.Change.Change.Ready:
 			k.fail(ofConfiguration, "n%d says that it is ready to vote, and it has no good rows", s.ID)
 		}
@@ -251,7 +265,9 @@ func (k *Checks) mended(s *view.Server, save *replica.Save) {
 	k.facts[s.ID].asideUpTo = is.end.Index
 	k.markOn(save.Install != nil, coverage.MendedBySnapshot, s.Name)
 	if save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
-		k.fail(ofRepair, "n%d has mended its log with a snapshot of a later term, and stays in term %d, whose leader may lack some of that", s.ID, is.hard.Term)
+		k.fail(ofRepair,
+			"n%d has mended its log with a snapshot of a later term, and stays in term %d, whose leader may lack some of that",
+			s.ID, is.hard.Term)
 	}
 	if is.end == was.end || (save.Install != nil && is.compact.Index >= was.end.Index) {
 		return
@@ -260,9 +276,12 @@ func (k *Checks) mended(s *view.Server, save *replica.Save) {
 	switch {
 	case is.end.Term <= was.end.Term || is.end.Index < was.hard.Commit:
 		k.fail(ofRepair, "n%d takes its log for whole again, and may lack entries that it has acknowledged\n"+
-			"the log ended at entry %d of term %d, and now ends at entry %d of term %d", s.ID, was.end.Index, was.end.Term, is.end.Index, is.end.Term)
+			"the log ended at entry %d of term %d, and now ends at entry %d of term %d", s.ID, was.end.Index,
+			was.end.Term, is.end.Index, is.end.Term)
 	case is.end.Term < was.hard.Term && is.hard.Term == was.hard.Term:
-		k.fail(ofRepair, "n%d stays in term %d with another log than it had, and the leader of that term may count on the old one", s.ID, is.hard.Term)
+		k.fail(ofRepair,
+			"n%d stays in term %d with another log than it had, and the leader of that term may count on the old one",
+			s.ID, is.hard.Term)
 	}
 }
 

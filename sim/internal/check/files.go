@@ -16,14 +16,16 @@ import (
 
 // The checker "files" has the rules of core/replica/file-safety.md. This file looks at the bytes:
 //
-//   - A majority of the voters has synced each stored file, in every committed configuration, or a bucket has it. A copy that a fault
-//     has destroyed counts, and no other excuse does.
-//   - A replica deletes only what no row names, after the grace, and a cached copy of what the bucket has. It deletes nothing while its
-//     rows are in doubt.
-//   - A cluster changes nothing in a bucket that was set for another epoch, and fetches from there only what somebody asks for.
+//   - A majority of the voters has synced each stored file, in every committed configuration, or a bucket has it. A
+//     copy that a fault has destroyed counts, and no other excuse does.
+//   - A replica deletes only what no row names, after the grace, and a cached copy of what the bucket has. It deletes
+//     nothing while its rows are in doubt.
+//   - A cluster changes nothing in a bucket that was set for another epoch, and fetches from there only what somebody
+//     asks for.
 //   - A replica serves only a copy that its shell has called good.
 //
-// files_decisions.go looks at what a leader knows when it decides. Package chatmodel has the rows, the rights and the quotas.
+// files_decisions.go looks at what a leader knows when it decides. Package chatmodel has the rows, the
+// rights and the quotas.
 
 const ofFiles = "files"
 
@@ -45,10 +47,13 @@ func filesChecker() Checker {
 	return Checker{
 		Name:   ofFiles,
 		Demand: "a stored file is synced on a majority or in the bucket, and nobody deletes what a row names",
-		Marks: []plan.Mark{fileAcknowledged, fileServed, storedWhileJoint, votersGotFiles, foundersAllGone, orphanDeleted, cachedCopyDeleted,
-			objectDeleted, ancestorsRead, movedOutOfBucket, copiesInDoubt, changeWaitsForFiles, lostOnDisks, lostInBucket},
+		Marks: []plan.Mark{fileAcknowledged, fileServed, storedWhileJoint, votersGotFiles, foundersAllGone,
+			orphanDeleted, cachedCopyDeleted,
+			objectDeleted, ancestorsRead, movedOutOfBucket, copiesInDoubt, changeWaitsForFiles,
+			lostOnDisks, lostInBucket},
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.followCopies, Stepped: k.filesStepped, Committed: k.votersCommitted, Applied: k.filesApplied, Answered: k.fileAnswered}
+			return Hooks{Output: k.followCopies, Stepped: k.filesStepped, Committed: k.votersCommitted,
+				Applied: k.filesApplied, Answered: k.fileAnswered}
 		},
 	}
 }
@@ -84,7 +89,8 @@ func (k *Checks) votersCommitted(e *raft.Entry) {
 		k.isSafe(f, c, e.Index)
 		onDisks := k.Ledger.Model.BucketOf(f, chatmodel.Now).URL == ""
 		k.markIf(onDisks && c.Joint(), votersGotFiles)
-		k.markIf(onDisks && GroupOf(c.Voters...)&GroupOf(k.MembersAt(raft.Index(f.Changed())).Voters...) == 0, foundersAllGone)
+		k.markIf(onDisks && GroupOf(c.Voters...)&GroupOf(k.MembersAt(raft.Index(f.Changed())).Voters...) == 0,
+			foundersAllGone)
 	}
 }
 
@@ -97,10 +103,13 @@ func (k *Checks) isSafe(f *chatmodel.File, c *raft.Members, at raft.Index) {
 	key := f.Key()
 	if place := k.Ledger.Model.BucketOf(f, chatmodel.Now).Place(); place != "" {
 		if !k.w.Bucket(place).Kept(key) {
-			k.fail(ofFiles, "a file counts as stored in the bucket, which does not have it\nit is file %d in %s, as of entry %d", key.ID, place, at)
+			k.fail(ofFiles,
+				"a file counts as stored in the bucket, which does not have it\nit is file %d in %s, as of entry %d",
+				key.ID, place, at)
 		}
 	} else if holders := k.those(func(s *view.Server) bool { return s.Files.Kept(key) }); !holders.Decides(c) {
-		k.fail(ofFiles, "a file counts as stored, and no majority of the voters has synced it\nit is file %d, as of entry %d; %v have synced it, of %v",
+		k.fail(ofFiles,
+			"a file counts as stored, and no majority of the voters has synced it\nit is file %d, as of entry %d; %v have synced it, of %v",
 			key.ID, at, holders.IDs(), c)
 	}
 }
@@ -133,15 +142,20 @@ func (k *Checks) beginsJob(s *view.Server, j *replica.FileJob) {
 	k.Looked(ofFiles)
 	m := k.Ledger.Model
 	epoch := k.w.Epoch()
-	own := slices.ContainsFunc(m.Buckets(), func(b chat.Bucket) bool { return b.Place() == j.Bucket && b.Epoch == epoch })
+	own := slices.ContainsFunc(m.Buckets(), func(b chat.Bucket) bool {
+		return b.Place() == j.Bucket && b.Epoch == epoch
+	})
 	switch {
 	case (j.Kind == replica.PutInBucket || j.Kind == replica.RemoveFromBucket) && !own:
-		k.fail(ofFiles, "n%d changes a bucket that no operator has set for this cluster\nit is to %s, in epoch %d", s.ID, describe.FileJob(j), epoch)
+		k.fail(ofFiles, "n%d changes a bucket that no operator has set for this cluster\nit is to %s, in epoch %d",
+			s.ID, describe.FileJob(j), epoch)
 	case j.Kind == replica.RemoveFile || j.Kind == replica.RemoveFromBucket:
 		k.deletes(s, j)
 	case j.Kind == replica.PullFile && j.From == 0:
-		if b := m.Bucket(uint64(s.Status.Applied)); b.URL != "" && b.Epoch != epoch && !slices.Contains(k.facts[s.ID].files.asked, j.Key.ID) {
-			k.fail(ofFiles, "n%d fetches a file from its ancestor's bucket that nobody has asked for\nit is to %s", s.ID, describe.FileJob(j))
+		if b := m.Bucket(uint64(s.Status.Applied)); b.URL != "" && b.Epoch != epoch &&
+			!slices.Contains(k.facts[s.ID].files.asked, j.Key.ID) {
+			k.fail(ofFiles, "n%d fetches a file from its ancestor's bucket that nobody has asked for\nit is to %s",
+				s.ID, describe.FileJob(j))
 		}
 		k.markOn(!own, ancestorsRead, s.Name)
 		k.markOn(j.Bucket != m.Bucket(chatmodel.Now).Place(), movedOutOfBucket, s.Name)
@@ -161,7 +175,8 @@ func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
 		f = nil
 	}
 	wrong := func(rule string) {
-		k.fail(ofFiles, "n%d deletes a file %s\nit is to %s, and has applied %d entries", s.ID, rule, describe.FileJob(j), pos)
+		k.fail(ofFiles, "n%d deletes a file %s\nit is to %s, and has applied %d entries",
+			s.ID, rule, describe.FileJob(j), pos)
 	}
 	switch {
 	case facts.condemned:
@@ -171,7 +186,8 @@ func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
 	case facts.split:
 		wrong("while replicas differ")
 	case f != nil && j.Kind == replica.RemoveFile && m.InBucket(f, pos, k.w.Epoch()):
-		if told := uint64(k.files.reported[s.ID]); told > pos && f.State(told) != 0 && !m.InBucket(f, told, k.w.Epoch()) && !s.Forgetful {
+		if told := uint64(k.files.reported[s.ID]); told > pos && f.State(told) != 0 &&
+			!m.InBucket(f, told, k.w.Epoch()) && !s.Forgetful {
 			wrong("from its cache that has left the bucket, as it knew in an earlier life. The others count on that copy")
 		}
 		k.found.Mark(cachedCopyDeleted, s.Name)

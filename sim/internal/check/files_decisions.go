@@ -14,9 +14,10 @@ import (
 	"parley/sim/plan"
 )
 
-// More of the checker "files": a leader decides by the copies that the members had when they last reported to it. So a copy that is
-// known to be damaged counts for nothing, and one that is good keeps its file from being lost. The checker does not read the lists in a
-// report. It follows what each shell has told its replica, and notes that whenever a report leaves.
+// More of the checker "files": a leader decides by the copies that the members had when they last reported to it. So a
+// copy that is known to be damaged counts for nothing, and one that is good keeps its file from being lost. The checker
+// does not read the lists in a report. It follows what each shell has told its replica, and notes that whenever a
+// report leaves.
 
 const (
 	changeWaitsForFiles plan.Mark = "change of members waits for files"
@@ -30,14 +31,15 @@ const reportLife = 3*time.Second - clockStep
 // fileFacts are those of one life of a server.
 type fileFacts struct {
 	scanned     bool
-	away        bool           // the disk of its files is not mounted
-	changeWaits bool           // by its status. Only a mark rests on that
-	good        []chat.FileKey // copies that its shell has called good and durable. Reports share the list, so it is never written to
-	goodBefore  []chat.FileKey // the same, before the present step began to delete
-	asked       []chat.FileID  // for a download
-	jobs        []replica.FileJob
-	applied     []appliedTime // since the scan
-	heard       [plan.MaxMachines + 1]heardReport
+	away        bool // the disk of its files is not mounted
+	changeWaits bool // by its status. Only a mark rests on that
+	// copies that its shell has called good and durable. Reports share the list, so it is never written to
+	good       []chat.FileKey
+	goodBefore []chat.FileKey // the same, before the present step began to delete
+	asked      []chat.FileID  // for a download
+	jobs       []replica.FileJob
+	applied    []appliedTime // since the scan
+	heard      [plan.MaxMachines + 1]heardReport
 }
 
 type reportID struct {
@@ -98,7 +100,8 @@ func (k *Checks) followCopies(step view.Step) {
 			f.asked = append(f.asked, q.ID)
 		}
 	case replica.Peer:
-		takesReports := k.facts[s.ID].members != nil && s.Status.Stalled == 0 // not while it mends its log, or is stalled
+		// not while it mends its log, or is stalled
+		takesReports := k.facts[s.ID].members != nil && s.Status.Stalled == 0
 		if r := in.Message.Files; r != nil && takesReports {
 			f.hear(k.files.reports[reportID{in.Message.From, r.Boot, r.Seq}], k.w.LocalTime(s))
 		}
@@ -106,9 +109,12 @@ func (k *Checks) followCopies(step view.Step) {
 	f.goodBefore = f.good
 	for _, j := range s.Out.FileJobs {
 		if f.away {
-			k.fail(ofFiles, "n%d begins a job while the disk of its files is away\nit is to %s", s.ID, describe.FileJob(&j))
+			k.fail(ofFiles, "n%d begins a job while the disk of its files is away\nit is to %s",
+				s.ID, describe.FileJob(&j))
 		}
-		if onCopy(j) && slices.ContainsFunc(f.jobs, func(out replica.FileJob) bool { return out.Key == j.Key && onCopy(out) }) {
+		if onCopy(j) && slices.ContainsFunc(f.jobs, func(out replica.FileJob) bool {
+			return out.Key == j.Key && onCopy(out)
+		}) {
 			k.fail(ofFiles, "n%d has two jobs out for one copy\nthe second is to %s", s.ID, describe.FileJob(&j))
 		}
 		f.jobs = append(f.jobs, j)
@@ -161,7 +167,9 @@ func (k *Checks) reporting(s *view.Server, holds func(heardReport) bool) Group {
 	f := &k.facts[s.ID].files
 	return k.those(func(o *view.Server) bool {
 		if o == s {
-			return !f.away && holds(heardReport{&report{applied: s.Status.Applied, good: f.good, copies: s.Files.Durable}, k.w.LocalTime(s)})
+			return !f.away &&
+				holds(heardReport{&report{applied: s.Status.Applied, good: f.good, copies: s.Files.Durable},
+					k.w.LocalTime(s)})
 		}
 		return f.heard[o.ID].report != nil && holds(f.heard[o.ID])
 	})
@@ -201,7 +209,8 @@ func (k *Checks) decidesOnFiles(s *view.Server, cmd chat.Command, c *raft.Member
 		for _, id := range cmd.Files.List() {
 			k.Looked(ofFiles)
 			if cmd.Bucket == 0 && !k.holders(s, m.File(id).Key()).Decides(c) {
-				k.fail(ofFiles, "n%d calls a file stored that no majority has reported as synced\nit is file %d, with entry %d; %v have reported it, of %v",
+				k.fail(ofFiles,
+					"n%d calls a file stored that no majority has reported as synced\nit is file %d, with entry %d; %v have reported it, of %v",
 					s.ID, id, at, k.holders(s, m.File(id).Key()).IDs(), c)
 			}
 		}
@@ -212,20 +221,25 @@ func (k *Checks) decidesOnFiles(s *view.Server, cmd chat.Command, c *raft.Member
 	}
 }
 
-// declaresLost demands that a file is not in its bucket, or that each member has reported, and had no good copy that it knew of.
+// declaresLost demands that a file is not in its bucket, or that each member has reported, and had no
+// good copy that it knew of.
 func (k *Checks) declaresLost(s *view.Server, f *chatmodel.File, c *raft.Members, at raft.Index) {
 	k.Looked(ofFiles)
 	key := f.Key()
 	if place := k.Ledger.Model.BucketOf(f, uint64(s.Status.Applied)).Place(); place != "" {
 		if b := k.w.Bucket(place); !slices.Contains(b.Ruined, key) && f.Removed() == 0 {
-			k.fail(ofFiles, "n%d declares a file lost that the bucket has\nit is file %d in %s, with entry %d", s.ID, key.ID, place, at)
+			k.fail(ofFiles, "n%d declares a file lost that the bucket has\nit is file %d in %s, with entry %d",
+				s.ID, key.ID, place, at)
 		}
 		k.found.Mark(lostInBucket, s.Name)
 		return
 	}
-	lacking := k.reporting(s, func(r heardReport) bool { return !slices.Contains(r.good, key) || !r.copies.HasGood(key) })
+	lacking := k.reporting(s, func(r heardReport) bool {
+		return !slices.Contains(r.good, key) || !r.copies.HasGood(key)
+	})
 	if others := GroupOf(c.IDs()...) &^ lacking; others != 0 {
-		k.fail(ofFiles, "n%d declares a file lost of which a member may have a good copy\nit is file %d, with entry %d; %v have not reported that they lack it",
+		k.fail(ofFiles,
+			"n%d declares a file lost of which a member may have a good copy\nit is file %d, with entry %d; %v have not reported that they lack it",
 			s.ID, key.ID, at, others.IDs())
 	}
 	k.found.Mark(lostOnDisks, s.Name)
@@ -242,14 +256,15 @@ func (k *Checks) changesVoters(s *view.Server, joint *raft.Members) {
 		}
 		k.Looked(ofFiles)
 		if !k.holders(s, f.Key()).Decides(next) {
-			k.fail(ofFiles, "n%d changes the voters before a majority of the new ones has all files\nwith entry %d to %v; file %d was reported by %v",
+			k.fail(ofFiles,
+				"n%d changes the voters before a majority of the new ones has all files\nwith entry %d to %v; file %d was reported by %v",
 				s.ID, joint.Index, next.Voters, f.Key().ID, k.holders(s, f.Key()).IDs())
 		}
 	}
 }
 
-// filesInTheWay lists the obstacles to new voters: a file that is stored or may soon be, and that no majority of them has reported
-// lately, knowing its row as it is.
+// filesInTheWay lists the obstacles to new voters: a file that is stored or may soon be, and that no majority of them
+// has reported lately, knowing its row as it is.
 func (k *Checks) filesInTheWay(s *view.Server, voters []raft.ID) []obstacle {
 	m := k.Ledger.Model
 	pos := uint64(s.Status.Applied)
@@ -277,7 +292,8 @@ func (k *Checks) surveyed(s *view.Server, survey *replica.FileSurvey) {
 	for _, f := range survey.List {
 		k.Looked(ofFiles)
 		if GroupOf(f.Holders...)&^k.holders(s, f.Key()) != 0 {
-			k.fail(ofFiles, "n%d tells an operator of a copy that nobody has reported\nit says that %v have file %d, and %v have reported it",
+			k.fail(ofFiles,
+				"n%d tells an operator of a copy that nobody has reported\nit says that %v have file %d, and %v have reported it",
 				s.ID, f.Holders, f.ID, k.holders(s, f.Key()).IDs())
 		}
 	}

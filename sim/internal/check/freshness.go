@@ -50,13 +50,14 @@ func (k *Checks) ReadAnswered(client int, asked raft.Index, r *replica.Reply) {
 	}
 	k.Looked(ofFreshness)
 	if r.Pos.Index < asked {
-		k.fail(ofFreshness, "c%d reads a state of %d entries; when it asked, %d had been answered for", client, r.Pos.Index, asked)
+		k.fail(ofFreshness, "c%d reads a state of %d entries; when it asked, %d had been answered for",
+			client, r.Pos.Index, asked)
 	}
 }
 
-// The checker "freshness" also holds stale reads to Knobs.StaleFor, in both directions. It does not ask the replica when it last had
-// contact with a majority. That was no earlier than when a message last raised its commit index, and no later than when it last took
-// a message while it knew a leader.
+// The checker "freshness" also holds stale reads to Knobs.StaleFor, in both directions. It does not ask the replica
+// when it last had contact with a majority. That was no earlier than when a message last raised its commit index, and
+// no later than when it last took a message while it knew a leader.
 
 // contact bounds when a server last had contact with a majority, on the clock of its present life.
 type contact struct{ earliest, latest time.Duration }
@@ -96,9 +97,11 @@ func (k *Checks) staleReads(s *view.Server, in replica.Input, was *raft.Status) 
 		k.markOn(refused, coverage.StaleRefused, s.Name)
 		switch {
 		case refused && now-c.earliest <= limit:
-			k.fail(ofFreshness, "n%d refuses a stale read %v after it heard from a majority; the limit is %v", s.ID, now-c.earliest, limit)
+			k.fail(ofFreshness, "n%d refuses a stale read %v after it heard from a majority; the limit is %v",
+				s.ID, now-c.earliest, limit)
 		case (r == nil || r.Class != session.NotApplied) && now-c.latest > limit:
-			k.fail(ofFreshness, "n%d takes a stale read %v after it last heard from a majority; the limit is %v", s.ID, now-c.latest, limit)
+			k.fail(ofFreshness, "n%d takes a stale read %v after it last heard from a majority; the limit is %v",
+				s.ID, now-c.latest, limit)
 		}
 	}
 }

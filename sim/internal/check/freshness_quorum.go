@@ -12,10 +12,11 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "freshness" also counts the quorum behind each read (Raft dissertation §6.4). A leader may answer a read only when a
-// majority of each half of its configuration was still in its term after the read was asked. The evidence is the time at which each
-// answer left its follower: the rounds that leaders number are under test. A read with too small a quorum fails here at once, even
-// if no other leader has written anything yet. The answers to an operator's changes are reads, too.
+// The checker "freshness" also counts the quorum behind each read (Raft dissertation §6.4). A leader may answer a read
+// only when a majority of each half of its configuration was still in its term after the read was asked. The evidence
+// is the time at which each answer left its follower: the rounds that leaders number are under test. A read with too
+// small a quorum fails here at once, even if no other leader has written anything yet. The answers to an operator's
+// changes are reads, too.
 
 // readFacts is what the packets that one server has got prove.
 type readFacts struct {
@@ -42,8 +43,8 @@ type asking struct {
 	committed raft.Index
 }
 
-// Arriving is called when a message of raft reaches a server, with the time at which it was sent. An answer of a later term
-// proves nothing, and must not replace those that a paused leader will take before it.
+// Arriving is called when a message of raft reaches a server, with the time at which it was sent. An answer of a later
+// term proves nothing, and must not replace those that a paused leader will take before it.
 func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	k.timeTransit(m, sent)
 	was := &k.facts[s.ID].reads.followed[m.From]
@@ -75,7 +76,8 @@ func (k *Checks) coverReads(s *view.Server, c *raft.Members) {
 		return
 	}
 	for i := range c.Servers {
-		if f := r.followed[c.Servers[i].ID]; f.at > r.covered && f.term == s.Leads() && k.followersSince(s, f.at).Decides(c) {
+		if f := r.followed[c.Servers[i].ID]; f.at > r.covered && f.term == s.Leads() &&
+			k.followersSince(s, f.at).Decides(c) {
 			r.covered = f.at
 		}
 	}
@@ -104,7 +106,8 @@ func (k *Checks) readsStepped(step view.Step) {
 		case p.Change != nil && p.Change.Change.Kind != replica.Announce:
 			k.questions[question{s.ID, p.Change.Nonce, true}] = now
 		case p.Changed != nil && conclusive(p.Changed.Class):
-			k.quorumBehind(s, "the change that "+p.To.String()+" has passed on", k.questions[question{p.To, p.Changed.Nonce, true}].at)
+			k.quorumBehind(s, "the change that "+p.To.String()+" has passed on",
+				k.questions[question{p.To, p.Changed.Nonce, true}].at)
 		case p.Raft == nil:
 		case p.Raft.Kind == raft.ReadIndex:
 			k.questions[question{s.ID, p.Raft.ReadID, false}] = now
@@ -112,7 +115,8 @@ func (k *Checks) readsStepped(step view.Step) {
 			asked := k.questions[question{p.To, p.Raft.ReadID, false}]
 			k.quorumBehind(s, "a follower's read", asked.at)
 			if p.Raft.Commit < asked.committed {
-				k.fail(ofFreshness, "n%d gives n%d the read index %d, but %d entries were committed when it asked", s.ID, p.To, p.Raft.Commit, asked.committed)
+				k.fail(ofFreshness, "n%d gives n%d the read index %d, but %d entries were committed when it asked",
+					s.ID, p.To, p.Raft.Commit, asked.committed)
 			}
 		}
 	}
@@ -153,8 +157,11 @@ func (k *Checks) readAnswered(a Answer) {
 	}
 	k.quorumBehind(s, "a read", c.came)
 	_, post := c.Query.(replica.Post)
-	if stored := post && r.Class == session.Applied; r.Pos.Index < c.committed && !stored { // that has the position of its message
-		k.fail(ofFreshness, "n%d answers a read from a state of %d entries, but %d were committed when it was asked\nit is %s", s.ID, r.Pos.Index, c.committed, c)
+	// that has the position of its message
+	if stored := post && r.Class == session.Applied; r.Pos.Index < c.committed && !stored {
+		k.fail(ofFreshness,
+			"n%d answers a read from a state of %d entries, but %d were committed when it was asked\nit is %s",
+			s.ID, r.Pos.Index, c.committed, c)
 	}
 }
 
@@ -177,9 +184,12 @@ func (k *Checks) quorumBehind(s *view.Server, what string, asked time.Duration) 
 	case k.facts[s.ID].reads.covered >= asked:
 		k.markOn(s.Leads() != 0 && s.InForce().Joint(), coverage.ReadWhileJoint, s.Name)
 	case s.Leads() == 0:
-		k.fail(ofFreshness, "n%d answers %s, but no leader has confirmed a question that left after it came\nit came at %v", s.ID, what, asked)
+		k.fail(ofFreshness,
+			"n%d answers %s, but no leader has confirmed a question that left after it came\nit came at %v",
+			s.ID, what, asked)
 	default:
-		k.fail(ofFreshness, "n%d answers %s, but no quorum has followed it since that was asked\nsince %v it has heard from %v, itself included; it counts by %v",
+		k.fail(ofFreshness,
+			"n%d answers %s, but no quorum has followed it since that was asked\nsince %v it has heard from %v, itself included; it counts by %v",
 			s.ID, what, asked, k.followersSince(s, asked).IDs(), s.InForce())
 	}
 }

@@ -1,7 +1,7 @@
 package check
 
-// The checker "history" is package linearizability, which judges what the clients saw when a world has ended. It has a model of the
-// chat that shares no code with core.
+// The checker "history" is package linearizability, which judges what the clients saw when a world has ended. It has a
+// model of the chat that shares no code with core.
 const ofHistory = "history"
 
 // historyChecker has no hooks. The world calls the judge itself.

@@ -20,7 +20,8 @@ func hungDiskChecker() Checker {
 	}
 }
 
-// hanging looks how long a leader has waited for its disk. One without room or rows hands over anyway, as soon as it can.
+// hanging looks how long a leader has waited for its disk. One without room or rows hands over anyway, as
+// soon as it can.
 func (k *Checks) hanging(s *view.Server) {
 	w := k.w
 	st := &s.Status
@@ -38,7 +39,8 @@ func (k *Checks) hanging(s *view.Server) {
 	limit := k.hungLimit(s, open)
 	k.Counts.HungHeat = max(k.Counts.HungHeat, int(100*open/limit))
 	if open > limit {
-		k.fail(ofHungDisk, "n%d still leads term %d, though its disk has hung for %v: its log goes up to entry %d, on the disk up to %d",
+		k.fail(ofHungDisk,
+			"n%d still leads term %d, though its disk has hung for %v: its log goes up to entry %d, on the disk up to %d",
 			s.ID, s.Leads(), open.Round(time.Millisecond), st.Raft.Last.Index, saved)
 	}
 }
@@ -49,13 +51,15 @@ type hangFacts struct {
 	successor  time.Duration // the latency of the slowest server that it has tried to hand over to
 }
 
-// hungLimit is how long a leader may wait for its disk. With adaptive timeouts it may wait until another voter has outpaced
-// it, because all disks may be slow. Two transfers follow at most, each with two phases of twice the successor's latency.
+// hungLimit is how long a leader may wait for its disk. With adaptive timeouts it may wait until another voter has
+// outpaced it, because all disks may be slow. Two transfers follow at most, each with two phases of twice the
+// successor's latency.
 func (k *Checks) hungLimit(s *view.Server, waited time.Duration) time.Duration {
 	h := &k.facts[s.ID].leading.hang
 	if s.Adaptive && !k.isOutpaced(s, waited) {
 		h.unrivalled = min(waited, timing.LongestSaveWait)
 	}
 	h.successor = max(h.successor, k.ackTime(s, s.Status.Raft.Transfer))
-	return timing.HungDiskLimit + max(0, h.unrivalled-timing.LongestTimeout) + 4*max(0, 2*h.successor-timing.ElectionBase)
+	return timing.HungDiskLimit + max(0, h.unrivalled-timing.LongestTimeout) +
+		4*max(0, 2*h.successor-timing.ElectionBase)
 }

@@ -12,9 +12,9 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "imports": a conversation appears equal to its export, however often its importer was killed. A server tells an importer
-// the truth about earlier runs, and about each batch. Package chatmodel hides what is not finished, and gives an import no events, unread
-// counts or notifications.
+// The checker "imports": a conversation appears equal to its export, however often its importer was killed. A server
+// tells an importer the truth about earlier runs, and about each batch. Package chatmodel hides what is not finished,
+// and gives an import no events, unread counts or notifications.
 
 const ofImports = "imports"
 
@@ -47,7 +47,8 @@ func (k *Checks) importApplied(a Applied) {
 			k.stepApplied(a, c)
 		} else if m.MessageOf(index) != nil {
 			if k.Ledger.Model.Walking() {
-				k.fail(ofImports, "a message is imported while the sweep for an erased account goes on\nit is entry %d", index)
+				k.fail(ofImports, "a message is imported while the sweep for an erased account goes on\nit is entry %d",
+					index)
 			}
 			call := describe.Call(c)
 			call.Dev = lin.Operator
@@ -73,7 +74,8 @@ func (k *Checks) stepApplied(a Applied, c chat.ImportMessage) {
 		return
 	}
 	if k.Ledger.Model.Walking() {
-		k.fail(ofImports, "a step of an update is taken while the sweep for an erased account goes on\nit is entry %d", index)
+		k.fail(ofImports, "a step of an update is taken while the sweep for an erased account goes on\nit is entry %d",
+			index)
 	}
 	msg := m.Conversation(c.Conversation).ImportedMessages()[c.Seq-1]
 	call := describe.Call(c)
@@ -111,7 +113,8 @@ func (k *Checks) equalsExport(v *chatmodel.Conversation) {
 			}
 			k.Looked(ofImports)
 			if diff := k.Ledger.Model.Difference(ws, ch, v); diff != "" {
-				k.fail(ofImports, "an imported conversation differs from its export\nit is conversation %d, and %s", v.ID, diff)
+				k.fail(ofImports, "an imported conversation differs from its export\nit is conversation %d, and %s",
+					v.ID, diff)
 			}
 		}
 	}
@@ -121,7 +124,9 @@ func (k *Checks) equalsExport(v *chatmodel.Conversation) {
 func (k *Checks) SiteRead(s *view.Server, site *chat.ImportSite) {
 	k.Looked(ofImports)
 	if diff := k.Ledger.Model.SiteDifference(site, uint64(s.Status.Applied)); diff != "" {
-		k.fail(ofImports, "n%d tells an importer something else of earlier runs than the log has\nit has applied %d entries\n%s", s.ID, s.Status.Applied, diff)
+		k.fail(ofImports,
+			"n%d tells an importer something else of earlier runs than the log has\nit has applied %d entries\n%s",
+			s.ID, s.Status.Applied, diff)
 	}
 }
 
@@ -141,9 +146,11 @@ func (k *Checks) batchAnswered(a Answer) {
 	})
 	switch _, decided := m.Decided(pos); {
 	case r.Class == session.Applied && i >= 0:
-		k.fail(ofImports, "n%d acknowledges a batch of which a message is not imported\nat entry %d it lacks: %s", a.Server.ID, pos, describe.Command(q.List[i]))
+		k.fail(ofImports, "n%d acknowledges a batch of which a message is not imported\nat entry %d it lacks: %s",
+			a.Server.ID, pos, describe.Command(q.List[i]))
 	case r.Class == session.Applied:
 	case i < 0 || r.Result != decided || decided.Conversation != q.List[i].Conversation || decided.Seq != q.List[i].Seq:
-		k.fail(ofImports, "n%d refuses a batch whose next message its entry has not refused\nit says %s at entry %d", a.Server.ID, r.Code, pos)
+		k.fail(ofImports, "n%d refuses a batch whose next message its entry has not refused\nit says %s at entry %d",
+			a.Server.ID, r.Code, pos)
 	}
 }

@@ -11,9 +11,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "latency": while a healthy leader stands, it and its healthy followers answer each call within a limit, whatever
-// goes wrong elsewhere. Any answer will do. A client that gets none asks another server, and so hides the loss from all other
-// checkers. Time counts only while nothing excuses the server, and begins anew after each excuse.
+// The checker "latency": while a healthy leader stands, it and its healthy followers answer each call within a limit,
+// whatever goes wrong elsewhere. Any answer will do. A client that gets none asks another server, and so hides the loss
+// from all other checkers. Time counts only while nothing excuses the server, and begins anew after each excuse.
 
 const ofLatency = "latency"
 
@@ -34,26 +34,31 @@ const (
 	// backlog is how many entries a healthy replica may lack. Some worlds send one at a time.
 	backlog = 8
 
-	// fileCallWaits is how long an upload or a download waits for bytes before it is told to ask again, by the slowest clock.
+	// fileCallWaits is how long an upload or a download waits for bytes before it is told to ask again,
+	// by the slowest clock.
 	fileCallWaits = 2 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
 	// testCallWaits is how long a test notification waits for its push service.
 	testCallWaits = 3 * time.Second
 
-	// relayWaits is how long a server offers the leader what came without a device, before the caller is told to ask again.
+	// relayWaits is how long a server offers the leader what came without a device, before the caller is
+	// told to ask again.
 	relayWaits = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
-	// latencyEvery is how often the checker looks. Whatever may be over sooner leaves a time behind: view.World.LinkClear,
-	// view.Server.Troubled.
+	// latencyEvery is how often the checker looks. Whatever may be over sooner leaves a time behind:
+	// view.World.LinkClear, view.Server.Troubled.
 	latencyEvery = 10 * time.Millisecond
 )
 
-// answerLimit adds up. What was lost before is missed within a timeout and a heartbeat. Then come a probe, a read index, two
-// passwords, the backlog, and the entry itself, behind a save that is under way. Pages are read one after the other.
+// answerLimit adds up. What was lost before is missed within a timeout and a heartbeat. Then come a probe, a read
+// index, two passwords, the backlog, and the entry itself, behind a save that is under way. Pages are read one after
+// the other.
 func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 	w := k.w
-	exchange := 4*time.Duration(w.Plan().Network.DelayMax) + 2*(time.Duration(w.Plan().Knobs.SaveMax)+timing.SaveReplyDelay)
-	limit := (timing.ElectionBase+2*timing.Heartbeat)*(1_000_000+timing.MaxDriftPpm)/1_000_000 + (backlog+5)*exchange + 2*(timing.LongestRead+time.Duration(w.Plan().Knobs.Hashing))
+	exchange := 4*time.Duration(w.Plan().Network.DelayMax) +
+		2*(time.Duration(w.Plan().Knobs.SaveMax)+timing.SaveReplyDelay)
+	limit := (timing.ElectionBase+2*timing.Heartbeat)*(1_000_000+timing.MaxDriftPpm)/1_000_000 + (backlog+5)*exchange +
+		2*(timing.LongestRead+time.Duration(w.Plan().Knobs.Hashing))
 	switch c.Query.(type) {
 	case replica.Upload, replica.OpenFile:
 		limit += fileCallWaits
@@ -89,7 +94,8 @@ func (k *Checks) punctual() {
 		crowded := w.AnswersUntaken(s, last)
 		for _, c := range k.Calls[s.ID] {
 			// A change is passed on once, and its operator repeats it.
-			// While replicas differ the leader drops what a follower passes on for an operator or a program, and the follower may not know why.
+			// While replicas differ the leader drops what a follower passes on for an operator or a program, and the
+			// follower may not know why.
 			_, operator := c.Query.(replica.Operate)
 			_, post := c.Query.(replica.Post)
 			passedOn := (operator || post) && healthy[s.ID] && s != lead
@@ -105,15 +111,16 @@ func (k *Checks) punctual() {
 			limit := k.answerLimit(c)
 			k.Counts.LatencyHeat = max(k.Counts.LatencyHeat, int(100*open/limit))
 			if open > limit {
-				k.fail(ofLatency, "n%d leaves a call without an answer for %v under a healthy leader\nit is %s; n%d has led term %d all that time, with a majority",
+				k.fail(ofLatency,
+					"n%d leaves a call without an answer for %v under a healthy leader\nit is %s; n%d has led term %d all that time, with a majority",
 					s.ID, open.Round(time.Millisecond), c, lead.ID, lead.Leads())
 			}
 		}
 	}
 }
 
-// placeFacts say how far the log of a server went while it led. The version before answers a command that it has proposed only
-// when it applies that index, even if a later term has begun. A quiet log may take long to get there.
+// placeFacts say how far the log of a server went while it led. The version before answers a command that it has
+// proposed only when it applies that index, even if a later term has begun. A quiet log may take long to get there.
 type placeFacts struct {
 	term    raft.Term // that it leads; 0: none
 	last    raft.Index
@@ -129,8 +136,8 @@ func (p *placeFacts) follow(s *view.Server) {
 	}
 }
 
-// healthy gives the leader, and by id with whom nothing has been wrong since a time: nobody, unless they are a majority with
-// the leader among them.
+// healthy gives the leader, and by id with whom nothing has been wrong since a time: nobody, unless they are a majority
+// with the leader among them.
 func (k *Checks) healthy(since time.Duration) (lead *view.Server, are [plan.MaxMachines + 1]bool) {
 	w := k.w
 	if lead = w.Leader(); lead == nil || !k.sound(lead, since) || lead.Status.Raft.Transfer != 0 {
@@ -139,8 +146,10 @@ func (k *Checks) healthy(since time.Duration) (lead *view.Server, are [plan.MaxM
 	st := &lead.Status.Raft
 	for _, s := range w.Servers() {
 		its := &s.Status.Raft
-		follows := lead.InForce().Has(s.ID) && k.sound(s, since) && its.Role.Term == st.Role.Term && its.Role.Leader == lead.ID
-		keepsUp := follows && min(its.Saved, s.Status.Applied)+backlog >= st.Last.Index && s.Status.Applied >= st.Compact.Index
+		follows := lead.InForce().Has(s.ID) && k.sound(s, since) && its.Role.Term == st.Role.Term &&
+			its.Role.Leader == lead.ID
+		keepsUp := follows && min(its.Saved, s.Status.Applied)+backlog >= st.Last.Index &&
+			s.Status.Applied >= st.Compact.Index
 		are[s.ID] = keepsUp && (s == lead || (w.LinkClear(lead.ID, s.ID, since) && w.LinkClear(s.ID, lead.ID, since)))
 	}
 	if !are[lead.ID] || !k.those(func(s *view.Server) bool { return are[s.ID] }).Decides(lead.InForce()) {

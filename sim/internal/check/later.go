@@ -14,9 +14,10 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "later" is guarantee G23. Package chatmodel has the rules that the log alone decides: an item is sent once, or fails, or
-// is held; its writer is told; a change wins or is refused. This file has the rules about time. It compares each entry that a leader
-// proposes with the wall clocks of all servers, and with the calendar. It also limits how long a due item may wait.
+// The checker "later" is guarantee G23. Package chatmodel has the rules that the log alone decides: an item is sent
+// once, or fails, or is held; its writer is told; a change wins or is refused. This file has the rules about time. It
+// compares each entry that a leader proposes with the wall clocks of all servers, and with the calendar. It also limits
+// how long a due item may wait.
 
 const ofLater = "later"
 
@@ -38,7 +39,8 @@ const (
 	reminderLacksZone   plan.Mark = "repeating reminder due under a leader that lacks its zone"
 )
 
-// What core/chat/rules/later.md promises, by the slowest clock. The numbers are not taken from core, where they could be wrong.
+// What core/chat/rules/later.md promises, by the slowest clock. The numbers are not taken from core,
+// where they could be wrong.
 const (
 	readingGoodFor = time.Second * slowestClock / 1_000_000
 	jumpNoticedIn  = 10 * time.Second * slowestClock / 1_000_000
@@ -52,11 +54,13 @@ func laterChecker() Checker {
 	return Checker{
 		Name:   ofLater,
 		Demand: "a scheduled message is sent once, not before its time and soon after it, or else its writer is told and keeps the text",
-		Marks: []plan.Mark{ItemComesDue, ItemProposed, itemLeftToSuccessor, itemProposedAgain, fastClockOutvoted, slowClockOutvoted,
+		Marks: []plan.Mark{ItemComesDue, ItemProposed, itemLeftToSuccessor, itemProposedAgain,
+			fastClockOutvoted, slowClockOutvoted,
 			reminderMadeUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone},
 		Begin: func(k *Checks) Hooks {
 			l := &laterCheck{k: k, dueIn: map[itemTime]raft.Term{}, proposedIn: map[itemTime]raft.Term{}}
-			return Hooks{Output: l.noteReading, Stepped: l.stepped, Applied: l.applied, Replying: func(view.Step) { l.punctual() }}
+			return Hooks{Output: l.noteReading, Stepped: l.stepped, Applied: l.applied,
+				Replying: func(view.Step) { l.punctual() }}
 		},
 	}
 }
@@ -130,7 +134,8 @@ func (l *laterCheck) markDue(lead *view.Server, date int64) {
 	}
 }
 
-// proposed checks what Apply has to take on trust: the entry's date, where the restored cluster began, and the next time.
+// proposed checks what Apply has to take on trust: the entry's date, where the restored cluster began,
+// and the next time.
 func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
 	k := l.k
 	k.Looked(ofLater)
@@ -141,10 +146,12 @@ func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
 	l.proposedIn[t] = lead.Leads()
 	if shown := l.shownByMajority(lead); date > shown {
 		k.fail(ofLater, "n%d sends a scheduled item at a date that no majority of the clocks has just shown\n"+
-			"item %d is due at %d, and the entry has the date %d; a majority has read at most %d", lead.ID, c.ID, c.Due, date, shown)
+			"item %d is due at %d, and the entry has the date %d; a majority has read at most %d", lead.ID,
+			c.ID, c.Due, date, shown)
 	}
 	if fork := k.w.Fork(); c.Fork != fork {
-		k.fail(ofLater, "n%d is wrong about which scheduled items come from a backup\nit says those up to entry %d, and not %d",
+		k.fail(ofLater,
+			"n%d is wrong about which scheduled items come from a backup\nit says those up to entry %d, and not %d",
 			lead.ID, c.Fork, fork)
 	}
 	if it := k.Ledger.Model.Item(c.ID); it != nil && it.At(c.Version).Repeats() {
@@ -152,8 +159,9 @@ func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
 	}
 }
 
-// shownByMajority is the latest date that a majority of the voters has read in the last second, in any configuration of that time.
-// A leader that was paused, or whose disk was slow, may have taken the item up at any earlier time. Troubled also covers a new leader.
+// shownByMajority is the latest date that a majority of the voters has read in the last second, in any configuration of
+// that time. A leader that was paused, or whose disk was slow, may have taken the item up at any earlier time. Troubled
+// also covers a new leader.
 func (l *laterCheck) shownByMajority(lead *view.Server) int64 {
 	k := l.k
 	from := k.w.Now() - k.readingLife(lead) - k.answerLimit(&OpenCall{})
@@ -205,7 +213,8 @@ func (k *Checks) majorityDateOf(c *raft.Members, counts func(*view.Server) bool)
 	return majorityDate(c, dates)
 }
 
-// checkNext demands the first time after the entry's date. So a reminder keeps its time of day, and makes up for one time only.
+// checkNext demands the first time after the entry's date. So a reminder keeps its time of day, and makes
+// up for one time only.
 func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, date int64) {
 	k := l.k
 	var want chatmodel.Occurrence
@@ -218,13 +227,14 @@ func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, da
 	k.markIf(want.Skipped, reminderSkippedTime)
 	k.markIf(want.Doubled, reminderDoubledTime)
 	if c.Next != want.Date {
-		k.fail(ofLater, "n%d gives a repeating reminder a wrong next time\nitem %d repeats as %+v; after %d comes %d, and it says %d",
+		k.fail(ofLater,
+			"n%d gives a repeating reminder a wrong next time\nitem %d repeats as %+v; after %d comes %d, and it says %d",
 			lead.ID, c.ID, r, date, want.Date, c.Next)
 	}
 }
 
-// applied tells the judge of a message that no call has asked for. It also compares the items that an entry has touched, and notes
-// the leader's progress.
+// applied tells the judge of a message that no call has asked for. It also compares the items that an entry has
+// touched, and notes the leader's progress.
 func (l *laterCheck) applied(a Applied) {
 	k := l.k
 	m := k.Ledger.Model
@@ -246,8 +256,8 @@ func (l *laterCheck) applied(a Applied) {
 	}
 }
 
-// noteDelivery gives the history a call for an entry in which the leader has sent a scheduled message, a reminder, or a notice about them.
-// It must see all of them, because the judge infers no delivery in a history that records one.
+// noteDelivery gives the history a call for an entry in which the leader has sent a scheduled message, a reminder, or a
+// notice about them. It must see all of them, because the judge infers no delivery in a history that records one.
 func (k *Checks) noteDelivery(a Applied) {
 	msg := a.Outcome.Message
 	if msg == nil {
@@ -268,7 +278,8 @@ func (k *Checks) noteDelivery(a Applied) {
 	default:
 		return
 	}
-	k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}})
+	k.operated = append(k.operated,
+		OperatorCommand{call, a.Entry.Index, chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}})
 }
 
 // punctual demands that a healthy leader goes on with the items that are due, by the clocks of its healthy followers.
@@ -318,7 +329,8 @@ func (l *laterCheck) followClocks() {
 	}
 }
 
-// dueUnderHealthyLeader gives the first item that is due, if nothing has been wrong with the leader and a majority since a time.
+// dueUnderHealthyLeader gives the first item that is due, if nothing has been wrong with the leader and a majority
+// since a time.
 func (l *laterCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.Item {
 	k := l.k
 	if len(k.Ledger.Model.EverItems()) == 0 {

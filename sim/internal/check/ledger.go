@@ -11,9 +11,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Ledger is what the committed log has decided. It has its own idea of sessions and of how long they are kept, and forgets
-// nothing: so it can tell whether a replica that says "forgotten" is right. Each command runs on a chat.State that no
-// fault reaches, and on the model, which compares the two.
+// Ledger is what the committed log has decided. It has its own idea of sessions and of how long they are kept, and
+// forgets nothing: so it can tell whether a replica that says "forgotten" is right. Each command runs on a chat.State
+// that no fault reaches, and on the model, which compares the two.
 type Ledger struct {
 	Chat      *chat.State
 	Model     *chatmodel.Model
@@ -29,7 +29,8 @@ type Ledger struct {
 	flushed   flushedRows
 }
 
-// What docs/reference/protocol.md promises, in cluster time. The numbers are not taken from core, where they could be wrong.
+// What docs/reference/protocol.md promises, in cluster time. The numbers are not taken from core, where
+// they could be wrong.
 const (
 	Day         = 24 * time.Hour
 	AnswersKept = 7 * Day
@@ -118,7 +119,8 @@ func (k *Checks) decide(e *raft.Entry) {
 		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	} else if d := l.executes(&req); d != nil {
 		evidence, _ := replica.EvidenceOf(e.Data) // replicas stop at what cannot be read
-		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command, Numbered: true, Device: chat.DeviceID(d.ID), Evidence: evidence})
+		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command, Numbered: true, Device: chat.DeviceID(d.ID),
+			Evidence: evidence})
 		l.record(d, &req, e.Index)
 		k.executed(e, &req)
 		k.authorized(d, &req, e.Index)
@@ -163,7 +165,8 @@ func (l *Ledger) executes(req *replica.Request) *Device {
 		l.Devices[d.ID] = d
 		l.All = append(l.All, d)
 	}
-	if d == nil || d.Closed != 0 || req.DSeq != uint64(len(d.Decisions))+1 || req.DSeq > max(d.through, req.Through)+session.MaxAhead {
+	if d == nil || d.Closed != 0 || req.DSeq != uint64(len(d.Decisions))+1 ||
+		req.DSeq > max(d.through, req.Through)+session.MaxAhead {
 		return nil
 	}
 	return d
@@ -184,7 +187,8 @@ func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 	if IsLogin(req.Command) {
 		d.UID = result.UID
 	}
-	if _, reset := req.Command.(chat.UseReset); IsLogin(req.Command) && !reset && l.Chat.Settings().MultiLogin && len(l.outcome.Closed) > 0 {
+	if _, reset := req.Command.(chat.UseReset); IsLogin(req.Command) && !reset && l.Chat.Settings().MultiLogin &&
+		len(l.outcome.Closed) > 0 {
 		l.replaced = append(l.replaced, Replacement{New: d.ID, Old: session.DeviceID(l.outcome.Closed[0])})
 	}
 }
@@ -192,7 +196,8 @@ func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 // Replacement is a takeover at the limit of devices.
 type Replacement struct{ New, Old session.DeviceID }
 
-// TakeReplacements returns the replacements since the last call. No answer names the old device, so only the log can tell the judge.
+// TakeReplacements returns the replacements since the last call. No answer names the old device, so only the log can
+// tell the judge.
 func (l *Ledger) TakeReplacements() (list []Replacement) {
 	list = l.replaced
 	l.replaced = nil

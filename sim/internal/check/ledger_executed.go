@@ -41,8 +41,8 @@ func (l *Ledger) keepOutcome(at raft.Index, req *replica.Request) {
 	l.Executed = append(l.Executed, e)
 }
 
-// isBeyondJudge says that the judge has no rule for a command, or that its effect depends on the feature level at which rooms and
-// tokens were made. No history shows that.
+// isBeyondJudge says that the judge has no rule for a command, or that its effect depends on the feature level at which
+// rooms and tokens were made. No history shows that.
 func (l *Ledger) isBeyondJudge(cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.AdjustImport:
@@ -51,7 +51,8 @@ func (l *Ledger) isBeyondJudge(cmd chat.Command) bool {
 		return !l.Model.KnowsMakers()
 	case chat.Offboard:
 		return !c.KeepTokens && !l.Model.KnowsHolders()
-	case chat.DeleteAccount, chat.DeleteUser, chat.EraseUser: // they archive the rooms that the account has made beyond its limit
+	case chat.DeleteAccount, chat.DeleteUser, chat.EraseUser:
+		// they archive the rooms that the account has made beyond its limit
 		limit, _ := strconv.Atoi(l.Model.Setting("max-rooms"))
 		return !l.Model.KnowsMakers() && limit < len(l.Model.Conversations())
 	}
@@ -60,7 +61,9 @@ func (l *Ledger) isBeyondJudge(cmd chat.Command) bool {
 
 // ExecutedAt returns the command that an entry has run, or nil.
 func (l *Ledger) ExecutedAt(at raft.Index) *Executed {
-	i, found := slices.BinarySearchFunc(l.Executed, at, func(e Executed, at raft.Index) int { return cmp.Compare(e.At, at) })
+	i, found := slices.BinarySearchFunc(l.Executed, at, func(e Executed, at raft.Index) int {
+		return cmp.Compare(e.At, at)
+	})
 	if !found {
 		return nil
 	}

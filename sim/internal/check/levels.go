@@ -9,8 +9,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "levels": the level in force is the one that the committed log says, on every replica and at every index. It is
-// refused only where a member is behind, and is there at the end. A level above Rooms comes only when an operator asks for it.
+// The checker "levels": the level in force is the one that the committed log says, on every replica and at every index.
+// It is refused only where a member is behind, and is there at the end. A level above Rooms comes only when an operator
+// asks for it.
 
 const ofLevels = "levels"
 
@@ -85,7 +86,8 @@ func (l levelCheck) at(i raft.Index) uint8 {
 	return level
 }
 
-// upgradeAsked is among checks.attempts once an operator has asked for a level. Those outlast a restore, as the level does.
+// upgradeAsked is among checks.attempts once an operator has asked for a level. Those outlast a restore,
+// as the level does.
 func upgradeAsked() commandID {
 	return commandID{fingerprint: chat.Fingerprint(chat.EncodeCommand(chat.Raise{Level: chat.NewestLevel}))}
 }
@@ -102,12 +104,14 @@ func (k *Checks) leveled(e *raft.Entry) {
 	req, err := replica.DecodeRequest(e.Data)
 	if up, ok := req.Command.(chat.Raise); err == nil && ok {
 		if _, asked := k.attempts[upgradeAsked()]; up.Level > chat.Rooms && !asked {
-			k.fail(ofLevels, "entry %d puts feature level %d in force, and no operator has asked for that", e.Index, up.Level)
+			k.fail(ofLevels, "entry %d puts feature level %d in force, and no operator has asked for that",
+				e.Index, up.Level)
 		}
 		k.levels = append(k.levels, raised{e.Index, up.Level})
 		return
 	}
-	k.fail(ofLevels, "entry %d needs feature level %d, and level %d is in force", e.Index, e.Data[0], k.levels.at(e.Index))
+	k.fail(ofLevels, "entry %d needs feature level %d, and level %d is in force",
+		e.Index, e.Data[0], k.levels.at(e.Index))
 }
 
 // inForce looks at the level that a replica has after a step.
@@ -120,7 +124,8 @@ func (k *Checks) inForce(s *view.Server, was raft.Index) {
 		k.Looked(ofLevels)
 	}
 	if want := k.levels.at(st.Applied); st.Level != want {
-		k.fail(ofLevels, "n%d has applied %d entries and has level %d in force; the log says %d", s.ID, st.Applied, st.Level, want)
+		k.fail(ofLevels, "n%d has applied %d entries and has level %d in force; the log says %d",
+			s.ID, st.Applied, st.Level, want)
 	}
 	k.markOn(st.Level > k.levels.at(was), coverage.LevelRaised, s.Name)
 }

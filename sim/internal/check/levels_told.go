@@ -72,7 +72,8 @@ func (k *Checks) opensLevel(s *view.Server) {
 		level = max(level, levelOfEntry(&s.Disk.Log[i]))
 	}
 	if level > k.facts[s.ID].levels.knows {
-		k.fail(ofLevels, "n%d opens data of feature level %d, and its program knows only level %d", s.ID, level, k.facts[s.ID].levels.knows)
+		k.fail(ofLevels, "n%d opens data of feature level %d, and its program knows only level %d",
+			s.ID, level, k.facts[s.ID].levels.knows)
 	}
 }
 
@@ -82,7 +83,8 @@ func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
 	inForce := k.levels.at(s.Status.Applied)
 	// A server that waits for a repair applies nothing, and may have lost the row that names the level.
 	if inForce > f.levels.knows && s.Status.Quarantine+s.Status.Mending == "" {
-		k.fail(ofLevels, "n%d has applied entry %d under feature level %d, and its program knows only level %d", s.ID, s.Status.Applied, inForce, k.facts[s.ID].levels.knows)
+		k.fail(ofLevels, "n%d has applied entry %d under feature level %d, and its program knows only level %d",
+			s.ID, s.Status.Applied, inForce, k.facts[s.ID].levels.knows)
 	}
 	if inForce == chat.NewestLevel || f.members == nil {
 		return
@@ -122,9 +124,12 @@ func (k *Checks) proposesLevel(s *view.Server, at raft.Index, level uint8) {
 	k.LevelProposed = max(k.LevelProposed, level)
 	switch behind := f.levels.behind(members, level); {
 	case behind != 0:
-		k.fail(ofLevels, "n%d proposes feature level %d as entry %d, and %v have not told it that they know it", s.ID, level, at, behind.IDs())
+		k.fail(ofLevels, "n%d proposes feature level %d as entry %d, and %v have not told it that they know it",
+			s.ID, level, at, behind.IDs())
 	case level > chat.Rooms && f.levels.asked < level:
-		k.fail(ofLevels, "n%d proposes feature level %d as entry %d, and no operator has asked for it since all members know it", s.ID, level, at)
+		k.fail(ofLevels,
+			"n%d proposes feature level %d as entry %d, and no operator has asked for it since all members know it",
+			s.ID, level, at)
 	}
 }
 
@@ -146,7 +151,8 @@ func (k *Checks) UpgradeAnswered(s *view.Server, r *replica.Reply) {
 	}
 	silent := k.facts[s.ID].levels.behind(s.InForce(), chat.FirstLevel)
 	if named == 0 || named&^behind != 0 || (named&silent != 0 && strings.Contains(r.Why, "older version")) {
-		k.fail(ofLevels, "n%d refuses the newest level, and must name who is behind\nit says: %s; behind are %v, of which %v have said nothing",
+		k.fail(ofLevels,
+			"n%d refuses the newest level, and must name who is behind\nit says: %s; behind are %v, of which %v have said nothing",
 			s.ID, r.Why, behind.IDs(), silent.IDs())
 	}
 }

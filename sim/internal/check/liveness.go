@@ -5,8 +5,8 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "liveness". Here are its rules for single steps. Its deadlines decide how long a world goes on, so package world
-// keeps them: see liveness.go there.
+// The checker "liveness". Here are its rules for single steps. Its deadlines decide how long a world goes on, so
+// package world keeps them: see liveness.go there.
 
 const ofLiveness = "liveness"
 
@@ -40,7 +40,8 @@ func (k *Checks) unmoved(s *view.Server, m *raft.Message, was *raft.Status) {
 	}
 	k.Looked(ofLiveness)
 	if now.Stands > was.Stands {
-		k.fail(ofLiveness, "n%d gives n%d no vote in term %d, and yet stands %v later itself", s.ID, m.From, m.Term, now.Stands-was.Stands)
+		k.fail(ofLiveness, "n%d gives n%d no vote in term %d, and yet stands %v later itself",
+			s.ID, m.From, m.Term, now.Stands-was.Stands)
 	}
 }
 
@@ -55,7 +56,8 @@ func (k *Checks) unhindered(s *view.Server, m *raft.Message, was *raft.Status) {
 	k.Looked(ofLiveness)
 	for i := range s.Out.Sends {
 		if r := s.Out.Sends[i].Raft; r != nil && r.Kind == raft.PreVoteReply && r.To == m.From && r.Reject {
-			k.fail(ofLiveness, "n%d looks for a leader, and refuses n%d as if it had one\nthe log of n%[2]d ends at entry %[3]d of term %[4]d, its own at entry %[5]d of term %[6]d: that is no reason to refuse",
+			k.fail(ofLiveness,
+				"n%d looks for a leader, and refuses n%d as if it had one\nthe log of n%[2]d ends at entry %[3]d of term %[4]d, its own at entry %[5]d of term %[6]d: that is no reason to refuse",
 				s.ID, m.From, m.Index, m.LogTerm, was.Last.Index, was.Last.Term)
 		}
 	}

@@ -77,7 +77,8 @@ func (k *Checks) ackTime(s *view.Server, follower raft.ID) time.Duration {
 	return k.facts[s.ID].leading.acks[follower].value(k.w.LocalTime(s))
 }
 
-// transferWait is how long a leader may wait for its successor to catch up, and then again for the successor's campaign.
+// transferWait is how long a leader may wait for its successor to catch up, and then again for the
+// successor's campaign.
 func (k *Checks) transferWait(s *view.Server) time.Duration {
 	return max(timing.ElectionBase, 2*k.ackTime(s, s.Status.Raft.Transfer))
 }
@@ -92,11 +93,13 @@ func (k *Checks) abandonsSilent(s *view.Server, in replica.Input) {
 	}
 }
 
-// isOutpaced reports whether another voter has saved more than the leader, in a third of the time that the leader has waited.
+// isOutpaced reports whether another voter has saved more than the leader, in a third of the time that
+// the leader has waited.
 func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
 	waited = scale(waited, 1_000_000-timing.MaxDriftPpm)
 	for i, a := range k.facts[s.ID].leading.answers {
-		if id := raft.ID(i); a.saved > s.Status.Raft.Saved && !a.full && s.InForce().Votes(id) && waited >= 3*k.ackTime(s, id) {
+		if id := raft.ID(i); a.saved > s.Status.Raft.Saved && !a.full && s.InForce().Votes(id) &&
+			waited >= 3*k.ackTime(s, id) {
 			return true
 		}
 	}
@@ -111,7 +114,9 @@ func (k *Checks) timeQuorum(step view.Step) {
 	was := step.Was.Role
 	if was.Kind == raft.Leader && now-l.quorumAt > timing.Heartbeat { // shorter waits do not matter
 		for _, a := range l.answers {
-			heardSince := func(id raft.ID) bool { return id == s.ID || (int(id) < len(l.answers) && l.answers[id].at >= a.at) }
+			heardSince := func(id raft.ID) bool {
+				return id == s.ID || (int(id) < len(l.answers) && l.answers[id].at >= a.at)
+			}
 			if a.at > l.quorumAt && s.InForce().Quorum(heardSince) {
 				l.quorumAt = a.at
 			}

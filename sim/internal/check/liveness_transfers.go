@@ -12,9 +12,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Writes wait while a leader hands over, and each transfer is an election. So the checker "liveness" demands a cause for every
-// transfer, in all phases, and a successor that fits the cause. The checker "raft" sees to it that only who was told to stand
-// skips the pre-vote, and that learners never stand.
+// Writes wait while a leader hands over, and each transfer is an election. So the checker "liveness" demands a cause
+// for every transfer, in all phases, and a successor that fits the cause. The checker "raft" sees to it that only who
+// was told to stand skips the pre-vote, and that learners never stand.
 
 // leaderFacts is what a server has heard that matters when it leads. Times are on its own clock.
 type leaderFacts struct {
@@ -55,7 +55,8 @@ type lastAnswer struct {
 	probing bool // it has rejected entries since its last acknowledgement, or its link has broken
 }
 
-// In election timeouts: how long an operator's transfer is not tried again, and how long a leader counts as having just failed.
+// In election timeouts: how long an operator's transfer is not tried again, and how long a leader counts
+// as having just failed.
 const (
 	transferEvery = 6
 	justFailed    = 16
@@ -201,8 +202,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	}
 }
 
-// keptHandingOver says that one transfer was under way throughout a step. A resigning leader may give one up on a tick, end a joint
-// state, and begin the next transfer to the same successor.
+// keptHandingOver says that one transfer was under way throughout a step. A resigning leader may give one up on a tick,
+// end a joint state, and begin the next transfer to the same successor.
 func (k *Checks) keptHandingOver(s *view.Server, in replica.Input) bool {
 	f := &k.facts[s.ID]
 	_, tick := in.(replica.Tick)
@@ -210,13 +211,15 @@ func (k *Checks) keptHandingOver(s *view.Server, in replica.Input) bool {
 	return f.leading.transfer != 0 && f.leading.transfer == s.Status.Raft.Transfer && !mayBeNew
 }
 
-// givesUp demands that a transfer ends. A successor has an election timeout to catch up, and another from when it is told to
-// stand. A leader that has to go may give up and begin anew in one step.
+// givesUp demands that a transfer ends. A successor has an election timeout to catch up, and another from when it is
+// told to stand. A leader that has to go may give up and begin anew in one step.
 func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
 	if _, tick := in.(replica.Tick); tick && !mayBeNew && now >= l.giveUpAt+clockStep {
-		k.fail(ofLiveness, "endless transfer: n%d takes no writes while it waits for n%d, and had to give that up %v ago", s.ID, l.transfer, now-l.giveUpAt)
+		k.fail(ofLiveness,
+			"endless transfer: n%d takes no writes while it waits for n%d, and had to give that up %v ago",
+			s.ID, l.transfer, now-l.giveUpAt)
 	}
 	if mayBeNew {
 		l.giveUpAt = now + k.transferWait(s)

@@ -34,7 +34,8 @@ func (k *Checks) watch(s *view.Server) *chatmodel.Server {
 	return w.Server
 }
 
-// tellLosses tells the model which stored messages, and which rows that list them, a damaged disk has lost without a trace.
+// tellLosses tells the model which stored messages, and which rows that list them, a damaged disk has
+// lost without a trace.
 func (k *Checks) tellLosses(s *view.Server) {
 	if len(s.Disk.Scars) == 0 {
 		return
@@ -98,8 +99,8 @@ func (f *flushedRows) apply(e row.Effect) {
 	}
 }
 
-// AllFlushed demands that each change of the chat's memory since the last call is among the rows to store. A restart finds a
-// forgotten row only if it comes before the next change of that row.
+// AllFlushed demands that each change of the chat's memory since the last call is among the rows to store. A restart
+// finds a forgotten row only if it comes before the next change of that row.
 func (k *Checks) AllFlushed() {
 	l := &k.Ledger
 	if l.flushed.rows == nil {
@@ -113,7 +114,8 @@ func (k *Checks) AllFlushed() {
 		l.flushed.apply(e)
 	}
 	if l.flushed.digest[0] != l.Chat.Hash() {
-		k.fail(ofDigest, "an entry changes the chat's memory, and not the rows that it stores\nit is among the last of these:%s",
+		k.fail(ofDigest,
+			"an entry changes the chat's memory, and not the rows that it stores\nit is among the last of these:%s",
 			l.Model.EntriesText(uint64(max(l.flushed.upTo, len(k.Log)-20)+1), uint64(len(k.Log))))
 	}
 	l.flushed.upTo = len(k.Log)

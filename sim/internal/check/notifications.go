@@ -16,9 +16,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "notifications" is guarantee G18. Package chatmodel says which messages notify whom. This file follows what the push
-// services have accepted, and what is still owed. notifications_requests.go holds each request to the log. The deadlines are in package
-// world. The checker reads neither core's alerts nor its subscriptions.
+// The checker "notifications" is guarantee G18. Package chatmodel says which messages notify whom. This file follows
+// what the push services have accepted, and what is still owed. notifications_requests.go holds each request to the
+// log. The deadlines are in package world. The checker reads neither core's alerts nor its subscriptions.
 
 const ofNotifications = "notifications"
 
@@ -58,14 +58,17 @@ func notificationsChecker() Checker {
 	return Checker{
 		Name:   ofNotifications,
 		Demand: "what is due and unread is handed to the push service, and nothing goes to a device that has ended or may not read it",
-		Marks: []plan.Mark{NotificationSent, NotificationAccepted, notifiedAgain, notifiedLate, notifiedRetry, notifiedShort, notifiedSummary,
-			notifiedHidden, notifiedEdit, notifiedReply, notifiedSilenced, notifiedDeposed, notifiedRestored, subscriptionGone, testNotified},
+		Marks: []plan.Mark{NotificationSent, NotificationAccepted, notifiedAgain, notifiedLate, notifiedRetry,
+			notifiedShort, notifiedSummary,
+			notifiedHidden, notifiedEdit, notifiedReply, notifiedSilenced, notifiedDeposed, notifiedRestored,
+			subscriptionGone, testNotified},
 		Begin: func(k *Checks) Hooks {
 			if !k.w.Plan().HasNotifications() {
 				return Hooks{}
 			}
 			k.notify = &notifyCheck{k: k, accepted: map[chat.DeviceID]handed{}}
-			return Hooks{Output: k.notify.follow, Replying: k.notify.stepped, Committed: k.notify.committed, Answered: k.notify.answered}
+			return Hooks{Output: k.notify.follow, Replying: k.notify.stepped, Committed: k.notify.committed,
+				Answered: k.notify.answered}
 		},
 	}
 }
@@ -167,7 +170,9 @@ func (n *notifyCheck) follow(step view.Step) {
 	}
 	switch in := step.In.(type) {
 	case replica.ClockRead:
-		s.readings = slices.DeleteFunc(append(s.readings, reading{in.Date, s.now}), func(r reading) bool { return s.now-r.at > clockGoodFor })
+		s.readings = slices.DeleteFunc(append(s.readings, reading{in.Date, s.now}), func(r reading) bool {
+			return s.now-r.at > clockGoodFor
+		})
 	case replica.NotificationDone:
 		n.ended(v, s, &in)
 	}
@@ -231,18 +236,23 @@ func (n *notifyCheck) committed(e *raft.Entry) {
 	}
 	k.Looked(ofNotifications)
 	for _, item := range c.Items {
-		i := slices.IndexFunc(m.Subscriptions(), func(sub *chatmodel.Subscription) bool { return sub.ID == item.Subscription })
+		i := slices.IndexFunc(m.Subscriptions(), func(sub *chatmodel.Subscription) bool {
+			return sub.ID == item.Subscription
+		})
 		if i < 0 {
 			continue
 		}
 		sub := m.Subscriptions()[i]
 		if owed := n.owed(sub, chatmodel.Now, time.Duration(e.Time)); len(owed) > 0 && owed[0].Index <= item.Through {
-			k.fail(ofNotifications, "a subscription's position moves over a message that no push service has accepted\n"+
-				"entry %d moves that of device %s to %d\nthe message is %s", e.Index, deviceText(sub.Device.ID), item.Through, m.AlertText(owed[0]))
+			k.fail(ofNotifications,
+				"a subscription's position moves over a message that no push service has accepted\n"+
+					"entry %d moves that of device %s to %d\nthe message is %s", e.Index, deviceText(sub.Device.ID),
+				item.Through, m.AlertText(owed[0]))
 		}
 		k.markIf(item.Gone, subscriptionGone)
 		if item.Gone && !slices.Contains(n.gone, sub.ID) {
-			k.fail(ofNotifications, "a subscription is ended, and its push service has not said that it is gone\nentry %d ends that of device %s",
+			k.fail(ofNotifications,
+				"a subscription is ended, and its push service has not said that it is gone\nentry %d ends that of device %s",
 				e.Index, deviceText(sub.Device.ID))
 		}
 	}
@@ -257,13 +267,14 @@ func (n *notifyCheck) answered(a Answer) {
 	accepted := done.Content.Kind == replica.OfTest && done.Device == chat.DeviceID(a.Call.Device)
 	n.k.markOn(accepted, testNotified, a.Server.Name)
 	if applied := a.Reply.Class == session.Applied; applied != accepted && a.Reply.Class != session.NotApplied {
-		n.k.fail(ofNotifications, "n%d answers a test otherwise than its push service has\nit says %s; the service has accepted: %t",
+		n.k.fail(ofNotifications,
+			"n%d answers a test otherwise than its push service has\nit says %s; the service has accepted: %t",
 			a.Server.ID, cmp.Or(a.Reply.Code, "done"), accepted)
 	}
 }
 
-// NotificationOwed names a message up to an entry that is yet to be handed to a push service, or nothing. It leaves out one service or
-// endpoint, and the accounts that want silence at one of the dates.
+// NotificationOwed names a message up to an entry that is yet to be handed to a push service, or nothing. It leaves out
+// one service or endpoint, and the accounts that want silence at one of the dates.
 func (k *Checks) NotificationOwed(upTo uint64, except string, dates ...int64) string {
 	m := k.Ledger.Model
 	if m.PushUnconfirmed(chatmodel.Now, k.w.Epoch()) {
@@ -272,11 +283,14 @@ func (k *Checks) NotificationOwed(upTo uint64, except string, dates ...int64) st
 	for _, sub := range m.Subscriptions() {
 		// Cluster time runs on behind the last entry.
 		owed := k.notify.owed(sub, chatmodel.Now, time.Duration(k.Log[len(k.Log)-1].Time)+10*time.Minute)
-		silent := slices.ContainsFunc(dates, func(date int64) bool { return sub.Device.Account.Silent(chatmodel.Now, date) })
+		silent := slices.ContainsFunc(dates, func(date int64) bool {
+			return sub.Device.Account.Silent(chatmodel.Now, date)
+		})
 		service := m.Service(sub.Endpoint, chatmodel.Now).Name
 		excepted := service == except || sub.Endpoint == except
 		if len(owed) > 0 && owed[0].Index <= upTo && !excepted && !silent {
-			return fmt.Sprintf("the message is %s\nit is owed to device %s, at %s", m.AlertText(owed[0]), deviceText(sub.Device.ID), service)
+			return fmt.Sprintf("the message is %s\nit is owed to device %s, at %s",
+				m.AlertText(owed[0]), deviceText(sub.Device.ID), service)
 		}
 	}
 	return ""

@@ -14,7 +14,8 @@ import (
 	"parley/sim/plan"
 )
 
-// More of the checker "notifications": each request is right by the entries that its server has applied, and these are recent enough.
+// More of the checker "notifications": each request is right by the entries that its server has applied, and these are
+// recent enough.
 
 // staleAtMost is how long a leader may miss, by its own clock, what its successor has committed.
 const staleAtMost = 2 * timing.HoldCalls
@@ -34,9 +35,11 @@ func (n *notifyCheck) stepped(step view.Step) {
 	v := step.Server
 	for i := 0; i < len(v.Out.Notifications) && !n.k.found.Failed(); i++ {
 		n.k.Looked(ofNotifications)
-		x := sending{notifyCheck: n, Notification: &v.Out.Notifications[i], m: n.k.Ledger.Model, server: v, s: &n.senders[v.ID], pos: uint64(v.Status.Applied)}
+		x := sending{notifyCheck: n, Notification: &v.Out.Notifications[i], m: n.k.Ledger.Model, server: v,
+			s: &n.senders[v.ID], pos: uint64(v.Status.Applied)}
 		if rule, why := x.flaw(); rule != "" {
-			n.k.fail(ofNotifications, "n%d %s\nit has applied %d entries, and sends %s\n%s", v.ID, rule, x.pos, describe.Notification(x.Notification), why)
+			n.k.fail(ofNotifications, "n%d %s\nit has applied %d entries, and sends %s\n%s",
+				v.ID, rule, x.pos, describe.Notification(x.Notification), why)
 		}
 	}
 }
@@ -55,8 +58,10 @@ func (x *sending) flaw() (rule, why string) {
 		return "notifies a device that has no subscription", ""
 	}
 	service := x.m.Service(x.sub.Endpoint, x.pos)
-	want := replica.Notification{ID: x.ID, Account: d.Account.UID, Device: d.ID, Service: service.Name, Trusted: service.Added, Endpoint: x.sub.Endpoint,
-		PublicKey: x.sub.PublicKey, Auth: x.sub.Auth, Page: x.sub.Page, Key: x.m.PushKey(x.pos), Short: x.Short, Content: x.Content}
+	want := replica.Notification{ID: x.ID, Account: d.Account.UID, Device: d.ID, Service: service.Name,
+		Trusted: service.Added, Endpoint: x.sub.Endpoint,
+		PublicKey: x.sub.PublicKey, Auth: x.sub.Auth, Page: x.sub.Page, Key: x.m.PushKey(x.pos),
+		Short: x.Short, Content: x.Content}
 	want.Content.Badge = x.m.Badge(d.Account, x.pos)
 	if *x.Notification != want {
 		return "gives a notification a wrong address, key or badge", describe.Mismatch(*x.Notification, want)
@@ -86,19 +91,23 @@ func (x *sending) wrongMoment() (rule, why string) {
 	case s.term == 0:
 		return "sends a notification, and does not lead", ""
 	case int(x.pos) < s.committed[0].entries:
-		return "sends a notification from a state that is too old", fmt.Sprintf("%d were committed %v before, by its own clock", s.committed[0].entries, staleAtMost)
+		return "sends a notification from a state that is too old",
+			fmt.Sprintf("%d were committed %v before, by its own clock", s.committed[0].entries, staleAtMost)
 	case t.out:
 		return "has two requests out for one subscription", ""
 	case s.now < t.notBefore:
-		return "sends a notification too soon after the service's last answer", fmt.Sprint("it had to wait for another ", t.notBefore-s.now)
-	case (settings.PausedUntil != 0 || settings.QuietFrom != settings.QuietTo || settings.QuietDays != 0) && !slices.ContainsFunc(s.readings, awake):
+		return "sends a notification too soon after the service's last answer",
+			fmt.Sprint("it had to wait for another ", t.notBefore-s.now)
+	case (settings.PausedUntil != 0 || settings.QuietFrom != settings.QuietTo || settings.QuietDays != 0) &&
+		!slices.ContainsFunc(s.readings, awake):
 		return "sends a notification during a pause or quiet hours",
 			fmt.Sprintf("the settings are %s, and its wall clock has said %v", describe.Value(settings), s.readings)
 	}
 	return "", ""
 }
 
-// age bounds how old a message is for the server, in cluster time. The server counts on from the last entry that it has applied.
+// age bounds how old a message is for the server, in cluster time. The server counts on from the last
+// entry that it has applied.
 func (x *sending) age(alert *chatmodel.Alert) (least, most time.Duration) {
 	s := x.s
 	said := time.Duration(alert.Time)
@@ -108,7 +117,9 @@ func (x *sending) age(alert *chatmodel.Alert) (least, most time.Duration) {
 // alert is the newest that the request stands for, or nil.
 func (x *sending) alert() *chatmodel.Alert {
 	list := x.sub.Alerts(x.pos)
-	if i := slices.IndexFunc(list, func(alert *chatmodel.Alert) bool { return alert.Index == x.Content.Index }); i >= 0 {
+	if i := slices.IndexFunc(list, func(alert *chatmodel.Alert) bool {
+		return alert.Index == x.Content.Index
+	}); i >= 0 {
 		return list[i]
 	}
 	return nil
@@ -120,7 +131,8 @@ func (x *sending) objection(alert *chatmodel.Alert) (rule, why string) {
 	case x.m.Unwanted(alert, x.pos) != "":
 		return "notifies of a message that is read, taken back or not for that account", x.m.Unwanted(alert, x.pos)
 	case most < x.m.PushDelay(x.pos):
-		return "notifies of a message before its delay is over", fmt.Sprintf("it is %v old, and the delay is %v", most, x.m.PushDelay(x.pos))
+		return "notifies of a message before its delay is over", fmt.Sprintf("it is %v old, and the delay is %v",
+			most, x.m.PushDelay(x.pos))
 	case least >= alertsKept:
 		return "notifies of a message that is too old", fmt.Sprintf("it is %v old", least)
 	case x.s.target(x.sub.ID).accepted.covers(alert):
@@ -133,7 +145,8 @@ func (x *sending) wrongMessage() (rule, why string) {
 	alert := x.alert()
 	got := x.Content
 	if alert == nil {
-		return "notifies of a message that does not wait for that subscription", "it never was to notify, or the position has passed it"
+		return "notifies of a message that does not wait for that subscription",
+			"it never was to notify, or the position has passed it"
 	}
 	if rule, why = x.objection(alert); rule != "" {
 		return rule, "the message is " + x.m.AlertText(alert) + "\n" + why
@@ -151,7 +164,8 @@ func (x *sending) wrongMessage() (rule, why string) {
 	return "", ""
 }
 
-// wrongChoice looks at the other alerts that wait. Some are surely due. Others may have been passed over, or accepted in an earlier term.
+// wrongChoice looks at the other alerts that wait. Some are surely due. Others may have been passed over, or accepted
+// in an earlier term.
 func (x *sending) wrongChoice() (rule, why string) {
 	got := &x.Content
 	delay := x.m.PushDelay(x.pos)
@@ -173,11 +187,15 @@ func (x *sending) wrongChoice() (rule, why string) {
 	}
 	switch {
 	case got.Kind == replica.OfMessage && surely.needsSummary():
-		return "sends single notifications where one summary is due", fmt.Sprintf("conversations %d wait", surely.conversations)
+		return "sends single notifications where one summary is due", fmt.Sprintf("conversations %d wait",
+			surely.conversations)
 	case got.Kind == replica.OfSummary && !possibly.needsSummary():
-		return "sends a summary where single notifications are due", fmt.Sprintf("conversations %d wait", possibly.conversations)
-	case got.Conversations < 1 || got.Conversations > len(possibly.conversations) || got.Messages < got.Conversations || got.Messages > possibly.messages:
-		return "gives a notification wrong counts", fmt.Sprintf("at most %d messages of conversations %d wait", possibly.messages, possibly.conversations)
+		return "sends a summary where single notifications are due", fmt.Sprintf("conversations %d wait",
+			possibly.conversations)
+	case got.Conversations < 1 || got.Conversations > len(possibly.conversations) || got.Messages < got.Conversations ||
+		got.Messages > possibly.messages:
+		return "gives a notification wrong counts", fmt.Sprintf("at most %d messages of conversations %d wait",
+			possibly.messages, possibly.conversations)
 	}
 	return "", ""
 }

@@ -1,6 +1,7 @@
 package check
 
-// Porcupine is the checker that package crosscheck makes. It sees the same history as the judge, but not the positions in it.
+// Porcupine is the checker that package crosscheck makes. It sees the same history as the judge, but not
+// the positions in it.
 const Porcupine = "porcupine"
 
 // PorcupineBudget is in steps, for each name and conversation. It bounds the time that a world can spend on a search.

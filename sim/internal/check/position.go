@@ -30,7 +30,8 @@ func (k *Checks) positions(s *view.Server) {
 		if p.Epoch == k.w.Epoch() && p.Index != 0 {
 			return true
 		}
-		k.fail(ofPosition, "n%d, which has applied %d, says %s at entry %d of epoch %d", s.ID, s.Status.Applied, what, p.Index, p.Epoch)
+		k.fail(ofPosition, "n%d, which has applied %d, says %s at entry %d of epoch %d",
+			s.ID, s.Status.Applied, what, p.Index, p.Epoch)
 		return false
 	}
 	for i := range s.Out.Replies {

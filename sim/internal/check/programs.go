@@ -15,8 +15,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "programs": a post that a server acknowledges is stored, and one that it refuses has been refused by the log or has no token.
-// Package chatmodel stores only the first post with a key, none with a token that is revoked, and marks each as a program's.
+// The checker "programs": a post that a server acknowledges is stored, and one that it refuses has been refused by the
+// log or has no token. Package chatmodel stores only the first post with a key, none with a token that is revoked, and
+// marks each as a program's.
 
 const ofPrograms = "programs"
 
@@ -75,13 +76,17 @@ func (k *Checks) programApplied(a Applied) {
 		}
 		sent := func(q replica.Post) bool { return q.Hash == c.Hash && q.Key == c.Key && isCutFrom(c.Body, q.Body) }
 		if !slices.ContainsFunc(k.posts, sent) {
-			k.fail(ofPrograms, "a post is stored with a text that nobody has sent with its token and key\nit is entry %d", a.Entry.Index)
+			k.fail(ofPrograms,
+				"a post is stored with a text that nobody has sent with its token and key\nit is entry %d",
+				a.Entry.Index)
 		}
 		c.Key = k.storedKey(c, uint64(a.Entry.Index))
 		if l.Model.Holder(c.Hash, uint64(a.Entry.Index)).Room != nil {
 			c.To = ""
 		}
-		k.operated = append(k.operated, OperatorCommand{transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, To: c.To, Body: c.Body}), a.Entry.Index, result})
+		k.operated = append(k.operated,
+			OperatorCommand{transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, To: c.To, Body: c.Body}),
+				a.Entry.Index, result})
 	}
 }
 
@@ -97,8 +102,8 @@ func (k *Checks) uploadsStayKnown(msg *chatmodel.Message) {
 	}
 }
 
-// storedKey demands that no call takes effect twice, even if its key is forgotten meanwhile. It returns a key for the judge, who
-// forgets none, and does not know that a token may have been another program's.
+// storedKey demands that no call takes effect twice, even if its key is forgotten meanwhile. It returns a key for the
+// judge, who forgets none, and does not know that a token may have been another program's.
 func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
 	p := k.Ledger.Model.Holder(c.Hash, at)
 	calls := 0
@@ -111,7 +116,8 @@ func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
 	if len(stored) > calls {
 		k.fail(ofPrograms, "a post is stored more often than it was sent\nit is in the entries %v", stored)
 	}
-	binary.BigEndian.PutUint64(c.Key[8:], binary.BigEndian.Uint64(c.Key[8:])^(uint64(len(stored)-1)<<32|uint64(p.Account.UID)))
+	binary.BigEndian.PutUint64(c.Key[8:],
+		binary.BigEndian.Uint64(c.Key[8:])^(uint64(len(stored)-1)<<32|uint64(p.Account.UID)))
 	return c.Key
 }
 
@@ -122,7 +128,8 @@ func (k *Checks) postAnswered(a Answer) {
 	}
 	k.Looked(ofPrograms)
 	if rule := k.wrongPostAnswer(q, a); rule != "" {
-		k.fail(ofPrograms, "n%d %s\nit answers %s with %s", a.Server.ID, rule, describe.Query(q), describe.Reply(a.Reply))
+		k.fail(ofPrograms, "n%d %s\nit answers %s with %s",
+			a.Server.ID, rule, describe.Query(q), describe.Reply(a.Reply))
 	}
 }
 
@@ -139,7 +146,8 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 		return k.wrongCarriedAnswer(q, a)
 	case r.Class == session.Rejected:
 		cmd, decided := m.Decided(pos)
-		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || !isCutFrom(c.Body, q.Body) || decided != r.Result {
+		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || !isCutFrom(c.Body, q.Body) ||
+			decided != r.Result {
 			return "refuses a post that its entry has not refused"
 		}
 		return ""
@@ -170,7 +178,8 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	return ""
 }
 
-// answersWithItsPost says that an answer names the entry of the post, or of one that it has repeated within the bot's window.
+// answersWithItsPost says that an answer names the entry of the post, or of one that it has repeated
+// within the bot's window.
 func answersWithItsPost(p *chatmodel.Program, q replica.Post, a Answer) bool {
 	return p.Answers(uint64(a.Reply.Pos.Index), q.Key, uint64(a.Call.applied), uint64(a.Server.Status.Applied))
 }

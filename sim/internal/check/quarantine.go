@@ -9,8 +9,9 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "quarantine": a replica with wrong rows finds out as soon as all compare, and is refilled. No other takes itself
-// out for it. An election makes all compare, so the world ends with one if anybody is still wrong: see findAll in package world.
+// The checker "quarantine": a replica with wrong rows finds out as soon as all compare, and is refilled. No other takes
+// itself out for it. An election makes all compare, so the world ends with one if anybody is still wrong: see findAll
+// in package world.
 
 const ofQuarantine = "quarantine"
 
@@ -28,8 +29,9 @@ func quarantineChecker() Checker {
 // quarantines is the state of the checker.
 type quarantines struct {
 	*Checks
-	// unopposed says that all voters have had wrong rows at a comparison. Learners have no voice, so the wrong rows could win
-	// against them, and copies of these rows could gain voices of their own. Each verdict still needs its evidence (compares).
+	// unopposed says that all voters have had wrong rows at a comparison. Learners have no voice, so the wrong rows
+	// could win against them, and copies of these rows could gain voices of their own. Each verdict still needs its
+	// evidence (compares).
 	unopposed bool
 }
 
@@ -40,7 +42,8 @@ func (k *quarantines) stepped(step view.Step) {
 	for i := range s.Out.Sends {
 		m := &s.Out.Sends[i]
 		if m.Chunk != nil && s.Status.Quarantine != "" {
-			k.fail(ofQuarantine, "n%d sends n%d a snapshot of rows that it has condemned: %s", s.ID, m.To, s.Status.Quarantine)
+			k.fail(ofQuarantine, "n%d sends n%d a snapshot of rows that it has condemned: %s",
+				s.ID, m.To, s.Status.Quarantine)
 		}
 		if m.Digests != nil && !k.unopposed {
 			k.unopposed = k.allVotersWrong(m.Digests.Index)
@@ -52,7 +55,8 @@ func (k *quarantines) stepped(step view.Step) {
 		}
 		undamaged := len(s.Disk.Scars) == 0 && !s.Forgetful
 		if len(wrong) > 0 && !k.unopposed && !slices.ContainsFunc(wrong, s.Disk.Holds) && undamaged {
-			k.fail(ofQuarantine, "n%d has the right rows and takes itself out, outvoted by others: %s", s.ID, s.Status.Quarantine)
+			k.fail(ofQuarantine, "n%d has the right rows and takes itself out, outvoted by others: %s",
+				s.ID, s.Status.Quarantine)
 		}
 	}
 }

@@ -10,8 +10,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "quarantine" also follows the comparisons of rows (core/replica/digests.go). It knows which digests each replica has
-// heard, and counts their voices itself. A replica forgets old comparisons, so the rules have two strengths:
+// The checker "quarantine" also follows the comparisons of rows (core/replica/digests.go). It knows which digests each
+// replica has heard, and counts their voices itself. A replica forgets old comparisons, so the rules have two
+// strengths:
 //
 //   - Whatever it concludes needs evidence among all that it has heard in this life.
 //   - From the newest comparison it must draw every conclusion at once.
@@ -35,10 +36,11 @@ type comparisons struct {
 
 // comparedFacts is one replica's part in them.
 type comparedFacts struct {
-	newest  *comparison
-	recent  []*comparison // the last surelyKept that it has heard of, by index
-	unseen  bool          // it has stopped writes, perhaps for a digest of its own that it had nobody to tell
-	told    []*comparison // at which it has told the digest of the rows that it has, while they are a copy or it keeps one aside
+	newest *comparison
+	recent []*comparison // the last surelyKept that it has heard of, by index
+	unseen bool          // it has stopped writes, perhaps for a digest of its own that it had nobody to tell
+	// at which it has told the digest of the rows that it has, while they are a copy or it keeps one aside
+	told    []*comparison
 	shared  bool          // a majority is known to hold all that it keeps aside
 	splitAt *comparison   // the last at which it has found nobody to be right …
 	since   []*comparison // … and those from there on
@@ -102,8 +104,8 @@ const (
 	proven // most voices agree with it
 )
 
-// verdictOf counts the voices that a server has heard. Each voter that has made its own rows has one, also if it has not told. Copies
-// have one together, if no such voter holds their digest.
+// verdictOf counts the voices that a server has heard. Each voter that has made its own rows has one, also if it has
+// not told. Copies have one together, if no such voter holds their digest.
 func (k *Checks) verdictOf(s *view.Server, c *comparison) verdict {
 	return k.verdictAmong(s, c, votersOf(k.MembersAt(c.index)))
 }
@@ -154,11 +156,14 @@ func (k *Checks) compares(s *view.Server, in replica.Input) {
 	all := &k.comparisons
 	news := k.hearsDigests(s, in)
 	wasSplit := f.split
-	if st.Quarantine != "" && !f.condemned && slices.ContainsFunc(all.differing, func(c *comparison) bool { return k.mayFind(s, c, outvoted) }) {
+	if st.Quarantine != "" && !f.condemned && slices.ContainsFunc(all.differing, func(c *comparison) bool {
+		return k.mayFind(s, c, outvoted)
+	}) {
 		k.condemn(s)
 	}
 	alone := len(s.InForce().Servers) == 1 // it tells nobody what it compares
-	if f.copy && !st.Copy && (alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool { return k.mayFind(s, c, proven) })) {
+	if f.copy && !st.Copy &&
+		(alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool { return k.mayFind(s, c, proven) })) {
 		f.copy = false
 		f.compared.unsaved = true
 	}
@@ -171,7 +176,9 @@ func (k *Checks) compares(s *view.Server, in replica.Input) {
 	}
 	if save := s.Out.Save; save != nil && save.Install == nil {
 		if (save.Proven && f.copy) || (!save.Proven && f.compared.unsaved) {
-			k.fail(ofQuarantine, "n%d tells its store that its rows are proven: %t; by the digests that it has heard they are: %t", s.ID, save.Proven, !f.copy)
+			k.fail(ofQuarantine,
+				"n%d tells its store that its rows are proven: %t; by the digests that it has heard they are: %t",
+				s.ID, save.Proven, !f.copy)
 		}
 		f.compared.unsaved = false
 	}
@@ -194,8 +201,8 @@ func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.Vo
 	return c.said[i], true
 }
 
-// releases demands that a replica lets go of what it has set aside only when it has heard that most voters hold its rows, as of
-// the end of that log or later.
+// releases demands that a replica lets go of what it has set aside only when it has heard that most voters hold its
+// rows, as of the end of that log or later.
 func (k *Checks) releases(s *view.Server, alone bool) {
 	f := &k.facts[s.ID]
 	f.compared.shared = f.compared.shared || alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool {
@@ -204,12 +211,17 @@ func (k *Checks) releases(s *view.Server, alone bool) {
 		}
 		own, _ := k.digestAt(s, c, s.ID)
 		voters := votersOf(k.MembersAt(c.index))
-		same := k.those(func(o *view.Server) bool { v, told := k.digestAt(s, c, o.ID); return told && v.Digest == own.Digest })
+		same := k.those(func(o *view.Server) bool {
+			v, told := k.digestAt(s, c, o.ID)
+			return told && v.Digest == own.Digest
+		})
 		return c.unclear || 2*(same&voters).Size() > voters.Size()
 	})
 	if save := s.Out.Save; save != nil && save.Release {
 		if !f.compared.shared {
-			k.fail(ofRepair, "n%d removes the copy from before its repair, and has not heard that most voters hold its rows at entry %d or later", s.ID, f.asideUpTo)
+			k.fail(ofRepair,
+				"n%d removes the copy from before its repair, and has not heard that most voters hold its rows at entry %d or later",
+				s.ID, f.asideUpTo)
 		}
 		f.keepsAside = false
 		f.asideUpTo = 0
@@ -233,7 +245,8 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 		}
 		news = news || (c == f.compared.newest && before != all.knownTo(s.ID, c))
 	}
-	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil && s.Status.Stalled == 0 { // a stalled server drops all messages
+	// a stalled server drops all messages
+	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil && s.Status.Stalled == 0 {
 		c := all.of(p.Message.Digests.Index)
 		members := s.Machine.Raft().MembersAt(p.Message.Digests.Index)
 		for _, v := range p.Message.Digests.Of {
@@ -270,7 +283,9 @@ func (k *Checks) tellsOwn(s *view.Server, v replica.VoterDigest, saved row.Diges
 	case v.Digest != saved:
 		k.fail(ofQuarantine, "n%d tells the others the digest %v, and its store has %v", s.ID, v.Digest, saved)
 	case v.Copy != f.copy:
-		k.fail(ofQuarantine, "n%d tells the others that its rows are a copy: %t; they came in a snapshot and are not proven: %t", s.ID, v.Copy, f.copy)
+		k.fail(ofQuarantine,
+			"n%d tells the others that its rows are a copy: %t; they came in a snapshot and are not proven: %t",
+			s.ID, v.Copy, f.copy)
 	}
 }
 
@@ -281,20 +296,29 @@ func (k *Checks) concludes(s *view.Server, c *comparison) {
 	heard := k.comparisons.knownTo(s.ID, c)
 	switch v := k.verdictOf(s, c); {
 	case v == outvoted:
-		k.fail(ofQuarantine, "n%d has other rows than most voices at entry %d, and does not take itself out\nit has the digests of %v", s.ID, c.index, heard.IDs())
+		k.fail(ofQuarantine,
+			"n%d has other rows than most voices at entry %d, and does not take itself out\nit has the digests of %v",
+			s.ID, c.index, heard.IDs())
 	case v == nobodyRight && !f.split:
-		k.fail(ofQuarantine, "n%d does not stop writes, though replicas differ at entry %d and none is known to be right\nit has the digests of %v", s.ID, c.index, heard.IDs())
+		k.fail(ofQuarantine,
+			"n%d does not stop writes, though replicas differ at entry %d and none is known to be right\nit has the digests of %v",
+			s.ID, c.index, heard.IDs())
 	case v == nobodyRight:
 		f.compared.splitAt = c
 		f.compared.since = []*comparison{c}
 	case v == proven && f.split:
-		k.fail(ofQuarantine, "n%d keeps writes stopped, though most voices agree with it at entry %d\nit has the digests of %v", s.ID, c.index, heard.IDs())
+		k.fail(ofQuarantine,
+			"n%d keeps writes stopped, though most voices agree with it at entry %d\nit has the digests of %v",
+			s.ID, c.index, heard.IDs())
 	case v == proven && f.copy:
-		k.fail(ofQuarantine, "n%d still calls its rows a copy, though the comparison at entry %d has proven them\nit has the digests of %v", s.ID, c.index, heard.IDs())
+		k.fail(ofQuarantine,
+			"n%d still calls its rows a copy, though the comparison at entry %d has proven them\nit has the digests of %v",
+			s.ID, c.index, heard.IDs())
 	}
 }
 
-// writesStop demands that a leader takes no new command while nobody is known to be right. What it had taken before may go on.
+// writesStop demands that a leader takes no new command while nobody is known to be right. What it had
+// taken before may go on.
 func (k *Checks) writesStop(s *view.Server, in replica.Input) {
 	calls, _ := in.(replica.Calls)
 	for i := k.facts[s.ID].last + 1; s.Leads() != 0 && len(calls.List) > 0 && i <= s.Status.Raft.Last.Index; i++ {
@@ -303,9 +327,14 @@ func (k *Checks) writesStop(s *view.Server, in replica.Input) {
 		if list[0].Kind != raft.Command || err != nil || req.DSeq == 0 {
 			continue
 		}
-		if !slices.ContainsFunc(k.Calls[s.ID], func(c *OpenCall) bool { return c.Device == req.Device && c.DSeq == req.DSeq && c.came < k.w.Now() }) &&
-			slices.ContainsFunc(calls.List, func(c replica.Call) bool { return c.Device == req.Device && c.DSeq == req.DSeq }) {
-			k.fail(ofQuarantine, "n%d makes a new command entry %d, while replicas differ and none is known to be right", s.ID, i)
+		if !slices.ContainsFunc(k.Calls[s.ID], func(c *OpenCall) bool {
+			return c.Device == req.Device && c.DSeq == req.DSeq && c.came < k.w.Now()
+		}) &&
+			slices.ContainsFunc(calls.List, func(c replica.Call) bool {
+				return c.Device == req.Device && c.DSeq == req.DSeq
+			}) {
+			k.fail(ofQuarantine,
+				"n%d makes a new command entry %d, while replicas differ and none is known to be right", s.ID, i)
 		}
 	}
 }

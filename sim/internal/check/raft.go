@@ -90,7 +90,8 @@ func (b *book) add(e *raft.Entry) *raft.Entry {
 func (k *Checks) matches(s *view.Server, e *raft.Entry) {
 	k.Looked(ofRaft)
 	if other := k.book.add(e); other != nil {
-		k.fail(ofRaft, "logs do not match: n%d saves entry %d of term %d with chain %v, before it was %v", s.ID, e.Index, e.Term, e.Chain, other.Chain)
+		k.fail(ofRaft, "logs do not match: n%d saves entry %d of term %d with chain %v, before it was %v",
+			s.ID, e.Index, e.Term, e.Chain, other.Chain)
 	}
 }
 
@@ -147,7 +148,8 @@ func (k *Checks) obeyed(s *view.Server, m *raft.Message, was *raft.Status) {
 	switch {
 	case now.Role == role && (writes || (now.Last == was.Last && now.Commit == was.Commit)):
 	case m.Kind == raft.TimeoutNow:
-		k.fail(ofRaft, "n%d, in term %d, obeys n%d, whose order to stand is of term %d", s.ID, was.Role.Term, m.From, m.Term)
+		k.fail(ofRaft, "n%d, in term %d, obeys n%d, whose order to stand is of term %d",
+			s.ID, was.Role.Term, m.From, m.Term)
 	default:
 		k.fail(ofRaft, "n%d, in term %d, obeys n%d, whose entries are of term %d", s.ID, was.Role.Term, m.From, m.Term)
 	}
@@ -165,7 +167,8 @@ func (k *Checks) asked(s *view.Server, m *raft.Message) {
 	case m.Kind == raft.Vote && !m.Transfer:
 		k.Looked(ofRaft)
 		if willing, n := (k.raft.willing[candidacy{s.ID, m.Term}] | GroupOf(s.ID)).short(s.InForce()); n > 0 {
-			k.fail(ofRaft, "n%d stands for election in term %d, though only %d of %d would vote for it", s.ID, m.Term, willing, n)
+			k.fail(ofRaft, "n%d stands for election in term %d, though only %d of %d would vote for it",
+				s.ID, m.Term, willing, n)
 		}
 	}
 }

@@ -36,11 +36,13 @@ func repairChecker() Checker {
 //   - Whose rows are condemned cuts nothing off the log, but for what another has rows instead of.
 //   - The store is told to condemn its rows when they are found wrong, and only then.
 //   - An orderly end leaves what a crash would.
-//   - Nobody stops for good whom the others could repair. In the end all is repaired: see finishRepairs in package world.
+//   - Nobody stops for good whom the others could repair. In the end all is repaired: see finishRepairs
+//     in package world.
 type repairCheck struct {
 	rowless [plan.MaxMachines + 1]bool       // by replica: its rows were condemned when its life began
 	reached [plan.MaxMachines + 1]raft.Index // … and up to where it ever had rows durably
-	gone    [plan.MaxMachines + 1]raft.Index // … and the last of those entries that it has called compacted, perhaps before its disk has dropped it
+	// … and the last of those entries that it has called compacted, perhaps before its disk has dropped it
+	gone [plan.MaxMachines + 1]raft.Index
 }
 
 // Opened looks at what a store says of itself.
@@ -52,7 +54,8 @@ func (k *Checks) Opened(s *view.Server, rec *replica.Recovered, damaged bool) {
 	}
 }
 
-// kept notes how far the rows on a disk have come. One that rots while nobody looks is damaged later, or might as well be.
+// kept notes how far the rows on a disk have come. One that rots while nobody looks is damaged later, or
+// might as well be.
 func (k *Checks) kept(s *view.Server) {
 	if d := s.Disk; d.Unsynced == nil && !d.Condemned {
 		k.repair.reached[s.ID] = max(k.repair.reached[s.ID], d.Applied)
@@ -73,15 +76,18 @@ func (k *Checks) repairing(s *view.Server, save *replica.Save) {
 		k.Looked(ofRepair)
 		k.found.Mark(coverage.AsideReleased, s.Name)
 		if top, on := k.committedIn(aside), k.having(aside); !k.mostOfSome(on, top) {
-			k.fail(ofRepair, "n%d removes the copy from before its repair, which holds what is committed up to entry %d: only %d of %d replicas "+
-				"have had that as rows", s.ID, top, on.Size(), len(k.w.Members()))
+			k.fail(ofRepair,
+				"n%d removes the copy from before its repair, which holds what is committed up to entry %d: only %d of %d replicas "+
+					"have had that as rows", s.ID, top, on.Size(), len(k.w.Members()))
 		}
 	}
 	rowless := s.Status.Quarantine != "" || (s.Status.Mending != "" && k.repair.rowless[s.ID])
 	if d := s.Disk; rowless && save.Install == nil && save.Compact > d.Compact.Index {
 		k.Looked(ofRepair)
 		if at := k.missed(s, save.Compact); at != 0 {
-			k.fail(ofRepair, "n%d has no rows, and drops its log up to entry %d, though nobody else is known to have entry %d in its rows", s.ID, save.Compact, at)
+			k.fail(ofRepair,
+				"n%d has no rows, and drops its log up to entry %d, though nobody else is known to have entry %d in its rows",
+				s.ID, save.Compact, at)
 		}
 	}
 	givesUpRows := save.Condemn || save.Install != nil
@@ -89,7 +95,8 @@ func (k *Checks) repairing(s *view.Server, save *replica.Save) {
 	case save.Condemn && !condemned && len(k.w.WrongRows()) == 0:
 		k.fail(ofRepair, "n%d has its store condemn rows that are as they were saved", s.ID)
 	case s.Status.Quarantine != "" && !s.Joining() && !condemned && !givesUpRows:
-		k.fail(ofRepair, "n%d is in quarantine and does not tell its store: after a restart it would serve these rows", s.ID)
+		k.fail(ofRepair, "n%d is in quarantine and does not tell its store: after a restart it would serve these rows",
+			s.ID)
 	}
 }
 
@@ -117,8 +124,8 @@ func (k *Checks) mostOfSome(g Group, since raft.Index) bool {
 	})
 }
 
-// missed gives an entry up to an index for which nobody else has rows instead; 0: there is none. A log may begin behind its
-// last damaged entry if another has compacted that away.
+// missed gives an entry up to an index for which nobody else has rows instead; 0: there is none. A log may begin behind
+// its last damaged entry if another has compacted that away.
 func (k *Checks) missed(s *view.Server, upTo raft.Index) raft.Index {
 	last := s.Disk.Compact.Index + 1
 	for i := last; i <= upTo; i++ {
@@ -146,7 +153,8 @@ type remains struct {
 }
 
 func (r remains) String() string {
-	return fmt.Sprintf("save %d, a log up to %d, applied %d, all of it synced: %t", r.seq, r.end.Index, r.applied, r.synced)
+	return fmt.Sprintf("save %d, a log up to %d, applied %d, all of it synced: %t",
+		r.seq, r.end.Index, r.applied, r.synced)
 }
 
 func remainsOf(d *disk.Disk) remains {
@@ -154,13 +162,15 @@ func remainsOf(d *disk.Disk) remains {
 	return remains{i.Seq, i.Hard, i.Compact, i.MarkAt(i.Last()), i.Applied, i.Digest, i.Aside, d.Unsynced == nil}
 }
 
-// Closing is called before a server that ends in order closes its store. The function that it returns is called afterwards.
+// Closing is called before a server that ends in order closes its store. The function that it returns is
+// called afterwards.
 func (k *Checks) Closing(s *view.Server) (closed func()) {
 	k.Looked(ofRepair)
 	was := remainsOf(s.Disk)
 	return func() {
 		if is := remainsOf(s.Disk); is != was {
-			k.fail(ofRepair, "n%d ends in order, and its disk holds %v, where a crash would have left %v", s.ID, is, was)
+			k.fail(ofRepair, "n%d ends in order, and its disk holds %v, where a crash would have left %v",
+				s.ID, is, was)
 		}
 	}
 }

@@ -49,7 +49,8 @@ func (k *Checks) replay(s *view.Server, log []raft.Entry) *replica.Machine {
 	var out replica.Output
 	m.Step(0, replica.Tick{}, &out)
 	if m.Status().Applied != last.Index || out.Fatal != "" {
-		k.fail(ofReplay, "%d of %d committed entries can be applied: %s", m.Status().Applied, last.Index, cmp.Or(out.Fatal, "the replica stops there and gives no reason"))
+		k.fail(ofReplay, "%d of %d committed entries can be applied: %s",
+			m.Status().Applied, last.Index, cmp.Or(out.Fatal, "the replica stops there and gives no reason"))
 		return nil
 	}
 	return m

@@ -10,8 +10,9 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "restore": a restored cluster holds just what the log had come to at the backup, and tells whoever shows a position
-// of the old one. What clients make of that is checked where their files are: see epilogue_restore.go in package world.
+// The checker "restore": a restored cluster holds just what the log had come to at the backup, and tells whoever shows
+// a position of the old one. What clients make of that is checked where their files are: see epilogue_restore.go in
+// package world.
 
 const ofRestore = "restore"
 
@@ -58,7 +59,8 @@ func (k *Checks) Founded() {
 	k.reset()
 }
 
-// RolledBack makes the checkers forget all behind an entry, because every server was put back to a copy that ends there.
+// RolledBack makes the checkers forget all behind an entry, because every server was put back to a copy
+// that ends there.
 func (k *Checks) RolledBack(to raft.Index) {
 	configs := k.Configs
 	contact := k.contact
@@ -67,7 +69,8 @@ func (k *Checks) RolledBack(to raft.Index) {
 	k.book = book
 	k.Configs = configs
 	k.contact = contact
-	maps.DeleteFunc(k.once.messages, func(_ string, key int64) bool { return key>>16 > int64(to) }) // they may be sent again
+	// they may be sent again
+	maps.DeleteFunc(k.once.messages, func(_ string, key int64) bool { return key>>16 > int64(to) })
 }
 
 // Restored compares what a founder begins with to what the log had come to.
@@ -77,7 +80,8 @@ func (k *Checks) Restored(s *view.Server) {
 	if m, err := k.revived(s, s.Disk); err != nil {
 		k.fail(ofRestore, "n%d cannot begin with the backup: %v", s.ID, err)
 	} else if stateOf(m) != k.digest.states[at] {
-		k.fail(ofRestore, "n%d begins with another state than the log had come to at the backup, with entry %d", s.ID, at)
+		k.fail(ofRestore, "n%d begins with another state than the log had come to at the backup, with entry %d",
+			s.ID, at)
 	}
 }
 
@@ -95,6 +99,7 @@ func (k *Checks) attaching(step view.Step) {
 		return c.Conn == in.Conn && c.Sub == in.Sub && c.Why == replica.OtherHistory
 	}
 	if k.outdated(in.Pos) && !slices.ContainsFunc(s.Out.Closings, told) {
-		k.fail(ofRestore, "n%d does not tell device %s that its feed is of the cluster before the restore", s.ID, describe.Device(in.Device))
+		k.fail(ofRestore, "n%d does not tell device %s that its feed is of the cluster before the restore",
+			s.ID, describe.Device(in.Device))
 	}
 }

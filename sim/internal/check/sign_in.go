@@ -15,9 +15,10 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// The checker "sign-in": no way in is weaker than the account demands, and each proof works once. It looks at the commands that have
-// succeeded, and at what people have really shown with them. Of an entry's evidence it reads only which way that was, so it
-// also finds a leader that has checked the wrong thing. That good proofs are accepted is for the model.
+// The checker "sign-in": no way in is weaker than the account demands, and each proof works once. It looks at the
+// commands that have succeeded, and at what people have really shown with them. Of an entry's evidence it reads only
+// which way that was, so it also finds a leader that has checked the wrong thing. That good proofs are accepted is for
+// the model.
 
 const ofSignIn = "sign-in"
 
@@ -26,7 +27,8 @@ func signInChecker() Checker {
 		Name:   ofSignIn,
 		Demand: "no way in is weaker than the account demands, a proof works once, a removal at the provider ends all devices, and an outage none",
 		Begin: func(k *Checks) Hooks {
-			s := &signInCheck{k: k, accounts: map[chat.UID]*credentials{}, proved: map[session.DeviceID]permit{}, spent: map[string]raft.Index{},
+			s := &signInCheck{k: k, accounts: map[chat.UID]*credentials{}, proved: map[session.DeviceID]permit{},
+				spent:    map[string]raft.Index{},
 				replaced: map[string]raft.Term{}, tokens: map[uint64]*heldToken{}}
 			k.signIn = s
 			return Hooks{Applied: s.applied, Stepped: s.stepped}
@@ -129,7 +131,8 @@ func (s *signInCheck) isLinked(c *credentials) bool {
 func (s *signInCheck) demand(holds bool, format string, args ...any) {
 	s.k.Looked(ofSignIn)
 	if !holds {
-		s.k.fail(ofSignIn, "%s\nit is entry %d: %s", fmt.Sprintf(format, args...), s.entry.Index, describe.Entry(*s.entry))
+		s.k.fail(ofSignIn, "%s\nit is entry %d: %s",
+			fmt.Sprintf(format, args...), s.entry.Index, describe.Entry(*s.entry))
 	}
 }
 
@@ -211,7 +214,9 @@ func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
 		s.enrol(c, p)
 	case chat.RemoveFactor:
 		s.fresh(d, true)
-		if c.factors = slices.DeleteFunc(c.factors, func(f factor) bool { return uint64(f.id) == cmd.ID }); len(c.factors) == 0 {
+		if c.factors = slices.DeleteFunc(
+			c.factors, func(f factor) bool { return uint64(f.id) == cmd.ID },
+		); len(c.factors) == 0 {
 			c.recovery = ""
 		}
 	case chat.ApproveDevice:
@@ -240,12 +245,14 @@ func (s *signInCheck) entered(d *Device, cmd chat.Command, p *proofs.Proof) {
 	}
 	has := s.verify(d, p)
 	s.suffices(d.UID, has, true)
-	if p.Way != chat.ByPassword && p.Way != chat.BySinglePassword && (p.Way != chat.ByApproval || len(d.Decisions) > 1) {
+	if p.Way != chat.ByPassword && p.Way != chat.BySinglePassword &&
+		(p.Way != chat.ByApproval || len(d.Decisions) > 1) {
 		s.proved[d.ID] = permit{strength: has, until: int64(s.entry.Time) + permitLife}
 	}
 }
 
-// suffices demands a strength for an account. bySettings is false for the commands that add what the settings require, such as a first factor.
+// suffices demands a strength for an account. bySettings is false for the commands that add what the settings require,
+// such as a first factor.
 func (s *signInCheck) suffices(uid chat.UID, has strength, bySettings bool) {
 	m := s.k.Ledger.Model
 	c := s.of(uid)
@@ -281,7 +288,8 @@ func (s *signInCheck) verify(d *Device, p *proofs.Proof) strength {
 		s.demand(len(c.factors) == 0, "a new second factor stands in for the one that the account has")
 		s.enrol(c, p)
 	case chat.ByRecoveryCode:
-		s.demand(!p.Mistyped && slices.Contains(chatmodel.RecoveryCodes(c.recovery), p.Recovery), "a recovery code works that the account does not have")
+		s.demand(!p.Mistyped && slices.Contains(chatmodel.RecoveryCodes(c.recovery), p.Recovery),
+			"a recovery code works that the account does not have")
 		s.spend("a recovery code", d.UID, p.Recovery)
 	case chat.ByCode, chat.ByPasskey:
 		own := slices.ContainsFunc(c.factors, func(f factor) bool { return f.seed == p.Seed && f.key == p.Passkey.Key })
@@ -293,7 +301,8 @@ func (s *signInCheck) verify(d *Device, p *proofs.Proof) strength {
 		if p.Way == chat.ByApproval {
 			secret = chatmodel.ApprovalHash(d.Token[:])
 		}
-		s.demand(given.secret == secret && int64(s.entry.Time) < given.until, "an approval, single-use password or rescue works that is wrong, used or over")
+		s.demand(given.secret == secret && int64(s.entry.Time) < given.until,
+			"an approval, single-use password or rescue works that is wrong, used or over")
 		c.permits[p.Way] = permit{}
 		return given.strength
 	}
@@ -315,7 +324,8 @@ func (s *signInCheck) spendFactor(p *proofs.Proof) {
 }
 
 func (s *signInCheck) enrol(c *credentials, p *proofs.Proof) {
-	s.demand(p.Way == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c), "a second factor is added without a right code, or to a linked account")
+	s.demand(p.Way == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c),
+		"a second factor is added without a right code, or to a linked account")
 	if p.Recovery != "" {
 		c.recovery = p.Recovery
 	}

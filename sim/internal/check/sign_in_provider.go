@@ -50,7 +50,9 @@ func (s *signInCheck) moveProvider(cmd chat.MoveProvider) {
 
 func (s *signInCheck) admits(c chat.Claims) bool {
 	p := &s.provider
-	return p.Everybody || slices.Contains(p.Domains, c.Domain) || slices.ContainsFunc(c.Groups, func(g string) bool { return slices.Contains(p.Groups, g) })
+	return p.Everybody || slices.Contains(p.Domains, c.Domain) || slices.ContainsFunc(c.Groups, func(g string) bool {
+		return slices.Contains(p.Groups, g)
+	})
 }
 
 // excludes is false for a provider without rules, at which only invites admit.
@@ -64,7 +66,8 @@ func (s *signInCheck) isConfirmed(g *proofs.Grant) bool {
 	return confirmed
 }
 
-// claim looks at a company sign-in to an account that was not linked. Whether an invite or a reset link is good is for the model.
+// claim looks at a company sign-in to an account that was not linked. Whether an invite or a reset link
+// is good is for the model.
 func (s *signInCheck) claim(uid chat.UID, g *proofs.Grant) {
 	if !s.isConfirmed(g) {
 		return
@@ -75,12 +78,15 @@ func (s *signInCheck) claim(uid chat.UID, g *proofs.Grant) {
 	evidence, _ := replica.EvidenceOf(s.entry.Data)
 	switch a := m.Account(uid); {
 	case uint64(uid) == at || a == nil:
-		s.demand(evidence.Invite != chat.InviteHash{} || s.admits(g.Told[0]), "somebody gets an account whom no rule and no invite admits")
+		s.demand(evidence.Invite != chat.InviteHash{} || s.admits(g.Told[0]),
+			"somebody gets an account whom no rule and no invite admits")
 	case a.HadReset(evidence.Invite, at-1):
 		s.suffices(uid, passwordOnly, false)
-		s.demand(m.Level() < chat.Continuity || !s.excludes(g.Told[0]), "a reset link links an identity outside the rules")
+		s.demand(m.Level() < chat.Continuity || !s.excludes(g.Told[0]),
+			"a reset link links an identity outside the rules")
 	default:
-		s.demand(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.Told[0].Address, "a company sign-in takes an account that is not that person's")
+		s.demand(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.Told[0].Address,
+			"a company sign-in takes an account that is not that person's")
 	}
 	s.link(c, g)
 }
@@ -95,7 +101,8 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 	if !s.isConfirmed(g) {
 		return
 	}
-	s.demand(s.isLinked(c) && c.subject == g.Person.Subject, "a company sign-in works for the account of another identity")
+	s.demand(s.isLinked(c) && c.subject == g.Person.Subject,
+		"a company sign-in works for the account of another identity")
 	s.demand(!c.admitted || !s.excludes(g.Told[0]), "somebody signs in who has left the allowed domains and groups")
 	s.spend("an authorization code", g.Session)
 	c.admitted = c.admitted || s.admits(g.Told[0])
@@ -105,13 +112,15 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 	}
 }
 
-// stepped demands that a leader spends no code or token twice, because the provider would then end that sign-in. Only a change of
-// leaders, or an answer that is lost, may have that price.
+// stepped demands that a leader spends no code or token twice, because the provider would then end that sign-in. Only a
+// change of leaders, or an answer that is lost, may have that price.
 func (s *signInCheck) stepped(step view.Step) {
 	k := s.k
 	n := step.Server
 	if done, ok := step.In.(replica.RefreshDone); ok && done.Claims.RefreshToken == "" {
-		s.refreshes = slices.DeleteFunc(s.refreshes, func(r *refresh) bool { return r.server == n.ID && r.life == n.Life && r.id == done.ID })
+		s.refreshes = slices.DeleteFunc(s.refreshes, func(r *refresh) bool {
+			return r.server == n.ID && r.life == n.Life && r.id == done.ID
+		})
 	}
 	for _, ask := range n.Out.Refreshes {
 		k.Looked(ofSignIn)
@@ -119,8 +128,11 @@ func (s *signInCheck) stepped(step view.Step) {
 		case s.provider.Epoch != k.w.Epoch() && s.provider.Issuer != "":
 			k.fail(ofSignIn, "n%d refreshes a token before the restore is confirmed", n.ID)
 		case n.Leads() == 0, replaced && term <= n.Leads(),
-			slices.ContainsFunc(s.refreshes, func(r *refresh) bool { return r.term == n.Leads() && r.token == ask.Token }):
-			k.fail(ofSignIn, "n%d sends a refresh token that it must take for spent\nit is %s of %q", n.ID, ask.Token, ask.Subject)
+			slices.ContainsFunc(s.refreshes, func(r *refresh) bool {
+				return r.term == n.Leads() && r.token == ask.Token
+			}):
+			k.fail(ofSignIn, "n%d sends a refresh token that it must take for spent\nit is %s of %q",
+				n.ID, ask.Token, ask.Subject)
 		}
 		s.refreshes = append(s.refreshes, &refresh{ask.ID, n.ID, n.Life, n.Leads(), ask.Token})
 	}
@@ -137,8 +149,10 @@ func (s *signInCheck) exchanging(n *view.Server, ask *replica.CheckProof) {
 	underWay := func(e exchange) bool {
 		return e.term == n.Leads() && e.call.command == c.command && slices.Contains(open, e.call)
 	}
-	if was := s.k.Ledger.Devices[c.Device].Decided(c.DSeq); (was != nil && was.At <= c.told) || slices.ContainsFunc(s.exchanges, underWay) {
-		s.k.fail(ofSignIn, "n%d sends an authorization code again for a command that is decided or under way\nit is %s", n.ID, c)
+	if was := s.k.Ledger.Devices[c.Device].Decided(c.DSeq); (was != nil && was.At <= c.told) ||
+		slices.ContainsFunc(s.exchanges, underWay) {
+		s.k.fail(ofSignIn, "n%d sends an authorization code again for a command that is decided or under way\nit is %s",
+			n.ID, c)
 	}
 	s.exchanges = append(s.exchanges, exchange{c, n.Leads()})
 }

@@ -107,7 +107,8 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 	renewed.brought = t.brought
 	renewed.version = cmd.Version
 	if who := t.grant.Person; len(out.Closed) > 0 && who.RenamedTo != "" && cmd.Claims.Domain == who.RenamedTo {
-		s.renamed = append(s.renamed, &renamedLoss{account: cmd.Account, person: who, version: t.version, at: s.entry.Index})
+		s.renamed = append(s.renamed,
+			&renamedLoss{account: cmd.Account, person: who, version: t.version, at: s.entry.Index})
 	}
 	renewed.expires = cmp.Or(renewed.expires, t.expires)
 	if len(out.Closed) > 0 {
@@ -131,7 +132,8 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 		t.failed = s.entry.Index
 	}
 	if s.k.Ledger.Model.Level() >= chat.Everyday {
-		s.demand(t.grant.Disowned || !s.offersOffboarding(out, cmd.Account), "a refusal without that reason is called a departure")
+		s.demand(t.grant.Disowned || !s.offersOffboarding(out, cmd.Account),
+			"a refusal without that reason is called a departure")
 	}
 	if len(out.Closed) == 0 {
 		return
@@ -146,7 +148,8 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	}
 	left := s.newestToken(s.k.Ledger.Model.Account(cmd.Account))
 	hasAnother := left != nil
-	s.demand(!hasAnother || left.brought < t.brought, "devices end although the provider has not refused the newest sign-in")
+	s.demand(!hasAnother || left.brought < t.brought,
+		"devices end although the provider has not refused the newest sign-in")
 	s.demand(!hasAnother || !s.offersOffboarding(out, cmd.Account), "the end of one session is called a removal")
 	s.devicesEnded(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
 }
@@ -161,16 +164,18 @@ func (s *signInCheck) interval() int64 {
 	return cmp.Or(s.provider.RefreshSec*int64(time.Second), usualInterval)
 }
 
-// waitedOutOutage looks at a good token that is given up. Only invalid_grant is believed before it has lasted for an interval, and
-// not by a leader that has just seen everybody refused. A token that is about to expire cannot wait.
+// waitedOutOutage looks at a good token that is given up. Only invalid_grant is believed before it has lasted for an
+// interval, and not by a leader that has just seen everybody refused. A token that is about to expire cannot wait.
 func (s *signInCheck) waitedOutOutage(t *heldToken, failure chat.TokenFailure) {
 	now := int64(s.entry.Time)
 	if t.expires != 0 && t.expires-now <= 2*longestPause {
 		return
 	}
 	lasted := now-t.grant.RefusedSince() >= t.interval
-	s.demand(lasted || failure != chat.TokenRefused, "an error of the provider ends devices before it has lasted for an interval")
-	s.demand(lasted || t.grant.Person.OutageSeenIn != uint64(s.entry.Term), "devices end because the provider recovers later for them")
+	s.demand(lasted || failure != chat.TokenRefused,
+		"an error of the provider ends devices before it has lasted for an interval")
+	s.demand(lasted || t.grant.Person.OutageSeenIn != uint64(s.entry.Term),
+		"devices end because the provider recovers later for them")
 }
 
 func (s *signInCheck) offersOffboarding(out *chat.Outcome, uid chat.UID) bool {
@@ -204,7 +209,8 @@ func (s *signInCheck) countRenamedLeavers(out *chat.Outcome) {
 
 // warned demands that the end of the warning about the rules names those of its people who have not come back.
 func (s *signInCheck) warned(cmd chat.Warn, out *chat.Outcome) {
-	if cmd.Topic != chat.RuleWarningTopic || cmd.Text != "" || out.Message == nil || s.k.Ledger.Chat.RuleWarning() != "" {
+	if cmd.Topic != chat.RuleWarningTopic || cmd.Text != "" || out.Message == nil ||
+		s.k.Ledger.Chat.RuleWarning() != "" {
 		return
 	}
 	warning, absent, _ := strings.Cut(out.Message.Body, "Not signed in again so far:")

@@ -10,8 +10,9 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "snapshots": a state is the same whether it came by entries, from its rows or from a snapshot of them. A snapshot
-// that is read and written again is the same bytes. A run looks at its first export and then at every sixteenth.
+// The checker "snapshots": a state is the same whether it came by entries, from its rows or from a snapshot of them. A
+// snapshot that is read and written again is the same bytes. A run looks at its first export and then at every
+// sixteenth.
 
 const ofSnapshots = "snapshots"
 
@@ -55,7 +56,9 @@ func (k *Checks) restores(s *view.Server, snap *replica.Held) error {
 	d := &disk.Disk{Tables: s.Disk.Tables, Staged: *snap}
 	d.Compact.Chain = k.w.Config(s).Raft.Chain
 	mark := snap.Of.Mark
-	if err := d.Apply(&replica.Save{Seq: 1, Hard: &raft.Hard{Term: mark.Term, Commit: mark.Index}, Install: &snap.Of}, nil); err != nil {
+	if err := d.Apply(
+		&replica.Save{Seq: 1, Hard: &raft.Hard{Term: mark.Term, Commit: mark.Index}, Install: &snap.Of}, nil,
+	); err != nil {
 		return err
 	}
 	again, err := d.Snapshot()

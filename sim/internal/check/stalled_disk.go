@@ -46,7 +46,8 @@ func (v *saveWait) check(k *Checks, step view.Step) {
 	case stalled && v.limit == 0:
 		k.fail(ofStalledDisk, "n%d is out of service for its disk, which has answered", s.ID)
 	case stalled && v.ran+time.Duration(v.pauses)*slack < v.limit:
-		k.fail(ofStalledDisk, "n%d is out of service for its disk, which it has waited for only %v, and %d pauses", s.ID, v.ran, v.pauses)
+		k.fail(ofStalledDisk, "n%d is out of service for its disk, which it has waited for only %v, and %d pauses",
+			s.ID, v.ran, v.pauses)
 	case !stalled && v.limit != 0 && v.ran >= v.limit:
 		k.fail(ofStalledDisk, "n%d is still in service, though it has waited %v for its disk", s.ID, v.ran)
 	case stalled:
@@ -80,7 +81,8 @@ func (v *saveWait) advance(now time.Duration, in replica.Input, slack time.Durat
 func (v *saveWait) checkOutOfService(k *Checks, step view.Step) {
 	s := step.Server
 	if s.Status.Raft.Role.Leader != 0 || s.Status.Feeds > 0 {
-		k.fail(ofStalledDisk, "n%d, whose disk has stalled, has the leader n%d and %d feeds", s.ID, s.Status.Raft.Role.Leader, s.Status.Feeds)
+		k.fail(ofStalledDisk, "n%d, whose disk has stalled, has the leader n%d and %d feeds",
+			s.ID, s.Status.Raft.Role.Leader, s.Status.Feeds)
 	}
 	for _, m := range s.Out.Sends {
 		if m.Raft != nil && v.wasStalled {
@@ -91,7 +93,8 @@ func (v *saveWait) checkOutOfService(k *Checks, step view.Step) {
 	for _, c := range calls.List {
 		for _, r := range s.Out.Replies {
 			if r.Conn == c.Conn && r.ID == c.ID && r.Class != session.NotApplied {
-				k.fail(ofStalledDisk, "n%d, whose disk has stalled, serves call %d of connection %d", s.ID, c.ID, c.Conn)
+				k.fail(ofStalledDisk, "n%d, whose disk has stalled, serves call %d of connection %d",
+					s.ID, c.ID, c.Conn)
 			}
 		}
 	}

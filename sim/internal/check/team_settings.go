@@ -62,7 +62,8 @@ func (t *teamSettings) applied(a Applied) {
 		t.k.mark(teamSettingChanged)
 	}
 	if got := teamValuesOf(t.k.Ledger.Chat.Settings()); got != t.want {
-		t.k.fail(ofTeamSettings, "after entry %d the settings are wrong\n%s", a.Entry.Index, describe.Mismatch(got, t.want))
+		t.k.fail(ofTeamSettings, "after entry %d the settings are wrong\n%s",
+			a.Entry.Index, describe.Mismatch(got, t.want))
 	}
 }
 

@@ -46,9 +46,11 @@ const (
 )
 
 var conversationMarks = []plan.Mark{
-	ActivityContended, ActivityAcrossTerms, ActivityOvertook, ReactionLimitReached, ThreadOnReply, StoppedBeforeReply, FollowerTold,
+	ActivityContended, ActivityAcrossTerms, ActivityOvertook, ReactionLimitReached, ThreadOnReply,
+	StoppedBeforeReply, FollowerTold,
 	RepliesUnread, RepliesLeftOut, ThreadContinues, RootHidden, PinHidden,
 	QuoteMentioned, AbsentSpared, MentionListed, ManyMentioned, ThreadListed, PinListed, ListContinues,
-	ProfileShown, TypingRelayed, GuestSignedUp, PersonHidden, RoomHidden, GuestSearched, GroupFoundAgain, GroupArchived, GroupAsText,
+	ProfileShown, TypingRelayed, GuestSignedUp, PersonHidden, RoomHidden, GuestSearched, GroupFoundAgain,
+	GroupArchived, GroupAsText,
 	OldNameUsed, RoomReopened, SharedPastRead,
 }

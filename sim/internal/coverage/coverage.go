@@ -13,8 +13,10 @@ import (
 
 // Marks returns the marks of this package. Features and checkers list further ones themselves.
 func Marks() []plan.Mark {
-	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, erasureMarks, feedMarks, fileMarks, liveMarks, logMarks,
-		memberMarks, momentMarks, networkMarks, notificationMarks, programMarks, readMarks, roomMarks, sessionMarks, snapshotMarks, SignInMarks(),
+	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, erasureMarks,
+		feedMarks, fileMarks, liveMarks, logMarks,
+		memberMarks, momentMarks, networkMarks, notificationMarks, programMarks, readMarks, roomMarks, sessionMarks,
+		snapshotMarks, SignInMarks(),
 		UserGroupMarks(), laterMarks)
 }
 
@@ -25,7 +27,8 @@ func IsRare(m plan.Mark) bool {
 		FeedSkipped, HigherLeads, OldOrder, PeerNotBelieved, PersonCame, ReplicasDiffer,
 		SnapshotCuts, SnapshotHalf, SnapshotSpoiled, StoppedForDamage, VoteRepeated,
 		DoubtTooLong, SpareTookOver,
-		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved, LeaverRefused, WarningsRepeated, // TestRules demands these
+		// TestRules demands these
+		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved, LeaverRefused, WarningsRepeated,
 		GroupLeft, GroupNameSpared, GroupMemberHidden, // and these
 	}, m)
 }

@@ -32,7 +32,10 @@ const (
 )
 
 var erasureMarks = []plan.Mark{
-	MessageRemoved, RemovedForReport, MessageReported, ReportDismissed, ReportErased, ReportListed, TakenBackLate, RoomDeleted, AccountErased,
-	DeletedAccountErased, ReactionErased, MessagesExpired, ExpiryOvertaken, ReplyOutlivesRoot, AlertErased, FileErased, RowsSwept, TextBlanked,
-	OlderEditBlanked, ActivitySwept, ErasedEventShown, ErasuresListed, PreviewCountsMessages, ActionListed, ExpiredByDate,
+	MessageRemoved, RemovedForReport, MessageReported, ReportDismissed, ReportErased, ReportListed, TakenBackLate,
+	RoomDeleted, AccountErased,
+	DeletedAccountErased, ReactionErased, MessagesExpired, ExpiryOvertaken, ReplyOutlivesRoot, AlertErased, FileErased,
+	RowsSwept, TextBlanked,
+	OlderEditBlanked, ActivitySwept, ErasedEventShown, ErasuresListed, PreviewCountsMessages,
+	ActionListed, ExpiredByDate,
 }

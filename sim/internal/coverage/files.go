@@ -29,7 +29,8 @@ const (
 )
 
 var fileMarks = []plan.Mark{
-	FileSent, FileInThread, FileInGroup, FileTakenBack, FileDropped, FileExpired, FileOverQuota, FileHidden, FileListed, FileRevived,
+	FileSent, FileInThread, FileInGroup, FileTakenBack, FileDropped, FileExpired, FileOverQuota, FileHidden,
+	FileListed, FileRevived,
 	FileMovedIn, FileMovedOut, PhotoShown, LostFileShown,
 	EmojiAdded, EmojiForbidden, EmojiNameTaken, EmojiGiven, EmojiKept, EmojiRemoved, EmojiOutlivedAdder,
 }

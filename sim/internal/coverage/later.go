@@ -33,8 +33,10 @@ const (
 )
 
 var laterMarks = []plan.Mark{
-	ItemScheduled, ItemScheduledByBot, ItemChanged, ItemCancelled, ItemGone, ItemOvertaken, ItemSent, ItemSentNow, ItemSentToThread,
-	ItemSentWithFiles, ItemSentLate, ItemFailed, ItemOfLeaver, ItemHeld, InheritedItemSent, ItemErased, ItemListed, WriterTold,
+	ItemScheduled, ItemScheduledByBot, ItemChanged, ItemCancelled, ItemGone, ItemOvertaken, ItemSent,
+	ItemSentNow, ItemSentToThread,
+	ItemSentWithFiles, ItemSentLate, ItemFailed, ItemOfLeaver, ItemHeld, InheritedItemSent, ItemErased,
+	ItemListed, WriterTold,
 	OwnReminderSent, ReminderRepeated, ReminderPutOff, ReminderDone, ReminderHidesTarget, StatusEnded,
 	ItemHeldForReview, LeaversItemHeld,
 }

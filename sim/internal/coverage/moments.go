@@ -65,7 +65,8 @@ func (w *Watcher) lookedAt(s *view.Server, in replica.Input) {
 	}
 	switch in := in.(type) {
 	case replica.Calls:
-		w.markIf(now.Role.Kind == raft.Leader && in.List[0].Command != nil && now.Last.Index > now.Commit, CommandProposed, s.Name)
+		w.markIf(now.Role.Kind == raft.Leader && in.List[0].Command != nil && now.Last.Index > now.Commit,
+			CommandProposed, s.Name)
 		if now.Role.Kind == raft.Leader && in.List[0].Query != nil && !in.List[0].Stale {
 			w.mark(ReadWaiting, s.Name)
 		}

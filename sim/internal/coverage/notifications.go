@@ -19,6 +19,7 @@ const (
 )
 
 var notificationMarks = []plan.Mark{
-	Subscribed, SubscriptionRefused, SubscriptionRenewed, EndpointTaken, PushHostDropped, SubscriberEnded, SubscriberFenced,
+	Subscribed, SubscriptionRefused, SubscriptionRenewed, EndpointTaken, PushHostDropped,
+	SubscriberEnded, SubscriberFenced,
 	AlertRaised, AlertRead, AlertTakenBack, AlertUnwanted, AlertCrowdedOut,
 }

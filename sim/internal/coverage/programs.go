@@ -39,8 +39,11 @@ const (
 )
 
 var programMarks = []plan.Mark{
-	AccountImported, AccountTied, AccountClaimed, MessageImported, ImportRepeated, ImportedOfErased, FileImported, RoomImported, GroupImported,
-	DirectImported, GeneralReplaced, ImportNameTaken, ImportHidden, ImportAbandoned, ImportedChanged, HookCreated, HookRevoked, HookListed,
-	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, BotCommanded, BotRead, PostRefusedInLog, RoomHandedOver, HookHandedOver, LeaversTokenRevoked,
+	AccountImported, AccountTied, AccountClaimed, MessageImported, ImportRepeated, ImportedOfErased, FileImported,
+	RoomImported, GroupImported,
+	DirectImported, GeneralReplaced, ImportNameTaken, ImportHidden, ImportAbandoned, ImportedChanged, HookCreated,
+	HookRevoked, HookListed,
+	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, BotCommanded, BotRead, PostRefusedInLog, RoomHandedOver,
+	HookHandedOver, LeaversTokenRevoked,
 	LateImported, ImportAmended, UpdateOutdated,
 }

@@ -68,7 +68,8 @@ func (w *Watcher) watchCalls(s *view.Server, in replica.Input) {
 			w.mark(LeaseOver, s.Name)
 		}
 	}
-	if calls, ok := in.(replica.Calls); ok && calls.List[0].Command != nil && len(s.Out.Replies) == 0 && s.Status.Raft.Role.Leader == 0 {
+	if calls, ok := in.(replica.Calls); ok && calls.List[0].Command != nil && len(s.Out.Replies) == 0 &&
+		s.Status.Raft.Role.Leader == 0 {
 		w.mark(CallHeld, s.Name)
 	}
 }

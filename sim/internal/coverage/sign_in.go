@@ -33,7 +33,8 @@ const (
 
 // SignInMarks returns the marks of signing in.
 func SignInMarks() []plan.Mark {
-	return []plan.Mark{FactorUsed, CodeRepeated, CodesLocked, WayTooWeak, ApprovalUsed, SinglePasswordUsed, Rescued, JoinedByProvider, LinkedByInvite,
+	return []plan.Mark{FactorUsed, CodeRepeated, CodesLocked, WayTooWeak, ApprovalUsed, SinglePasswordUsed, Rescued,
+		JoinedByProvider, LinkedByInvite,
 		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved,
 		RefusalWithdrawn, SpareTookOver, DoubtTooLong, Disowned, LeftGroup, RuleLostByAll,
 		ClaimedByAddress, RemovedAtProvider, RefreshOvertaken, ProviderLogout, SessionTooOld, LeaverRefused}

@@ -13,7 +13,9 @@ const (
 	FormerMemberTold  plan.Mark = "former member of a user group reads its mention"
 )
 
-// UserGroupMarks returns the marks of user groups. Few worlds have a guest or a departure beside one, so TestRules demands them all.
+// UserGroupMarks returns the marks of user groups. Few worlds have a guest or a departure beside one, so TestRules
+// demands them all.
 func UserGroupMarks() []plan.Mark {
-	return []plan.Mark{GroupManaged, GroupLeft, GroupNameSpared, GroupMemberHidden, GroupKeptByEdit, UnreachedTold, FormerMemberTold}
+	return []plan.Mark{GroupManaged, GroupLeft, GroupNameSpared, GroupMemberHidden, GroupKeptByEdit,
+		UnreachedTold, FormerMemberTold}
 }

@@ -21,7 +21,8 @@ func (c *crowd) signInOften(name string) {
 	c.set("hide-names", "on")
 	c.login(fmt.Sprint("nobody", c.next()), false)
 	c.commit()
-	c.operate(chat.Set{Name: "hide-names", Value: "off"}) // the clients of a world sign up when they hear that their name is unknown
+	// the clients of a world sign up when they hear that their name is unknown
+	c.operate(chat.Set{Name: "hide-names", Value: "off"})
 }
 
 // addGuest has a plain member add a guest to a room. Then somebody tries to remove it, and so does that member.

@@ -41,14 +41,16 @@ func (c *crowd) resetPassword(name string) {
 	const week = 7 * 24 * time.Hour
 	whose := pick(c, c.whom(), c.whom(), c.anyAccount().Name)
 	code := chatmodel.HashOf(c.next())
-	c.administer(name, chat.CreateReset{Name: whose, Hash: code, LifeNs: int64(pick(c, time.Hour, time.Hour, week, week+1, 1, 0))})
+	c.administer(name,
+		chat.CreateReset{Name: whose, Hash: code, LifeNs: int64(pick(c, time.Hour, time.Hour, week, week+1, 1, 0))})
 	for range 2 {
 		c.commit()
 		if c.oneIn(3) {
 			c.manage(pick(c, whose, c.names[0]))
 		}
 		id := c.stranger()
-		c.order(Order{Device: id, Command: chat.UseReset{Name: whose, Token: TokenOf(id), Label: pick(c, "", c.label())}, Invite: code})
+		c.order(Order{Device: id,
+			Command: chat.UseReset{Name: whose, Token: TokenOf(id), Label: pick(c, "", c.label())}, Invite: code})
 	}
 }
 
@@ -68,9 +70,11 @@ func (c *crowd) manageAccount(name string) {
 	} else if c.oneIn(2) {
 		c.do(c.administrator(), chat.ResetPassword{Name: whose})
 	}
-	c.administer(name, pick[chat.Command](c, chat.Suspend{Name: whose}, chat.Resume{Name: whose}, chat.SetRole{Name: whose, Admin: c.oneIn(2)},
+	c.administer(name, pick[chat.Command](c, chat.Suspend{Name: whose}, chat.Resume{Name: whose},
+		chat.SetRole{Name: whose, Admin: c.oneIn(2)},
 		c.newInvite(), chat.RevokeInvite{Hash: c.someInvite()}))
-	c.ask(pick(c, name, c.names[0]), replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListInvites{}, replica.ListSettings{})
+	c.ask(pick(c, name, c.names[0]), replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListInvites{},
+		replica.ListSettings{})
 }
 
 // eraseUser mostly names an account that must be refused.
@@ -115,7 +119,8 @@ func (c *crowd) reachLimits(string) {
 	c.do(name, change(chat.InviteMember, c.model.Accounts()[0].Name)) // a fourth person
 	c.set("send-rate", pick(c, "0", "1000", "1000", "1000", "1000"))
 	for range 4 {
-		limit := pick(c, "max-rooms", "max-created", "max-joined", "max-added", "max-added-person", "max-added-room", "max-members",
+		limit := pick(c, "max-rooms", "max-created", "max-joined", "max-added", "max-added-person",
+			"max-added-room", "max-members",
 			"cluster-rooms", "cluster-memberships")
 		c.set(limit, fmt.Sprint(max(1, c.model.Usage(limit, c.account(name), c.account(guest), v)+pick(c, 0, 0, 1))))
 		c.do(name, change(chat.InviteMember, guest))

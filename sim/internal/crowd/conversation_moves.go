@@ -25,9 +25,11 @@ func (c *crowd) converse(name string) {
 	case n < 15:
 		c.do(name, c.configuration(name, c.conversation(name, c.oneIn(30))))
 	case n < 17:
-		c.do(name, chat.Send{To: c.groupName(c.names[:2+c.upTo(len(c.names)-1)]...), Body: c.anyText(600), ReplyTo: pick[uint64](c, 0, 0, 0, 1)})
+		c.do(name, chat.Send{To: c.groupName(c.names[:2+c.upTo(len(c.names)-1)]...), Body: c.anyText(600),
+			ReplyTo: pick[uint64](c, 0, 0, 0, 1)})
 	case n < 19:
-		c.do(name, chat.SetProfile{Parts: chat.ProfileParts(c.upTo(8)), DisplayName: c.line(80), Title: c.line(80), Status: c.line(140)})
+		c.do(name, chat.SetProfile{Parts: chat.ProfileParts(c.upTo(8)), DisplayName: c.line(80), Title: c.line(80),
+			Status: c.line(140)})
 	default:
 		c.do(c.names[0], chat.SetRole{Name: c.whom(), Admin: c.oneIn(6), Guest: true})
 	}
@@ -75,7 +77,8 @@ func (c *crowd) attachment(name string, v *chatmodel.Conversation, seq uint64) c
 }
 
 func (c *crowd) reply(to string, root uint64) chat.Send {
-	return chat.Send{To: to, Body: c.text(), ReplyTo: root, Placement: pick(c, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)}
+	return chat.Send{To: to, Body: c.text(), ReplyTo: root,
+		Placement: pick(c, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)}
 }
 
 // emoji is seldom none.
@@ -89,7 +92,8 @@ func (c *crowd) emoji() string {
 // line is a part of a profile. Seldom it is at the limit of its size, or no line.
 func (c *crowd) line(limit int) string {
 	if c.oneIn(6) {
-		return pick(c, strings.Repeat("ü", limit), strings.Repeat("ü", limit+1), " x", "\u200dx", "x\ny", "x\u202ey", "x\x1b", "x\xff")
+		return pick(c, strings.Repeat("ü", limit), strings.Repeat("ü", limit+1), " x", "\u200dx", "x\ny",
+			"x\u202ey", "x\x1b", "x\xff")
 	}
 	return pick(c, "", "Zoë Müller", "李", "👩\u200d💻 busy", fmt.Sprint("p", c.next()))
 }
@@ -106,7 +110,8 @@ func (c *crowd) groupName(names ...string) string {
 	return strings.Join(list, ",")
 }
 
-// address is a name that leads to a conversation, which may be nil. It may be an old one, or a group's in another order.
+// address is a name that leads to a conversation, which may be nil. It may be an old one, or a group's in
+// another order.
 func (c *crowd) address(name string, v *chatmodel.Conversation) string {
 	switch {
 	case v == nil:
@@ -114,7 +119,9 @@ func (c *crowd) address(name string, v *chatmodel.Conversation) string {
 	case v.IsDirect():
 		return c.spell(v.Partner(c.account(name)).Name)
 	case v.IsGroup() && !c.oneIn(3):
-		return c.groupName(slices.DeleteFunc(strings.Split(v.Name, ","), func(other string) bool { return chat.Key(other) == chat.Key(name) })...)
+		return c.groupName(slices.DeleteFunc(strings.Split(v.Name, ","), func(other string) bool {
+			return chat.Key(other) == chat.Key(name)
+		})...)
 	}
 	if old := v.OldNames(chatmodel.Now); len(old) > 0 && c.oneIn(2) {
 		return c.spell(pick(c, old...))
@@ -124,7 +131,8 @@ func (c *crowd) address(name string, v *chatmodel.Conversation) string {
 
 // configuration is any change of a room's name, archive or history.
 func (c *crowd) configuration(name string, v *chatmodel.Conversation) chat.ConfigureRoom {
-	cmd := chat.ConfigureRoom{Room: c.where(name, v), Op: pick(c, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName, chat.UnarchiveRoom, chat.ShareHistory, chat.HideHistory)}
+	cmd := chat.ConfigureRoom{Room: c.where(name, v), Op: pick(c, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName,
+		chat.UnarchiveRoom, chat.ShareHistory, chat.HideHistory)}
 	switch {
 	case v != nil && !v.IsDirect() && !v.Active(chatmodel.Now) && !c.oneIn(4):
 		cmd.Op = chat.UnarchiveRoom
@@ -139,7 +147,8 @@ func (c *crowd) configuration(name string, v *chatmodel.Conversation) chat.Confi
 // foreignName is at the edge of what a room's name may be from level Teams on.
 func (c *crowd) foreignName() string {
 	long := fmt.Sprintf("%s%06d", strings.Repeat("ä", 75), c.next())
-	return "#" + pick(c, "ärger", "日本", "🎉", "a\u200bb", "a\u00a0b", "a\u202eb", "a\xffb", "a,b,c", long, long[len("ä"):])
+	return "#" + pick(c, "ärger", "日本", "🎉", "a\u200bb", "a\u00a0b", "a\u202eb", "a\xffb", "a,b,c",
+		long, long[len("ä"):])
 }
 
 // threadQuery is a page with gaps, a list, or a word about people.
@@ -152,7 +161,8 @@ func (c *crowd) threadQuery(name string, v *chatmodel.Conversation, root uint64)
 	case 3:
 		return replica.Typing{In: in, Root: pick(c, 0, root)}
 	case 4:
-		return pick[replica.Query](c, replica.ListConversations{Groups: true}, replica.ListPeople{Only: c.groupName(c.names...), Limit: pick(c, 0, 2)},
+		return pick[replica.Query](c, replica.ListConversations{Groups: true},
+			replica.ListPeople{Only: c.groupName(c.names...), Limit: pick(c, 0, 2)},
 			replica.ListPeople{After: pick(c, "", c.whom()), Limit: pick(c, 0, 1, 2)})
 	case 5, 6, 7:
 		page.Root = root

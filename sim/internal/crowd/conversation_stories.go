@@ -12,12 +12,14 @@ import (
 
 // tellConversationStory is tellStory for the rules of core/chat/rules/conversations.md.
 func (c *crowd) tellConversationStory() {
-	c.tellOneOf(&c.untoldConversation, c.busyMessage, c.followers, c.newcomer, c.gaps, c.mentions, c.largeRoom, c.guest, c.group, c.renamed)
+	c.tellOneOf(&c.untoldConversation, c.busyMessage, c.followers, c.newcomer, c.gaps, c.mentions, c.largeRoom,
+		c.guest, c.group, c.renamed)
 }
 
 // lookAtThread has a person read a message, its thread and the lists that may have it.
 func (c *crowd) lookAtThread(name string, v *chatmodel.Conversation, root uint64) {
-	c.ask(name, replica.History{Conversation: v.ID, Root: root, Limit: pick(c, 0, 2)}, replica.ListMessages{Kind: replica.Pins, In: chat.Where{ID: v.ID}},
+	c.ask(name, replica.History{Conversation: v.ID, Root: root, Limit: pick(c, 0, 2)},
+		replica.ListMessages{Kind: replica.Pins, In: chat.Where{ID: v.ID}},
 		c.list(replica.FollowedThreads, chat.Where{}, v), c.threadQuery(name, v, root), c.search(""))
 }
 
@@ -46,7 +48,8 @@ func (c *crowd) busyMessage() {
 			c.ask(name, c.threadQuery(name, v, root))
 		}
 		if round != 1 {
-			c.do(c.names[0], pick[chat.Command](c, c.edit(in, root), c.edit(in, root-1), chat.Unsend{In: in, Seq: root}, chat.Void{}))
+			c.do(c.names[0], pick[chat.Command](c, c.edit(in, root), c.edit(in, root-1),
+				chat.Unsend{In: in, Seq: root}, chat.Void{}))
 		}
 		c.commit()
 		if round == 1 {
@@ -56,7 +59,8 @@ func (c *crowd) busyMessage() {
 	c.lookAtThread(c.somebody(), v, root)
 }
 
-// followers has people stop before the first reply, be named, block, leave and mark. Some threads are longer than what is kept of them.
+// followers has people stop before the first reply, be named, block, leave and mark. Some threads are longer than what
+// is kept of them.
 func (c *crowd) followers() {
 	author, other := c.two()
 	v := c.newRoom(author, c.oneIn(2), c.names...)
@@ -77,8 +81,10 @@ func (c *crowd) followers() {
 			c.do(c.somebody(), c.reply(v.Name, root))
 		}
 		name := c.somebody()
-		c.do(name, pick[chat.Command](c, c.markThread(in, root, c.number(name, v)), chat.Follow{In: in, Seq: root, Stop: c.oneIn(2)},
-			chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, chat.MarkRead{In: in, Seq: c.number(name, v), Back: c.oneIn(2)}))
+		c.do(name, pick[chat.Command](c, c.markThread(in, root, c.number(name, v)),
+			chat.Follow{In: in, Seq: root, Stop: c.oneIn(2)},
+			chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
+			chat.MarkRead{In: in, Seq: c.number(name, v), Back: c.oneIn(2)}))
 		c.ask(c.somebody(), c.list(replica.FollowedThreads, in, v), replica.ListConversations{Only: in})
 		c.commit()
 		c.do(name, chat.ChangeRoom{Op: chat.JoinRoom, Room: in}, c.reply(v.Name, v.Last()), chat.Unblock{Name: author})
@@ -87,7 +93,8 @@ func (c *crowd) followers() {
 	c.lookAtThread(other, v, root)
 }
 
-// newcomer has somebody join a private room behind a pinned thread, and try to reach it while the history is hidden, shared and hidden again.
+// newcomer has somebody join a private room behind a pinned thread, and try to reach it while the history is hidden,
+// shared and hidden again.
 func (c *crowd) newcomer() {
 	owner, late := c.two()
 	v := c.newRoom(owner, true)
@@ -96,12 +103,15 @@ func (c *crowd) newcomer() {
 	}
 	in := chat.Where{ID: v.ID}
 	root := c.say(owner, v.Name, 2)
-	c.do(owner, c.reply(v.Name, root), chat.Pin{In: in, Seq: root}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: late})
+	c.do(owner, c.reply(v.Name, root), chat.Pin{In: in, Seq: root},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: late})
 	c.listen()
 	for _, op := range []chat.ConfigureOp{chat.ShareHistory, chat.HideHistory, chat.HideHistory} {
-		c.do(owner, chat.Send{To: v.Name, Body: c.text() + " @" + late, ReplyTo: root, Placement: chat.InThread}, c.edit(in, root))
+		c.do(owner, chat.Send{To: v.Name, Body: c.text() + " @" + late, ReplyTo: root, Placement: chat.InThread},
+			c.edit(in, root))
 		c.commit()
-		c.do(late, c.attachment(late, v, root), pick[chat.Command](c, chat.Follow{In: in, Seq: root}, chat.MarkRead{In: in, Back: true}))
+		c.do(late, c.attachment(late, v, root),
+			pick[chat.Command](c, chat.Follow{In: in, Seq: root}, chat.MarkRead{In: in, Back: true}))
 		c.lookAtThread(late, v, root)
 		c.commit()
 		c.lookAtThread(late, v, root)
@@ -129,7 +139,8 @@ func (c *crowd) gaps() {
 			for range c.upTo(4) {
 				c.do(writer, c.reply(to, root-uint64(c.upTo(2))))
 			}
-			c.do(writer, pick[chat.Command](c, chat.Send{To: to, Body: c.text()}, chat.Pin{In: chat.Where{Name: to}, Seq: c.number(writer, v)}))
+			c.do(writer, pick[chat.Command](c, chat.Send{To: to, Body: c.text()},
+				chat.Pin{In: chat.Where{Name: to}, Seq: c.number(writer, v)}))
 		}
 		c.ask(reader, c.threadQuery(reader, v, root), c.threadQuery(reader, v, root))
 		c.commit()
@@ -137,7 +148,8 @@ func (c *crowd) gaps() {
 	for range 6 {
 		c.ask(pick(c, reader, writer), c.threadQuery(writer, v, root))
 	}
-	c.ask(reader, replica.History{With: c.address(reader, v), WithoutReplies: true, Latest: c.oneIn(2)}, replica.ListConversations{})
+	c.ask(reader, replica.History{With: c.address(reader, v), WithoutReplies: true, Latest: c.oneIn(2)},
+		replica.ListConversations{})
 }
 
 // mentions has a text reach many, while some are offline. Then edits add and remove mentions.
@@ -157,7 +169,8 @@ func (c *crowd) mentions() {
 	reaching := func() string {
 		return c.text() + pick(c, "", " @here", " @Here.", " @channel", " @everyone", " @here @channel", " `@channel`")
 	}
-	c.do(writer, chat.Send{To: v.Name, Body: reaching()}, chat.Send{To: v.Name, Body: c.text() + " @here"}, chat.Send{To: v.Name, Body: c.text(), ReplyTo: quoted})
+	c.do(writer, chat.Send{To: v.Name, Body: reaching()}, chat.Send{To: v.Name, Body: c.text() + " @here"},
+		chat.Send{To: v.Name, Body: c.text(), ReplyTo: quoted})
 	c.commit()
 	c.enterAll()
 	if c.oneIn(2) {
@@ -165,14 +178,16 @@ func (c *crowd) mentions() {
 	}
 	for range 4 {
 		seq := v.Last() - uint64(c.upTo(3))
-		c.do(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: seq, Body: reaching()}, c.edit(in, seq), chat.Unsend{In: in, Seq: seq}))
+		c.do(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: seq, Body: reaching()}, c.edit(in, seq),
+			chat.Unsend{In: in, Seq: seq}))
 		c.ask(c.somebody(), c.list(replica.Mentions, in, v), replica.ListConversations{Only: in})
 		c.commit()
 	}
 	c.do(reader, chat.Unblock{Name: writer})
 }
 
-// largeRoom has messages mention so many members that one row lists them for all. The room is just large enough, and its members come and go.
+// largeRoom has messages mention so many members that one row lists them for all. The room is just large enough, and
+// its members come and go.
 func (c *crowd) largeRoom() {
 	if c.model.Level() < chat.Upkeep || c.account("m0") != nil {
 		return
@@ -182,7 +197,8 @@ func (c *crowd) largeRoom() {
 	members := slices.Clone(c.names)
 	for i := range 66 - len(members) {
 		members = append(members, fmt.Sprint("m", i))
-		c.operate(chat.ImportAccount{Source: fmt.Sprint("M", i), Name: fmt.Sprint("m", i), Role: chat.AsMember}) // several at once get E_BUSY
+		// several at once get E_BUSY
+		c.operate(chat.ImportAccount{Source: fmt.Sprint("M", i), Name: fmt.Sprint("m", i), Role: chat.AsMember})
 	}
 	c.set("max-members", "1000", "cluster-memberships", "1000000")
 	in := chat.Where{Name: fmt.Sprint("#r", c.next())}
@@ -206,7 +222,8 @@ func (c *crowd) largeRoom() {
 	for range 8 {
 		c.commit()
 		seq := v.Last() - min(v.Last(), uint64(c.upTo(3)))
-		c.do(pick(c, writer, writer, reader), pick[chat.Command](c, chat.Send{To: in.Name, Body: text(), ReplyTo: pick(c, 0, seq)}, chat.Edit{In: in, Seq: seq, Body: text()}))
+		c.do(pick(c, writer, writer, reader), pick[chat.Command](c,
+			chat.Send{To: in.Name, Body: text(), ReplyTo: pick(c, 0, seq)}, chat.Edit{In: in, Seq: seq, Body: text()}))
 		if c.oneIn(3) {
 			c.do(pick(c, reader, c.somebody()), chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.JoinRoom), Room: in})
 		}
@@ -214,7 +231,8 @@ func (c *crowd) largeRoom() {
 	}
 }
 
-// guest has somebody become a guest, by an invite or by a role. The guest asks about all that there is, in and out of a room.
+// guest has somebody become a guest, by an invite or by a role. The guest asks about all that there is,
+// in and out of a room.
 func (c *crowd) guest() {
 	admin := c.administrator()
 	name := c.names[1]
@@ -237,16 +255,21 @@ func (c *crowd) guest() {
 		return
 	}
 	for _, op := range []chat.RoomOp{chat.InviteMember, chat.SetMemberRole, chat.RemoveMember} {
-		c.do(admin, chat.ChangeRoom{Op: op, Room: chat.Where{ID: own.ID}, User: name, Owner: true}, chat.Send{To: open.Name, Body: c.text() + " @" + name})
+		c.do(admin, chat.ChangeRoom{Op: op, Room: chat.Where{ID: own.ID}, User: name, Owner: true},
+			chat.Send{To: open.Name, Body: c.text() + " @" + name})
 		c.ask(name, c.search(""))
 		c.commit()
 		v := pick(c, open, own)
-		c.ask(name, c.query(name), c.queryOf(name, v), c.threadQuery(name, v, 1), replica.ListPeople{}, replica.History{With: c.whom()},
+		c.ask(name, c.query(name), c.queryOf(name, v), c.threadQuery(name, v, 1), replica.ListPeople{},
+			replica.History{With: c.whom()},
 			pick[replica.Query](c, replica.List{}, replica.ListRooms{}), c.filtered(c.search(pick(c, "", v.Name))))
 		c.changeRoom(name, v)
-		c.do(name, pick[chat.Command](c, c.configuration(name, v), c.attachment(name, v, 1), chat.Block{Name: c.whom()}, chat.Unblock{Name: c.whom()}),
-			pick[chat.Command](c, chat.Send{To: c.whom(), Body: c.text()}, chat.Send{To: c.groupName(admin, c.names[2]), Body: c.text()},
-				chat.LeaveRooms{InvitedBy: c.whom()}, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: own.ID}, User: c.whom()}))
+		c.do(name, pick[chat.Command](c, c.configuration(name, v), c.attachment(name, v, 1), chat.Block{Name: c.whom()},
+			chat.Unblock{Name: c.whom()}),
+			pick[chat.Command](c, chat.Send{To: c.whom(), Body: c.text()},
+				chat.Send{To: c.groupName(admin, c.names[2]), Body: c.text()},
+				chat.LeaveRooms{InvitedBy: c.whom()},
+				chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: own.ID}, User: c.whom()}))
 		c.attach(name)
 		c.commit()
 	}
@@ -268,7 +291,8 @@ func (c *crowd) group() {
 		c.do(pick(c, people...), chat.Block{Name: pick(c, people...)})
 	}
 	for range 2 {
-		c.ask(people[1], replica.History{With: c.groupName(people...)}, replica.ListMembers{Room: chat.Where{Name: c.groupName(people...)}})
+		c.ask(people[1], replica.History{With: c.groupName(people...)},
+			replica.ListMembers{Room: chat.Where{Name: c.groupName(people...)}})
 		for _, name := range people {
 			c.do(name, chat.Send{To: c.groupName(people...), Body: c.text()}, chat.Unblock{Name: pick(c, people...)})
 		}
@@ -295,7 +319,8 @@ func (c *crowd) group() {
 	c.look(pick(c, people...), chat.Where{ID: v.ID})
 }
 
-// renamed has a room change its name while it is read, and others reach for its names. Then it is archived, and perhaps reopened.
+// renamed has a room change its name while it is read, and others reach for its names. Then it is
+// archived, and perhaps reopened.
 func (c *crowd) renamed() {
 	owner, other := c.two()
 	v := c.newRoom(owner, c.oneIn(2), other)
@@ -313,7 +338,8 @@ func (c *crowd) renamed() {
 		}
 		c.do(owner, c.configuration(owner, v), c.edit(in, last))
 		c.commit()
-		c.do(other, chat.Send{To: c.address(other, v), Body: c.text()}, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: c.address(other, v)}})
+		c.do(other, chat.Send{To: c.address(other, v), Body: c.text()},
+			chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: c.address(other, v)}})
 		c.ask(other, replica.ListMembers{Room: c.where(other, v)}, c.search(c.address(other, v)))
 	}
 	c.commit()

@@ -22,7 +22,8 @@ import (
 // Cluster is what the crowd needs of a world. Servers are named by any number: it picks one of those that are up.
 type Cluster interface {
 	turns
-	// Commit gives commands to the leader and queries to a server, all at once, and waits for the results of the commands.
+	// Commit gives commands to the leader and queries to a server, all at once, and waits for the results
+	// of the commands.
 	Commit(orders []Order, server int, queries []Order)
 	// Attach asks a server for a feed of a device, and returns a way to reach it again.
 	Attach(server int, in replica.Attach) func(replica.Input)
@@ -32,7 +33,8 @@ type Cluster interface {
 	Settle()
 	// Restart replaces a server's life. The next one may have to catch up by a snapshot.
 	Restart(server int)
-	// CatchUp demands that a server that is away comes back and catches up, although erase is called again and again meanwhile.
+	// CatchUp demands that a server that is away comes back and catches up, although erase is called
+	// again and again meanwhile.
 	CatchUp(erase func())
 	// Leap moves cluster time on.
 	Leap(time.Duration)
@@ -93,7 +95,8 @@ type Interests struct {
 
 // Run lets a crowd give about so many commands.
 func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
-	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation || in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
+	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation ||
+		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
 	c.turn("chat", 0)
 	if c.all = in.All; c.all {
 		c.require(pick(c, chat.Rooms, chat.Teams, chat.Upkeep, chat.NewestLevel))
@@ -137,8 +140,8 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 	c.restartAndLook()
 }
 
-// furtherMoves lists what only a crowd with Interests.All does. Each move takes the name of a person. A new command gets its move
-// here, so that generated plans keep their traces.
+// furtherMoves lists what only a crowd with Interests.All does. Each move takes the name of a person. A new command
+// gets its move here, so that generated plans keep their traces.
 func (c *crowd) furtherMoves() []func(name string) {
 	return []func(string){
 		c.endDevices, c.resetPassword, c.manageRoom, c.manageAccount, c.eraseUser, c.reachLimits, c.moderate,
@@ -153,8 +156,9 @@ func (c *crowd) furtherMoves() []func(name string) {
 	}
 }
 
-// require asks for a feature level. A leader raises the level once a second at most, and until then refuses at once what needs it. With
-// one server no time passes meanwhile, so a crowd that does not wait may spend all its commands on refusals.
+// require asks for a feature level. A leader raises the level once a second at most, and until then refuses at once
+// what needs it. With one server no time passes meanwhile, so a crowd that does not wait may spend all its commands on
+// refusals.
 func (c *crowd) require(level uint8) {
 	c.order(Order{Query: replica.Require{Level: level}})
 	c.commit()
@@ -169,13 +173,16 @@ func (c *crowd) operate(cmd chat.Command) {
 	c.commit()
 }
 
-// gather signs people up, some with names that are easily confused, and draws the settings. One account may have a past.
+// gather signs people up, some with names that are easily confused, and draws the settings. One account
+// may have a past.
 func (c *crowd) gather() {
 	c.names = []string{"Ann", "bob", "bob.", "Z-z_", pick(c, "u0", "u1", "e")}[:3+c.upTo(3)]
 	c.operate(chat.Set{Name: "registration", Value: "open"})
 	c.enterAll()
-	c.set("max-body", "600", "send-burst", "1000", "send-rate", pick(c, "0", "1000"), "max-devices", pick(c, "2", "3", "16"),
-		"max-queue", pick(c, "9", "20", "41", "10000", "10000"), "page-messages", pick(c, "4", "500"), "page-accounts", pick(c, "3", "1000"))
+	c.set("max-body", "600", "send-burst", "1000", "send-rate", pick(c, "0", "1000"), "max-devices",
+		pick(c, "2", "3", "16"),
+		"max-queue", pick(c, "9", "20", "41", "10000", "10000"), "page-messages", pick(c, "4", "500"), "page-accounts",
+		pick(c, "3", "1000"))
 	for _, name := range c.names {
 		if c.oneIn(2) {
 			c.attach(name)
@@ -215,7 +222,8 @@ func (c *crowd) stranger() (id chat.DeviceID) {
 
 func (c *crowd) label() string { return fmt.Sprint("crowd.", c.next()) }
 
-// enterAll gives everybody an account and a device, unless they are suspended or refused. Guests do not stay guests for long.
+// enterAll gives everybody an account and a device, unless they are suspended or refused. Guests do not
+// stay guests for long.
 func (c *crowd) enterAll() {
 	for _, name := range c.names {
 		switch a := c.account(name); {
@@ -243,7 +251,9 @@ func (c *crowd) login(name string, takeover bool) {
 	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
 		id = pick(c, a.Devices...).ID
 	}
-	c.order(Order{Device: id, Command: chat.Login{Name: c.spell(name), Token: TokenOf(id), Label: c.label(), Takeover: takeover}})
+	c.order(Order{
+		Device: id, Command: chat.Login{Name: c.spell(name), Token: TokenOf(id), Label: c.label(), Takeover: takeover},
+	})
 }
 
 func (c *crowd) order(o Order) {

@@ -22,26 +22,31 @@ func (c *crowd) depart(string) {
 	c.operate(chat.SetRole{Name: other, Admin: !c.oneIn(4)})
 	c.login("robo", true)
 	if botToken := c.model.TokenOf(c.account("robo")); c.model.Level() >= chat.Everyday {
-		parting := chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs, To: other, Body: c.text()}
+		parting := chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs,
+			To: other, Body: c.text()}
 		c.order(Order{Query: replica.Post{Hash: botToken, Key: chat.PostKey{byte(c.next()), 0, 3}, Command: parting}})
 		c.commit()
 	}
 	c.ask(c.somebody(), replica.ListBelongings{Name: name, To: other}, replica.ListBelongings{Name: c.whom()})
 	c.do(name, chat.Offboard{Name: pick(c, name, c.whom()), UID: a.UID})
 	if c.oneIn(3) {
-		c.operate(pick[chat.Command](c, chat.Suspend{Name: name}, chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())}))
+		c.operate(pick[chat.Command](c, chat.Suspend{Name: name},
+			chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())}))
 	}
 	for range 2 {
-		c.administer(other, chat.Offboard{Name: name, UID: a.UID, To: pick(c, other, other, other, c.whom(), "robo", ""),
-			EndHooks: c.oneIn(6), KeepTokens: c.oneIn(3), ArchiveRooms: c.oneIn(4)})
+		c.administer(other,
+			chat.Offboard{Name: name, UID: a.UID, To: pick(c, other, other, other, c.whom(), "robo", ""),
+				EndHooks: c.oneIn(6), KeepTokens: c.oneIn(3), ArchiveRooms: c.oneIn(4)})
 		c.postTwice(token)
-		c.ask(other, replica.ListBelongings{Name: name, To: other}, replica.ListMembers{Room: in}, replica.ListHooks{}, replica.ListAccounts{})
+		c.ask(other, replica.ListBelongings{Name: name, To: other}, replica.ListMembers{Room: in}, replica.ListHooks{},
+			replica.ListAccounts{})
 	}
 	if hook := c.model.Holder(token, chatmodel.Now); hook != nil {
 		c.do(c.somebody(), chat.TakeHook{ID: hook.Account.UID})
 		c.do(other, chat.TakeHook{ID: hook.Account.UID, Hash: c.newToken()}, chat.TakeHook{ID: a.UID})
 	}
-	c.do(other, chat.ChangeRoom{Op: chat.SetTopic, Room: in}, chat.Send{To: pick(c, name, name+","+c.somebody()), Body: c.text()})
+	c.do(other, chat.ChangeRoom{Op: chat.SetTopic, Room: in},
+		chat.Send{To: pick(c, name, name+","+c.somebody()), Body: c.text()})
 	c.postTwice(token)
 	c.operate(chat.Resume{Name: name})
 }

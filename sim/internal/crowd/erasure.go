@@ -30,7 +30,8 @@ func (c *crowd) erase(name string) {
 	}
 	switch n := c.upTo(20); {
 	case n < 6:
-		c.do(name, chat.ReportMessage{In: in, Seq: seq, Reason: pick(c, "", c.line(250), strings.Repeat("r", 500+c.upTo(2)))})
+		c.do(name, chat.ReportMessage{In: in, Seq: seq,
+			Reason: pick(c, "", c.line(250), strings.Repeat("r", 500+c.upTo(2)))})
 	case n < 12:
 		c.do(pick(c, name, admin), chat.RemoveMessage{In: in, Seq: seq})
 	case n < 14:
@@ -39,7 +40,8 @@ func (c *crowd) erase(name string) {
 		c.do(admin, chat.DeleteRoom{Room: v.ID, Name: pick(c, c.spell(cmp.Or(v.Name, "#")), c.roomName())})
 	case n < 17:
 		a := pick(c, c.model.Accounts()...)
-		c.do(admin, pick[chat.Command](c, chat.EraseUser{Name: pick(c, c.spell(a.Name), c.whom()), UID: a.UID}, chat.DeleteAccount{Erase: true}))
+		c.do(admin, pick[chat.Command](c, chat.EraseUser{Name: pick(c, c.spell(a.Name), c.whom()), UID: a.UID},
+			chat.DeleteAccount{Erase: true}))
 	case n < 19 && v != nil:
 		c.do(admin, chat.SetRetention{Cluster: c.oneIn(3), Room: pick(c, 0, v.ID, v.ID), Seconds: c.seconds()})
 	default:
@@ -109,7 +111,8 @@ func (c *crowd) expiringRoom() {
 	admin := c.administrator()
 	c.stir(v, a, b, b)
 	c.ask(admin, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: v.Name, Seconds: 2, Pins: true})
-	c.do(admin, pick[chat.Command](c, chat.SetRetention{Room: v.ID, Seconds: 2}, chat.SetRetention{Cluster: true, Seconds: 2}, chat.DeleteRoom{Room: v.ID, Name: v.Name}))
+	c.do(admin, pick[chat.Command](c, chat.SetRetention{Room: v.ID, Seconds: 2},
+		chat.SetRetention{Cluster: true, Seconds: 2}, chat.DeleteRoom{Room: v.ID, Name: v.Name}))
 	if c.oneIn(3) {
 		c.commit()
 		c.do(admin, chat.SetRetention{Room: v.ID, Seconds: 3600})
@@ -139,8 +142,9 @@ func (c *crowd) erasedAuthor() {
 	c.look(c.memberOf(v), chat.Where{ID: v.ID})
 }
 
-// overtakenSweep has reactions under way to the messages whose activities a sweep is reading. Only the first command after the erasure
-// leaves the sweep anything to rewrite, so each goes to another message. The sweep begins with the oldest room.
+// overtakenSweep has reactions under way to the messages whose activities a sweep is reading. Only the first command
+// after the erasure leaves the sweep anything to rewrite, so each goes to another message. The sweep begins with the
+// oldest room.
 func (c *crowd) overtakenSweep() {
 	const messages = 12
 	a, b := c.two()
@@ -174,7 +178,8 @@ func (c *crowd) lateTakingBack() {
 	c.commit()
 	c.cluster.Leap(25 * time.Hour)
 	c.enterAll()
-	c.do(a, c.edit(in, seq), chat.Unsend{In: in, Seq: seq}, chat.Unsend{In: in, Seq: seq - 1}, chat.Pin{In: in, Seq: seq - 1})
+	c.do(a, c.edit(in, seq), chat.Unsend{In: in, Seq: seq}, chat.Unsend{In: in, Seq: seq - 1},
+		chat.Pin{In: in, Seq: seq - 1})
 	c.look(b, chat.Where{Name: a})
 }
 

@@ -9,8 +9,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// A story has the sequences that its author thought of. An episode has the others: it takes one thing and a few kinds of commands
-// about it, and gives these in any order. With so few kinds, many of their sequences of three occur.
+// A story has the sequences that its author thought of. An episode has the others: it takes one thing and a few kinds
+// of commands about it, and gives these in any order. With so few kinds, many of their sequences of three occur.
 
 // Focus is the kind of thing on which a world spends most commands.
 type Focus int
@@ -38,12 +38,17 @@ type episode struct {
 }
 
 // RunFocused lets a crowd give about so many commands in episodes.
-func RunFocused(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, focus Focus, erasing bool) {
-	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, serial: 1 << 40, names: []string{"Fay", "gus", "hal"},
+func RunFocused(
+	cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, focus Focus, erasing bool,
+) {
+	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, serial: 1 << 40,
+		names:          []string{"Fay", "gus", "hal"},
 		conversational: true, erasing: erasing, all: true, feeds: map[string]*feed{}}
 	c.turn("episode", 0)
 	c.require(pick(c, chat.Upkeep, chat.NewestLevel, chat.NewestLevel))
-	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-body", Value: "600"}} {
+	for _, set := range []chat.Set{
+		{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-body", Value: "600"},
+	} {
 		c.operate(set)
 	}
 	for n := 1; c.left > 0 && !cluster.Over(); n++ {
@@ -103,7 +108,8 @@ func (c *crowd) newEpisode(focus Focus) *episode {
 	return e
 }
 
-// step makes a move. Its commands may share a round with the next ones, or stall while others are given and servers restart.
+// step makes a move. Its commands may share a round with the next ones, or stall while others are given
+// and servers restart.
 func (e *episode) step(move func()) {
 	move()
 	switch n := e.upTo(64); {
@@ -118,7 +124,8 @@ func (e *episode) step(move func()) {
 	}
 	e.commit()
 	reader := e.either()
-	e.ask(reader, pick(e.crowd, e.queryOf(reader, e.place), e.threadQuery(reader, e.place, e.seq), e.threadQuery(reader, e.place, e.seq)))
+	e.ask(reader, pick(e.crowd, e.queryOf(reader, e.place), e.threadQuery(reader, e.place, e.seq),
+		e.threadQuery(reader, e.place, e.seq)))
 	e.ask(e.names[0], pick(e.crowd, e.lists()...))
 	if e.device(e.person) == nil && e.oneIn(2) {
 		e.enterAll()

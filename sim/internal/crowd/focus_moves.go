@@ -16,7 +16,8 @@ func (e *episode) accountMoves() []func() {
 	return []func(){
 		func() { e.byAdmin(chat.Suspend{Name: name}, chat.Resume{Name: name}) },
 		func() {
-			e.byAdmin(chat.SetRole{Name: name}, chat.SetRole{Name: name, Admin: true}, chat.SetRole{Name: name, Guest: true})
+			e.byAdmin(chat.SetRole{Name: name}, chat.SetRole{Name: name, Admin: true},
+				chat.SetRole{Name: name, Guest: true})
 		},
 		func() { e.login(name, !e.oneIn(4)) },
 		func() {
@@ -28,7 +29,8 @@ func (e *episode) accountMoves() []func() {
 			e.oneOf(e.administrator(), chat.ResetPassword{Name: name}, chat.EndDevices{Name: name, All: true})
 		},
 		func() {
-			e.do(name, chat.SetProfile{Parts: chat.ProfileParts(e.upTo(8)), DisplayName: e.line(80), Status: e.line(140)})
+			e.do(name, chat.SetProfile{Parts: chat.ProfileParts(e.upTo(8)), DisplayName: e.line(80),
+				Status: e.line(140)})
 		},
 		func() {
 			e.do(name, chat.SetChoice{Key: pick(e.crowd, "a", "b", "c"), Value: pick(e.crowd, "", "1", "2")})
@@ -49,14 +51,17 @@ func (e *episode) roomMoves() []func() {
 	names := []string{e.room.Name, e.room.Name + "a", e.room.Name + "b"}
 	return []func(){
 		func() {
-			e.oneOf(e.owner(), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in}, configure(chat.UnarchiveRoom, ""), configure(chat.UnarchiveRoom, ""))
+			e.oneOf(e.owner(), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in}, configure(chat.UnarchiveRoom, ""),
+				configure(chat.UnarchiveRoom, ""))
 		},
 		func() { e.oneOf(e.owner(), configure(chat.ShareHistory, ""), configure(chat.HideHistory, "")) },
 		func() {
-			e.do(e.owner(), configure(pick(e.crowd, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName), pick(e.crowd, names...)))
+			e.do(e.owner(), configure(pick(e.crowd, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName),
+				pick(e.crowd, names...)))
 		},
 		func() {
-			e.do(e.either(), chat.ChangeRoom{Op: pick(e.crowd, chat.CreateRoom, chat.JoinRoom), Room: chat.Where{Name: pick(e.crowd, names...)}})
+			e.do(e.either(), chat.ChangeRoom{Op: pick(e.crowd, chat.CreateRoom, chat.JoinRoom),
+				Room: chat.Where{Name: pick(e.crowd, names...)}})
 		},
 		func() {
 			e.do(e.owner(), chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: e.either(), Owner: e.oneIn(2)})
@@ -75,7 +80,8 @@ func (e *episode) messageMoves() []func() {
 	seq := e.seq
 	return []func(){
 		func() {
-			e.do(e.somebody(), chat.React{In: in, Seq: seq, Emoji: pick(e.crowd, chatmodel.Emoji()[:4]...), Remove: e.oneIn(3)})
+			e.do(e.somebody(), chat.React{In: in, Seq: seq, Emoji: pick(e.crowd, chatmodel.Emoji()[:4]...),
+				Remove: e.oneIn(3)})
 		},
 		func() { e.do(e.either(), chat.Pin{In: in, Seq: seq, Remove: e.oneIn(3)}) },
 		func() { e.do(e.either(), chat.Follow{In: in, Seq: seq, Stop: e.oneIn(2)}) },
@@ -86,7 +92,8 @@ func (e *episode) messageMoves() []func() {
 	}
 }
 
-// furnish gives the thing what commands can take away or replace. An episode has too few kinds of moves to build that up itself.
+// furnish gives the thing what commands can take away or replace. An episode has too few kinds of moves
+// to build that up itself.
 func (e *episode) furnish(focus Focus) {
 	in := e.in()
 	room := chat.Where{ID: e.room.ID}
@@ -192,7 +199,8 @@ func (e *episode) membership() {
 func (e *episode) tidyRoom() {
 	switch id := e.room.ID; {
 	case e.erases() && e.oneIn(2):
-		e.byAdmin(chat.SetRetention{Room: id, Seconds: e.seconds()}, chat.SetRetention{Room: id}, chat.DeleteRoom{Room: id, Name: e.room.Name})
+		e.byAdmin(chat.SetRetention{Room: id, Seconds: e.seconds()}, chat.SetRetention{Room: id},
+			chat.DeleteRoom{Room: id, Name: e.room.Name})
 	case e.oneIn(3):
 		e.clean(e.other)
 	default:
@@ -205,7 +213,8 @@ func (e *episode) endAccount() {
 	case a == nil:
 		e.signup(e.spell(e.person), chat.InviteHash{})
 	case e.oneIn(2):
-		e.byAdmin(chat.Offboard{Name: a.Name, UID: a.UID, To: e.other, EndHooks: e.oneIn(3), KeepTokens: e.oneIn(3), ArchiveRooms: e.oneIn(4)})
+		e.byAdmin(chat.Offboard{Name: a.Name, UID: a.UID, To: e.other, EndHooks: e.oneIn(3), KeepTokens: e.oneIn(3),
+			ArchiveRooms: e.oneIn(4)})
 	case e.oneIn(2):
 		e.operate(chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(e.next())})
 	default:
@@ -215,7 +224,8 @@ func (e *episode) endAccount() {
 
 func (e *episode) resetLink() {
 	if id := e.stranger(); e.oneIn(2) {
-		e.order(Order{Device: id, Command: chat.UseReset{Name: e.person, Token: TokenOf(id), Label: e.label()}, Invite: e.secret()})
+		e.order(Order{Device: id, Command: chat.UseReset{Name: e.person, Token: TokenOf(id), Label: e.label()},
+			Invite: e.secret()})
 	} else {
 		e.byAdmin(chat.CreateReset{Name: e.person, Hash: e.secret(), LifeNs: hour})
 	}

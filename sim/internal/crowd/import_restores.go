@@ -7,7 +7,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// restoreRoom deletes a room, and finishes an import as its copy. Then people use the copy, and a later export continues it.
+// restoreRoom deletes a room, and finishes an import as its copy. Then people use the copy, and a later export
+// continues it.
 func (c *crowd) restoreRoom(name string) {
 	former := c.newRoom(name, c.oneIn(2))
 	if former == nil || c.model.Level() < chat.Continuity {
@@ -36,7 +37,8 @@ func (c *crowd) restoreRoom(name string) {
 	in := chat.Where{ID: v.ID}
 	c.look(c.memberOf(v), in)
 	leaver := c.memberOf(v)
-	c.do(leaver, pick[chat.Command](c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, chat.MarkRead{In: in, Back: true}))
+	c.do(leaver, pick[chat.Command](c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
+		chat.MarkRead{In: in, Back: true}))
 	c.do(c.memberOf(v), chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: leaver})
 	c.continueImport(name, v)
 	c.look(leaver, in)
@@ -57,7 +59,8 @@ func (c *crowd) restoreOf(v, former *chatmodel.Conversation) chat.FinishRestore 
 		}
 	}
 	if last := v.Last(); last > 1 {
-		cmd.Origin = chat.ImportOrigin{Source: c.source(), Mark: "m", Messages: uint64(c.upTo(int(last))), Late: []uint64{last, last}}
+		cmd.Origin = chat.ImportOrigin{Source: c.source(), Mark: "m", Messages: uint64(c.upTo(int(last))),
+			Late: []uint64{last, last}}
 	}
 	return cmd
 }

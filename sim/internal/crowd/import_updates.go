@@ -8,7 +8,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// continueImport gives a finished conversation what a later export has. People change each message after the importer has read it.
+// continueImport gives a finished conversation what a later export has. People change each message after
+// the importer has read it.
 func (c *crowd) continueImport(name string, v *chatmodel.Conversation) {
 	if c.model.Level() < chat.Upkeep {
 		return
@@ -26,9 +27,11 @@ func (c *crowd) continueImport(name string, v *chatmodel.Conversation) {
 	c.operate(chat.UpdateImport{End: pick(c, since, 1)})
 	for range 3 {
 		op := pick(c, chat.AdjustMakePrivate, chat.AdjustOp(1+c.upTo(9)), chat.AdjustOp(1+c.upTo(9)))
-		c.operate(chat.AdjustImport{Op: op, Room: v.ID, User: c.anyAccount().UID, Text: pick(c, c.roomName(), fmt.Sprint("#r", c.next()))})
+		c.operate(chat.AdjustImport{Op: op, Room: v.ID, User: c.anyAccount().UID,
+			Text: pick(c, c.roomName(), fmt.Sprint("#r", c.next()))})
 	}
-	c.ask(name, c.queryOf(name, v), c.search(""), replica.ListRooms{Archived: true, After: pick(c, "", fmt.Sprint("#a:", v.ID-1)), Limit: c.upTo(3)})
+	c.ask(name, c.queryOf(name, v), c.search(""),
+		replica.ListRooms{Archived: true, After: pick(c, "", fmt.Sprint("#a:", v.ID-1)), Limit: c.upTo(3)})
 }
 
 func (c *crowd) takeStep(v *chatmodel.Conversation) {
@@ -37,9 +40,13 @@ func (c *crowd) takeStep(v *chatmodel.Conversation) {
 	old := there[ordinal-1]
 	since, steps := c.model.Update()
 	step := chat.ImportMessage{
-		Conversation: v.ID, Seq: uint64(len(there) + 1), Author: pick(c, old.Author, old.Author, c.anyAccount().UID), Date: int64(c.next()), Body: c.anyText(600),
-		Reactions: pick(c, nil, []chat.ImportedReaction{{Emoji: chatmodel.Emoji()[2], By: []chat.UID{c.anyAccount().UID}}}), PinnedBy: pick(c, 0, 0, c.anyAccount().UID),
-		Note: "n", Late: chat.LateImport{Update: max(since, 1), Step: steps + 1, Basis: v.Basis(uint64(ordinal)), Shows: c.oneIn(2)},
+		Conversation: v.ID, Seq: uint64(len(there) + 1), Author: pick(c, old.Author, old.Author, c.anyAccount().UID),
+		Date: int64(c.next()), Body: c.anyText(600),
+		Reactions: pick(
+			c, nil, []chat.ImportedReaction{{Emoji: chatmodel.Emoji()[2], By: []chat.UID{c.anyAccount().UID}}},
+		), PinnedBy: pick(c, 0, 0, c.anyAccount().UID),
+		Note: "n", Late: chat.LateImport{Update: max(since, 1), Step: steps + 1, Basis: v.Basis(uint64(ordinal)),
+			Shows: c.oneIn(2)},
 	}
 	switch c.upTo(5) {
 	case 0, 1:
@@ -47,7 +54,9 @@ func (c *crowd) takeStep(v *chatmodel.Conversation) {
 		step.OpensThread = c.oneIn(2)
 		step.Late.Amends = true
 		step.Late.Unpins = c.oneIn(4)
-		step.Late.Withdrawn = []chat.ImportedReaction{{Emoji: chatmodel.CustomEmoji, By: []chat.UID{c.anyAccount().UID}}}
+		step.Late.Withdrawn = []chat.ImportedReaction{
+			{Emoji: chatmodel.CustomEmoji, By: []chat.UID{c.anyAccount().UID}},
+		}
 	case 2, 3:
 		step.Root = uint64(ordinal)
 		step.Placement = pick(c, chat.InThread, chat.InBoth)
@@ -55,9 +64,11 @@ func (c *crowd) takeStep(v *chatmodel.Conversation) {
 	}
 	in := chat.Where{ID: v.ID}
 	if author := c.model.Account(old.Author); author != nil && c.oneIn(3) {
-		c.do(author.Name, pick[chat.Command](c, chat.Edit{In: in, Seq: old.Seq, Body: c.anyText(600)}, chat.Unsend{In: in, Seq: old.Seq}))
+		c.do(author.Name, pick[chat.Command](c, chat.Edit{In: in, Seq: old.Seq, Body: c.anyText(600)},
+			chat.Unsend{In: in, Seq: old.Seq}))
 	}
-	c.do(c.memberOf(v), pick[chat.Command](c, chat.React{In: in, Seq: old.Seq, Emoji: chatmodel.Emoji()[4]}, chat.Follow{In: in, Seq: old.Seq},
+	c.do(c.memberOf(v), pick[chat.Command](c, chat.React{In: in, Seq: old.Seq, Emoji: chatmodel.Emoji()[4]},
+		chat.Follow{In: in, Seq: old.Seq},
 		chat.Send{To: v.Name, Body: c.anyText(600), ReplyTo: old.Seq, Placement: chat.InThread}))
 	if c.oneIn(2) {
 		c.commit()

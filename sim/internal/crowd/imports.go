@@ -22,7 +22,8 @@ func (c *crowd) source() string {
 func (c *crowd) importAccounts(name string) {
 	c.operate(pick[chat.Command](c, chat.RecordImport{Accounts: 2}, chat.RecordExport{Private: c.oneIn(2)}))
 	for range 2 {
-		cmd := chat.ImportAccount{Source: c.source(), Name: pick(c, "ivy", "jon", name, c.oddName("")), DisplayName: "Zoë", Title: "cook",
+		cmd := chat.ImportAccount{Source: c.source(), Name: pick(c, "ivy", "jon", name, c.oddName("")),
+			DisplayName: "Zoë", Title: "cook",
 			Role: pick(c, chat.AsMember, chat.AsMember, chat.AsGuest, chat.AsBot, chat.AsDeleted, chat.AsLabel)}
 		if c.oneIn(4) {
 			cmd.Name = name
@@ -37,7 +38,8 @@ func (c *crowd) importAccounts(name string) {
 
 // importConversation brings a room, a group or a direct conversation, while people go on. It may stay unfinished.
 func (c *crowd) importConversation(name string) {
-	begin := chat.BeginImport{Source: c.source(), Name: pick(c, c.roomName(), c.roomName(), c.roomName(), c.foreignName()), Private: !c.oneIn(3)}
+	begin := chat.BeginImport{Source: c.source(),
+		Name: pick(c, c.roomName(), c.roomName(), c.roomName(), c.foreignName()), Private: !c.oneIn(3)}
 	if c.oneIn(3) {
 		begin.Pair = [2]chat.UID{c.anyAccount().UID, c.anyAccount().UID}
 	}
@@ -63,8 +65,9 @@ func (c *crowd) importConversation(name string) {
 }
 
 func (c *crowd) importMessage(v *chatmodel.Conversation, pair [2]chat.UID) {
-	msg := chat.ImportMessage{Conversation: v.ID, Seq: v.Last() + 1, Mark: fmt.Sprint(c.next()), Author: c.anyAccount().UID,
-		Date: int64(c.next()), Body: c.anyText(600), Edited: c.oneIn(4), OpensThread: !c.oneIn(3)}
+	msg := chat.ImportMessage{Conversation: v.ID, Seq: v.Last() + 1, Mark: fmt.Sprint(c.next()),
+		Author: c.anyAccount().UID,
+		Date:   int64(c.next()), Body: c.anyText(600), Edited: c.oneIn(4), OpensThread: !c.oneIn(3)}
 	if pair[0] != 0 && !c.oneIn(4) {
 		msg.Author = pick(c, pair[:]...)
 	}
@@ -83,8 +86,9 @@ func (c *crowd) importMessage(v *chatmodel.Conversation, pair [2]chat.UID) {
 		msg.EndsThread = c.oneIn(2)
 	}
 	for range pick(c, 0, 0, 1, 3) {
-		msg.Reactions = append(msg.Reactions, chat.ImportedReaction{Emoji: pick(c, chatmodel.CustomEmoji, pick(c, chatmodel.Emoji()[:4]...)),
-			By: []chat.UID{c.anyAccount().UID, c.anyAccount().UID}})
+		msg.Reactions = append(msg.Reactions,
+			chat.ImportedReaction{Emoji: pick(c, chatmodel.CustomEmoji, pick(c, chatmodel.Emoji()[:4]...)),
+				By: []chat.UID{c.anyAccount().UID, c.anyAccount().UID}})
 	}
 	if c.oneIn(5) {
 		msg.PinnedBy = c.anyAccount().UID

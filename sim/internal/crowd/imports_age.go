@@ -8,7 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// ageImports imports a room of which a part is an hour old by its dates, and gives it that retention. A change may overtake the expiry.
+// ageImports imports a room of which a part is an hour old by its dates, and gives it that retention. A change may
+// overtake the expiry.
 func (c *crowd) ageImports(name string) {
 	const hourMs = 3_600_000
 	if c.model.Level() < chat.Upkeep {
@@ -22,7 +23,9 @@ func (c *crowd) ageImports(name string) {
 	}
 	hours := pick(c, []int64{0, 1, 2, 3}, []int64{0, 1, 2, 3}, []int64{0, 3, 0, 0})
 	for _, i := range hours {
-		c.order(Order{Query: replica.ImportMessages{List: []chat.ImportMessage{{Conversation: v.ID, Seq: v.Last() + 1, Date: i * hourMs, Body: "old"}}}})
+		c.order(Order{Query: replica.ImportMessages{
+			List: []chat.ImportMessage{{Conversation: v.ID, Seq: v.Last() + 1, Date: i * hourMs, Body: "old"}},
+		}})
 		c.commit()
 	}
 	c.operate(chat.FinishImport{Conversation: v.ID, Name: begin.Name})
@@ -30,7 +33,8 @@ func (c *crowd) ageImports(name string) {
 	c.say(name, begin.Name, 1)
 	c.operate(chat.SetRetention{Room: v.ID, Seconds: hourMs / 1000})
 	today := pick[int64](c, -1, hourMs, 3*hourMs, 3*hourMs, 1e14)
-	preview := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: begin.Name, Seconds: 60, DateMs: today, Pins: true}
+	preview := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: begin.Name, Seconds: 60,
+		DateMs: today, Pins: true}
 	if !slices.IsSorted(hours) { // the count would only be a bound
 		preview.Seconds = chat.KeepForever
 	}

@@ -9,8 +9,9 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// A job is work that servers do in many stages, such as a sweep or an upload. A stage takes a millisecond or so, and a command seldom
-// falls into one by chance. So the world holds a stage back, and the crowd interferes meanwhile. jobs_list.go has the jobs.
+// A job is work that servers do in many stages, such as a sweep or an upload. A stage takes a millisecond or so, and a
+// command seldom falls into one by chance. So the world holds a stage back, and the crowd interferes meanwhile.
+// jobs_list.go has the jobs.
 
 // Work is a set of kinds of stages.
 type Work uint8
@@ -38,7 +39,8 @@ type JobCluster interface {
 	Held(within time.Duration) bool
 	// Propose is a Commit that waits only until the leader has appended an entry.
 	Propose(orders []Order, server int, queries []Order)
-	// DelayCommits ends the stage, and lets the leader go on for so long without a commit. So it decides without the last commands.
+	// DelayCommits ends the stage, and lets the leader go on for so long without a commit. So it decides without the
+	// last commands.
 	DelayCommits(time.Duration)
 	// Disrupt makes the stage fail, restarts a server, or cuts the stage's server off while the others do something.
 	Disrupt(meanwhile func())
@@ -58,7 +60,8 @@ type JobCluster interface {
 	OrderCertificate()
 	ReplaceLeader()
 	ReplaceServer()
-	// LeaveBehind stops a follower while the others do something. It may then need one snapshot until the job is finished.
+	// LeaveBehind stops a follower while the others do something. It may then need one snapshot until the
+	// job is finished.
 	LeaveBehind(meanwhile func())
 }
 
@@ -129,7 +132,8 @@ func (c *team) run(j *job) {
 		if !c.turn(j.name, 1+i) {
 			continue
 		}
-		if c.cluster.Held(cmp.Or(j.pause, 100*time.Millisecond)/time.Duration(pick(c.crowd, 1, 1, 4))) || c.oneIn(3) { // it may wait for a timer
+		// it may wait for a timer
+		if c.cluster.Held(cmp.Or(j.pause, 100*time.Millisecond)/time.Duration(pick(c.crowd, 1, 1, 4))) || c.oneIn(3) {
 			c.interfere(j, t)
 		} else {
 			t, ok = c.start(j)
@@ -182,8 +186,8 @@ func (c *team) propose() {
 	c.queries = nil
 }
 
-// interfere makes a few moves, and lets the stage end. The last move is applied before that, or its entry comes just before or just
-// behind what the job proposes next.
+// interfere makes a few moves, and lets the stage end. The last move is applied before that, or its entry comes just
+// before or just behind what the job proposes next.
 func (c *team) interfere(j *job, t target) {
 	if c.oneIn(4) {
 		c.cluster.Disrupt(func() {
@@ -214,8 +218,8 @@ func (c *team) interfere(j *job, t target) {
 	c.commit()
 }
 
-// race keeps the rival's commands uncommitted through the first steps of a job. So the leader decides each step without them, and its
-// entry is applied behind them.
+// race keeps the rival's commands uncommitted through the first steps of a job. So the leader decides each step without
+// them, and its entry is applied behind them.
 func (c *team) race(j *job, t target) {
 	pause := cmp.Or(j.pause, 20*time.Millisecond)
 	for range pick(c.crowd, 0, 4, 8) {
@@ -231,7 +235,8 @@ func (c *team) race(j *job, t target) {
 	}
 }
 
-// someMove mostly makes one of the job's own moves. Now and then it makes any, in case the job's lists lack one that matters.
+// someMove mostly makes one of the job's own moves. Now and then it makes any, in case the job's lists
+// lack one that matters.
 func (c *team) someMove(j *job, t target) {
 	if c.oneIn(12) {
 		j = new(pick(c.crowd, jobs()...))

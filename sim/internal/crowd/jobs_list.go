@@ -16,49 +16,70 @@ const upgradeJob = "an upgrade"
 func jobs() []job {
 	type c = *team
 	var (
-		erasing   = []move{c.eraseAccount, c.deleteRoom, c.deleteRoom, c.revise, c.revise, c.react, c.reactToAll, c.reactToAll, c.write, c.read, c.reshapeRoom}
-		keeping   = []move{c.setRetention, c.setRetention, c.setRetention, set("take-back")}
-		sharing   = []move{c.upload, c.share, c.share, c.unshare, c.unshare, c.download, c.download, c.eraseAccount, c.deleteRoom, c.lockOut, c.reshapeRoom}
+		erasing = []move{c.eraseAccount, c.deleteRoom, c.deleteRoom, c.revise, c.revise, c.react, c.reactToAll,
+			c.reactToAll, c.write, c.read, c.reshapeRoom}
+		keeping = []move{c.setRetention, c.setRetention, c.setRetention, set("take-back")}
+		sharing = []move{c.upload, c.share, c.share, c.unshare, c.unshare, c.download, c.download, c.eraseAccount,
+			c.deleteRoom, c.lockOut, c.reshapeRoom}
 		storing   = []move{c.setBucket, c.setBucket, c.setBucket, set("max-file", "file-quota", "file-quota-cluster")}
 		notifying = []move{set("push"), set("push-delay"), set("push-hosts"), c.setNotify, c.setNotify, c.setRetention}
 		writing   = []move{set("max-body", "send-rate", "daily-bytes", "max-queue"), c.setRetention}
 		anything  = slices.Concat(keeping, storing, notifying, writing)
 	)
 	return []job{
-		{name: upgradeJob, work: Reads | Purges, prepare: c.fillRooms, start: c.upgrade, settings: keeping, others: erasing},
-		{name: "the erasure of an account", work: Reads, prepare: c.fillRooms, start: c.eraseAccount, rival: c.reactToAll, settings: keeping, others: erasing},
-		{name: "the deletion of a room", work: Reads, prepare: c.fillRooms, start: c.deleteRoom, settings: keeping, others: erasing},
-		{name: "the expiry of messages", work: Reads, prepare: c.ageRooms, start: c.shortenRetention, rival: c.setRetention, settings: keeping, others: erasing},
-		{name: "a purge", work: Purges, prepare: c.writeAll, start: c.revise, settings: keeping, others: erasing, pause: 400 * time.Millisecond},
-		{name: "an upload", work: Copies | Forwards, prepare: c.setBucket, start: c.upload, rival: c.setBucket, settings: storing, others: sharing},
-		{name: "a move of files", work: Copies, prepare: c.storeFiles, start: c.setBucket, rival: c.unshare, settings: storing, others: sharing},
-		{name: "the removal of files", work: Copies, prepare: c.storeFiles, start: c.unshare, settings: storing, others: sharing, pause: time.Second},
-		{name: "a download", work: Copies, prepare: c.storeFiles, start: c.download, settings: storing, others: sharing},
-		{name: "a notification", work: Pushes | Reads, prepare: c.subscribeAll, start: c.alert, settings: notifying, pause: 1500 * time.Millisecond,
-			rival: c.renew, others: []move{c.subscribe, c.subscribe, c.subscribe, c.dismiss, c.dismiss, c.dismiss, c.deleteRoom, c.lockOut, c.reshapeRoom}},
-		{name: "an import", work: Forwards | Copies, start: c.importWorkspace, others: []move{c.meetImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.lockOut},
+		{name: upgradeJob, work: Reads | Purges, prepare: c.fillRooms, start: c.upgrade,
+			settings: keeping, others: erasing},
+		{name: "the erasure of an account", work: Reads, prepare: c.fillRooms, start: c.eraseAccount,
+			rival: c.reactToAll, settings: keeping, others: erasing},
+		{name: "the deletion of a room", work: Reads, prepare: c.fillRooms, start: c.deleteRoom,
+			settings: keeping, others: erasing},
+		{name: "the expiry of messages", work: Reads, prepare: c.ageRooms, start: c.shortenRetention,
+			rival: c.setRetention, settings: keeping, others: erasing},
+		{name: "a purge", work: Purges, prepare: c.writeAll, start: c.revise, settings: keeping, others: erasing,
+			pause: 400 * time.Millisecond},
+		{name: "an upload", work: Copies | Forwards, prepare: c.setBucket, start: c.upload, rival: c.setBucket,
+			settings: storing, others: sharing},
+		{name: "a move of files", work: Copies, prepare: c.storeFiles, start: c.setBucket, rival: c.unshare,
+			settings: storing, others: sharing},
+		{name: "the removal of files", work: Copies, prepare: c.storeFiles, start: c.unshare, settings: storing,
+			others: sharing, pause: time.Second},
+		{name: "a download", work: Copies, prepare: c.storeFiles, start: c.download,
+			settings: storing, others: sharing},
+		{name: "a notification", work: Pushes | Reads, prepare: c.subscribeAll, start: c.alert, settings: notifying,
+			pause: 1500 * time.Millisecond,
+			rival: c.renew, others: []move{c.subscribe, c.subscribe, c.subscribe, c.dismiss, c.dismiss, c.dismiss,
+				c.deleteRoom, c.lockOut, c.reshapeRoom}},
+		{name: "an import", work: Forwards | Copies, start: c.importWorkspace,
+			others:   []move{c.meetImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.lockOut},
 			settings: []move{set("max-body", "max-members", "cluster-rooms", "max-file"), c.setRetention, c.setBucket}},
 		{name: "a post", work: Forwards, prepare: c.addPrograms, start: c.post, settings: writing,
 			others: []move{c.changeToken, c.changeToken, c.addPrograms, c.reshapeRoom, c.deleteRoom, c.lockOut}},
 		{name: "a login", work: Passwords, start: c.signIn, others: []move{c.lockOut, c.lockOut, c.issueCode},
 			prepare: c.issueCode, settings: []move{set("registration", "login-policy", "max-devices", "lease")}},
-		{name: "a read", work: Reads, prepare: c.writeAll, start: c.read, others: append([]move{c.lockOut, c.reshapeRoom}, erasing...),
+		{name: "a read", work: Reads, prepare: c.writeAll, start: c.read,
+			others:   append([]move{c.lockOut, c.reshapeRoom}, erasing...),
 			settings: []move{set("page-messages", "max-body", "max-reactions", "take-back"), c.setRetention}},
-		{name: "a catch-up", work: Snapshots, prepare: c.leaveBehind, start: c.fillLog, settings: anything, others: slices.Concat(erasing, sharing),
-			pause: time.Second},
-		{name: "the replacement of a server", work: Snapshots | Copies, prepare: c.storeFiles, start: c.replaceServer, settings: storing, others: sharing},
-		{name: "an order of a certificate", work: Forwards, start: c.certify, settings: []move{c.setDomain}, others: []move{c.certify}},
+		{name: "a catch-up", work: Snapshots, prepare: c.leaveBehind, start: c.fillLog, settings: anything,
+			others: slices.Concat(erasing, sharing),
+			pause:  time.Second},
+		{name: "the replacement of a server", work: Snapshots | Copies, prepare: c.storeFiles, start: c.replaceServer,
+			settings: storing, others: sharing},
+		{name: "an order of a certificate", work: Forwards, start: c.certify, settings: []move{c.setDomain},
+			others: []move{c.certify}},
 	}
 }
 
 // settingValues has a row for each setting that governs a job: its name, its usual value, and others.
 var settingValues = [][]string{
-	{"registration", "open", "invite", "closed"}, {"login-policy", "multi", "exclusive"}, {"max-devices", "16", "1", "2"}, {"lease", "30", "20"},
-	{"max-body", "16384", "8", "100"}, {"send-rate", "0", "1000"}, {"daily-bytes", "67108864", "200"}, {"max-queue", "10000", "4"},
+	{"registration", "open", "invite", "closed"}, {"login-policy", "multi", "exclusive"},
+	{"max-devices", "16", "1", "2"}, {"lease", "30", "20"},
+	{"max-body", "16384", "8", "100"}, {"send-rate", "0", "1000"}, {"daily-bytes", "67108864", "200"},
+	{"max-queue", "10000", "4"},
 	{"page-messages", "500", "2"}, {"max-reactions", "50", "1"}, {"take-back", "day", "always"},
 	{"max-members", "1000", "2"}, {"cluster-rooms", "100000", "2"},
 	{"max-file", "100MiB", "7B"}, {"file-quota", "off", "20B"}, {"file-quota-cluster", "off", "40B"},
-	{"push", "on", "off"}, {"push-delay", "1s", "2s", "3s"}, {"push-hosts", "push.example.org,*.example.net", "none", "*.example.org"},
+	{"push", "on", "off"}, {"push-delay", "1s", "2s", "3s"},
+	{"push-hosts", "push.example.org,*.example.net", "none", "*.example.org"},
 }
 
 // set gives one of some settings another value than it has.
@@ -66,7 +87,9 @@ func set(names ...string) move {
 	return func(c *team, _ target) {
 		name := pick(c.crowd, names...)
 		row := settingValues[slices.IndexFunc(settingValues, func(row []string) bool { return row[0] == name })]
-		others := slices.DeleteFunc(slices.Clone(row[1:]), func(value string) bool { return value == c.model.Setting(name) })
+		others := slices.DeleteFunc(slices.Clone(row[1:]), func(value string) bool {
+			return value == c.model.Setting(name)
+		})
 		c.asOperator(chat.Set{Name: name, Value: pick(c.crowd, others...)})
 	}
 }
@@ -112,7 +135,8 @@ func (c *team) writeAll(t target) {
 	}
 }
 
-// fillRooms makes a room longer than one step of a sweep, the first time in a job. A new leader begins with short steps.
+// fillRooms makes a room longer than one step of a sweep, the first time in a job. A new leader begins
+// with short steps.
 func (c *team) fillRooms(t target) {
 	const firstStep = 64
 	if c.filled != c.nth+1 {
@@ -141,14 +165,17 @@ func (c *team) ageRooms(t target) {
 
 func (c *team) react(t target) {
 	seq := c.root(t.person, t.room)
-	c.do(t.person, pick[chat.Command](c.crowd, chat.React{In: t.in(), Seq: seq, Emoji: c.emoji()}, c.attachment(t.person, t.room, seq)))
+	c.do(t.person, pick[chat.Command](c.crowd, chat.React{In: t.in(), Seq: seq, Emoji: c.emoji()},
+		c.attachment(t.person, t.room, seq)))
 	c.do(c.somebody(), c.attachment(t.person, t.room, seq))
 }
 
 // reactToAll changes the last few activities of each room, so that one of them is in the hands of the job.
 func (c *team) reactToAll(target) {
 	for _, v := range c.rooms {
-		active := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool { return !msg.HasActivity() })
+		active := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool {
+			return !msg.HasActivity()
+		})
 		for _, msg := range active[max(0, len(active)-3):] {
 			c.do(c.names[0], chat.React{In: chat.Where{ID: v.ID}, Seq: msg.Seq, Emoji: c.emoji()})
 		}
@@ -161,7 +188,8 @@ func (c *team) revise(t target) {
 	c.do(t.person, pick[chat.Command](c.crowd, edit, edit, edit, chat.Unsend{In: t.in(), Seq: seq}))
 }
 
-// read is anything for which a server asks its store: a page, a search, a preview, a feed, or a command about an old message.
+// read is anything for which a server asks its store: a page, a search, a preview, a feed, or a command
+// about an old message.
 func (c *team) read(t target) {
 	switch c.upTo(6) {
 	case 0:
@@ -169,15 +197,19 @@ func (c *team) read(t target) {
 	case 1:
 		pick(c.crowd, c.react, c.revise)(t)
 	case 2:
-		c.ask(c.administrator(), c.erasureQuery(t.room), replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 1, Pins: true})
+		c.ask(c.administrator(), c.erasureQuery(t.room),
+			replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 1, Pins: true})
 	default:
-		c.ask(t.person, pick[replica.Query](c.crowd, replica.History{Conversation: t.room.ID}, c.search(""), c.threadQuery(t.person, t.room, c.root(t.person, t.room))))
+		c.ask(t.person, pick[replica.Query](c.crowd, replica.History{Conversation: t.room.ID}, c.search(""),
+			c.threadQuery(t.person, t.room, c.root(t.person, t.room))))
 	}
 }
 
 func (c *team) reshapeRoom(t target) {
-	c.do(c.names[0], pick[chat.Command](c.crowd, c.configuration(c.names[0], t.room), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: t.in()},
-		chat.ChangeRoom{Op: chat.RemoveMember, Room: t.in(), User: t.person}, chat.RemoveMessage{In: t.in(), Seq: c.number(t.person, t.room)}))
+	c.do(c.names[0], pick[chat.Command](c.crowd, c.configuration(c.names[0], t.room),
+		chat.ChangeRoom{Op: chat.ArchiveRoom, Room: t.in()},
+		chat.ChangeRoom{Op: chat.RemoveMember, Room: t.in(), User: t.person},
+		chat.RemoveMessage{In: t.in(), Seq: c.number(t.person, t.room)}))
 }
 
 // eraseAccount takes the last bearer of the name, who may be erased already.
@@ -198,7 +230,8 @@ func (c *team) eraseAccount(t target) {
 func (c *team) deleteRoom(t target) {
 	c.asOperator(chat.DeleteRoom{Room: t.room.ID, Name: t.room.Name})
 	if t.room.Deleted(chatmodel.Now) && c.oneIn(2) {
-		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}}, chat.Send{To: t.room.Name, Body: c.longText()})
+		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}},
+			chat.Send{To: t.room.Name, Body: c.longText()})
 	}
 }
 
@@ -234,7 +267,9 @@ func (c *team) upload(t target) {
 }
 
 func (c *team) files(fits func(*chatmodel.File) bool) []*chatmodel.File {
-	return slices.DeleteFunc(slices.Clone(c.model.Files()), func(f *chatmodel.File) bool { return f.State(chatmodel.Now) == 0 || f.Owner == nil || !fits(f) })
+	return slices.DeleteFunc(slices.Clone(c.model.Files()), func(f *chatmodel.File) bool {
+		return f.State(chatmodel.Now) == 0 || f.Owner == nil || !fits(f)
+	})
 }
 
 // someFile is often the newest one. It is nil if there is none.
@@ -262,7 +297,8 @@ func (c *team) storeFiles(t target) {
 func (c *team) share(t target) {
 	for _, f := range c.files(func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) && !c.oneIn(4) }) {
 		file := f.At(chatmodel.Now)
-		send := chat.Send{To: t.room.Name, Body: chat.WithFiles(c.longText(), file.Name), Files: chat.FileIDsOf(file.ID)}
+		send := chat.Send{To: t.room.Name, Body: chat.WithFiles(c.longText(), file.Name),
+			Files: chat.FileIDsOf(file.ID)}
 		c.do(f.Owner.Name, nameFile(file, pick[chat.Command](c.crowd, send, send, send, chat.SetPhoto{File: file.ID})))
 	}
 }
@@ -288,8 +324,11 @@ func (c *team) download(t target) {
 }
 
 func (c *team) setBucket(target) {
-	others := slices.DeleteFunc([]string{"", "s3://a", "s3://b"}, func(url string) bool { return url == c.model.Bucket(chatmodel.Now).URL })
-	c.asOperator(chat.SetBucket{URL: pick(c.crowd, others...), Folder: fmt.Sprint("f", c.cluster.Identifier()), Epoch: 1})
+	others := slices.DeleteFunc([]string{"", "s3://a", "s3://b"}, func(url string) bool {
+		return url == c.model.Bucket(chatmodel.Now).URL
+	})
+	c.asOperator(chat.SetBucket{URL: pick(c.crowd, others...),
+		Folder: fmt.Sprint("f", c.cluster.Identifier()), Epoch: 1})
 }
 
 // ---- Notifications.
@@ -360,7 +399,8 @@ func (c *team) setNotify(t target) {
 	n.HideText = c.oneIn(2)
 	n.PausedUntil = pick[int64](c.crowd, 0, 0, 1, chat.PausedForEver)
 	c.do(t.person, pick[chat.Command](c.crowd, chat.SetNotifyLevel{In: t.in(), Level: chat.NotifyLevel(c.upTo(4))},
-		chat.SetNotify{Parts: chat.NotifyText, Settings: n}, chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet, Settings: n}))
+		chat.SetNotify{Parts: chat.NotifyText, Settings: n},
+		chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet, Settings: n}))
 }
 
 // ---- Imports and programs.
@@ -369,7 +409,9 @@ func (c *team) importWorkspace(target) { c.cluster.Import(c.oneIn(2)) }
 
 // meetImport deletes an unfinished conversation, gives it a retention, or takes its name.
 func (c *team) meetImport(t target) {
-	list := slices.DeleteFunc(slices.Clone(c.model.Conversations()), func(v *chatmodel.Conversation) bool { return !v.Importing(chatmodel.Now) })
+	list := slices.DeleteFunc(slices.Clone(c.model.Conversations()), func(v *chatmodel.Conversation) bool {
+		return !v.Importing(chatmodel.Now)
+	})
 	if len(list) == 0 {
 		return
 	}
@@ -396,7 +438,8 @@ func (c *team) eraseImported(target) {
 func (c *team) bot() string { return pick(c.crowd, "bot", "robot") }
 
 func (c *team) addPrograms(t target) {
-	c.do(c.administrator(), chat.CreateHook{Room: t.in(), Name: c.bot(), Hash: c.hash()}, chat.CreateBot{Name: c.bot(), Hash: c.hash()},
+	c.do(c.administrator(), chat.CreateHook{Room: t.in(), Name: c.bot(), Hash: c.hash()},
+		chat.CreateBot{Name: c.bot(), Hash: c.hash()},
 		chat.SetBotToken{Name: c.bot(), Hash: c.hash()})
 }
 
@@ -408,12 +451,14 @@ func (c *team) changeToken(target) {
 	}
 }
 
-// post sends two, so that their keys meet on the way. A stored key is answered at once, so the pool moves on with the messages.
+// post sends two, so that their keys meet on the way. A stored key is answered at once, so the pool moves
+// on with the messages.
 func (c *team) post(t target) {
 	tokens := c.model.Tokens()
 	for range min(2, len(tokens)) {
-		c.cluster.Post(replica.Post{Hash: pick(c.crowd, tokens[max(0, len(tokens)-4):]...), Key: chat.PostKey{byte(c.cluster.Identifier()), byte(c.serial / 8)},
-			To: t.person, Body: pick(c.crowd, c.longText(), c.longText(), c.longText(), "")})
+		c.cluster.Post(replica.Post{Hash: pick(c.crowd, tokens[max(0, len(tokens)-4):]...),
+			Key: chat.PostKey{byte(c.cluster.Identifier()), byte(c.serial / 8)},
+			To:  t.person, Body: pick(c.crowd, c.longText(), c.longText(), c.longText(), "")})
 	}
 }
 
@@ -422,7 +467,8 @@ func (c *team) post(t target) {
 func (c *team) issueCode(t target) {
 	invite := c.newInvite()
 	invite.Hash = c.hash()
-	c.do(c.administrator(), invite, chat.CreateReset{Name: t.person, Hash: c.hash(), LifeNs: int64(time.Minute)}, chat.RevokeInvite{Hash: c.hash()})
+	c.do(c.administrator(), invite, chat.CreateReset{Name: t.person, Hash: c.hash(), LifeNs: int64(time.Minute)},
+		chat.RevokeInvite{Hash: c.hash()})
 }
 
 // signIn is any command that needs a password. The id and the token of a new device come from the pool.
@@ -434,9 +480,11 @@ func (c *team) signIn(t target) {
 		return
 	}
 	label := c.label()
-	c.order(Order{Device: id, Token: token, Invite: pick(c.crowd, c.hash(), c.someInvite()), Command: pick[chat.Command](c.crowd,
-		chat.Login{Name: t.person, Token: token, Label: label, Takeover: true}, chat.UseReset{Name: t.person, Token: token, Label: label},
-		chat.Signup{Name: pick(c.crowd, t.person, fmt.Sprint("new", c.serial/8)), Token: token, Label: label})})
+	c.order(Order{Device: id, Token: token, Invite: pick(c.crowd, c.hash(), c.someInvite()),
+		Command: pick[chat.Command](c.crowd,
+			chat.Login{Name: t.person, Token: token, Label: label, Takeover: true},
+			chat.UseReset{Name: t.person, Token: token, Label: label},
+			chat.Signup{Name: pick(c.crowd, t.person, fmt.Sprint("new", c.serial/8)), Token: token, Label: label})})
 }
 
 // lockOut ends the person's devices, password or account. A newcomer may then get the name.
@@ -446,8 +494,10 @@ func (c *team) lockOut(t target) {
 		c.enterAll()
 		return
 	}
-	c.asOperator(pick[chat.Command](c.crowd, chat.Suspend{Name: a.Name}, chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(c.next())},
-		chat.EndDevices{Name: a.Name, All: true}, chat.SetPassword{Name: a.Name, Hash: fmt.Sprint("0$", c.next())}, chat.SetRole{Name: a.Name, Guest: true}))
+	c.asOperator(pick[chat.Command](c.crowd, chat.Suspend{Name: a.Name},
+		chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(c.next())},
+		chat.EndDevices{Name: a.Name, All: true}, chat.SetPassword{Name: a.Name, Hash: fmt.Sprint("0$", c.next())},
+		chat.SetRole{Name: a.Name, Guest: true}))
 }
 
 func (c *team) upgrade(target) { c.order(Order{Query: replica.Require{Level: chat.NewestLevel}}) }
@@ -464,5 +514,6 @@ func (c *team) replaceServer(target) { c.cluster.ReplaceServer() }
 func (c *team) certify(target) { c.cluster.OrderCertificate() }
 
 func (c *team) setDomain(target) {
-	c.asOperator(chat.SetDomain{Name: pick(c.crowd, "a.test", "a.test", "b.test"), Directory: pick(c.crowd, "", "one", "two"), AccountKey: "key"})
+	c.asOperator(chat.SetDomain{Name: pick(c.crowd, "a.test", "a.test", "b.test"),
+		Directory: pick(c.crowd, "", "one", "two"), AccountKey: "key"})
 }

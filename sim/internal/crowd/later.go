@@ -60,14 +60,16 @@ func (c *crowd) anySchedule(name string) chat.Schedule {
 	cmd := chat.Schedule{Kind: chat.Reminder, Due: c.anyDue(), Body: s.Body, Repeat: c.anyRepeat()}
 	switch c.upTo(8) {
 	case 0:
-		cmd = chat.Schedule{Kind: chat.StatusEnd, Due: cmd.Due, Body: pick(c, "away", "ill", "", " x", strings.Repeat("z", 141))}
+		cmd = chat.Schedule{Kind: chat.StatusEnd, Due: cmd.Due,
+			Body: pick(c, "away", "ill", "", " x", strings.Repeat("z", 141))}
 	case 1:
 		cmd.To = s.To
 	case 2, 3:
 		cmd.About = c.where(name, v)
 		cmd.AboutSeq = c.number(name, v)
 	default:
-		cmd = chat.Schedule{Kind: chat.ScheduledMessage, Due: cmd.Due, To: s.To, ToUID: s.ToUID, Body: s.Body, ReplyTo: s.ReplyTo}
+		cmd = chat.Schedule{Kind: chat.ScheduledMessage, Due: cmd.Due, To: s.To, ToUID: s.ToUID,
+			Body: s.Body, ReplyTo: s.ReplyTo}
 		if s.ReplyTo != 0 {
 			cmd.Placement = pick(c, chat.InConversation, chat.InThread, chat.InBoth)
 		} else if c.oneIn(4) {
@@ -105,7 +107,8 @@ func (c *crowd) revisit(name string) {
 	for range 3 {
 		c.do(name, c.anyRevision(c.someItem(name)))
 	}
-	c.ask(pick(c, name, name, c.somebody()), replica.ListScheduled{}, replica.ListScheduled{After: c.someItem(name), Limit: 2})
+	c.ask(pick(c, name, name, c.somebody()), replica.ListScheduled{},
+		replica.ListScheduled{After: c.someItem(name), Limit: 2})
 	c.commit()
 }
 
@@ -135,7 +138,8 @@ func (c *crowd) scheduleAnything(name string) {
 	c.look(name, chat.Where{Name: name})
 }
 
-// loseRights schedules one item of each sort, and takes something away that they need. Afterwards the writer tries those that have failed.
+// loseRights schedules one item of each sort, and takes something away that they need. Afterwards the writer tries
+// those that have failed.
 func (c *crowd) loseRights(string) {
 	writer, other := c.two()
 	v := c.newRoom(other, !c.oneIn(3), writer)
@@ -188,7 +192,8 @@ func (c *crowd) takeRight(writer, owner string, v *chatmodel.Conversation) {
 		c.operate(chat.SetRole{Name: writer, Guest: true})
 	default:
 		if a := c.account(writer); a != nil {
-			c.operate(pick[chat.Command](c, chat.Suspend{Name: writer}, chat.Offboard{Name: writer, UID: a.UID, KeepTokens: true}))
+			c.operate(pick[chat.Command](c, chat.Suspend{Name: writer},
+				chat.Offboard{Name: writer, UID: a.UID, KeepTokens: true}))
 		}
 	}
 }
@@ -228,14 +233,16 @@ func (c *crowd) fillSchedule(name string) {
 	c.cancelItems(name)
 	c.set(limit, pick(c, "1", "2"), "max-body", "5000")
 	for _, length := range []int{0, 4001, 4000, 4000, 100} {
-		c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.soon(), Body: (c.text() + " " + c.filler(length))[:length]})
+		c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.soon(),
+			Body: (c.text() + " " + c.filler(length))[:length]})
 	}
 	c.commit()
 	c.do(name, chat.Schedule{Kind: chat.StatusEnd, Due: c.soon(), Body: "busy"},
 		chat.ChangeScheduled{ID: c.someItem(name), Parts: chat.ScheduledText, Body: c.text()})
 	c.cancelItems(name)
 	c.set(limit, "1", "max-body", "5000")
-	c.do(name, chat.Schedule{Kind: chat.ScheduledMessage, Due: c.soon(), To: name, Body: c.text() + " " + c.filler(4096)})
+	c.do(name, chat.Schedule{Kind: chat.ScheduledMessage, Due: c.soon(), To: name,
+		Body: c.text() + " " + c.filler(4096)})
 	c.set(limit, "1000", "max-body", "600")
 }
 

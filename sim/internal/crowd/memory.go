@@ -25,7 +25,8 @@ func (c *crowd) remember(orders, queries []Order) {
 		return
 	}
 	for _, o := range orders {
-		if o.Proof != nil && o.Proof.Way == chat.ByNewFactor { // it brings its own secrets, so it may work again: see reused
+		// it brings its own secrets, so it may work again: see reused
+		if o.Proof != nil && o.Proof.Way == chat.ByNewFactor {
 			continue
 		}
 		operated, _ := o.Query.(replica.Operate)
@@ -82,7 +83,9 @@ func (c *signInCrowd) showOldProof(name string) {
 	if c.oneIn(8) {
 		name = c.somebody()
 	}
-	takers := slices.DeleteFunc(chat.Commands(), func(cmd chat.Command) bool { return !chat.InfoOf(cmd).Ways.Has(p.Way) })
+	takers := slices.DeleteFunc(chat.Commands(), func(cmd chat.Command) bool {
+		return !chat.InfoOf(cmd).Ways.Has(p.Way)
+	})
 	switch cmd := pick(c.crowd, append(takers, chat.Login{})...).(type) {
 	case chat.Login, chat.SignIn:
 		c.enter(name, p)
@@ -99,7 +102,8 @@ func (c *signInCrowd) showOldProof(name string) {
 	}
 }
 
-// reused turns an enrolment into what it has used up or handed out: its code, its signature, a recovery code, or its passkey.
+// reused turns an enrolment into what it has used up or handed out: its code, its signature, a recovery
+// code, or its passkey.
 func (c *signInCrowd) reused(old *proofs.Proof) *proofs.Proof {
 	if old.Way != chat.ByNewFactor {
 		return old

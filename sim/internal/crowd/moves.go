@@ -13,7 +13,8 @@ import (
 
 // Single commands and queries. Each argument is mostly one that makes sense, and now and then one that must be refused.
 
-// mingle is a round of so many random commands. People look at the conversations that these change, meanwhile and afterwards.
+// mingle is a round of so many random commands. People look at the conversations that these change,
+// meanwhile and afterwards.
 func (c *crowd) mingle(commands int) {
 	for range commands {
 		if c.erases() && c.oneIn(3) {
@@ -70,14 +71,16 @@ func (c *crowd) text() string {
 			form = "`@%s`" // as long, and no mention either, so a seed's schedule does not depend on it
 		}
 		if form == " @%s, " && c.model.Level() >= chat.Teams {
-			form = [...]string{form, " @%sã", " @%sж"}[int(text[len(text)-1])%3] // only a Latin letter goes on with a name
+			// only a Latin letter goes on with a name
+			form = [...]string{form, " @%sã", " @%sж"}[int(text[len(text)-1])%3]
 		}
 		text += fmt.Sprintf(form, c.whom())
 	}
 	return text
 }
 
-// filler is at least size bytes that mention nobody. From level Teams on it begins with names in links and in a code block.
+// filler is at least size bytes that mention nobody. From level Teams on it begins with names in links
+// and in a code block.
 func (c *crowd) filler(size int) string {
 	if c.model.Level() < chat.Teams {
 		return strings.Repeat("x", size)
@@ -172,7 +175,8 @@ func (c *crowd) move(name string) {
 		v = c.conversation(name, c.oneIn(30))
 		c.changeRoom(name, v)
 	case n < 37:
-		c.do(name, pick[chat.Command](c, chat.Block{Name: c.whom()}, chat.Unblock{Name: c.whom()}, chat.Unblock{Name: c.whom()}))
+		c.do(name, pick[chat.Command](c, chat.Block{Name: c.whom()}, chat.Unblock{Name: c.whom()},
+			chat.Unblock{Name: c.whom()}))
 	case n < 38:
 		c.clean(name)
 	default:
@@ -211,9 +215,11 @@ func (c *crowd) send(name string, v *chatmodel.Conversation) chat.Send {
 }
 
 func (c *crowd) changeRoom(name string, v *chatmodel.Conversation) {
-	cmd := chat.ChangeRoom{Room: c.where(name, v), Op: pick(c, chat.CreateRoom, chat.CreateRoom, chat.JoinRoom, chat.JoinRoom, chat.LeaveRoom,
-		chat.LeaveRoom, chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.RemoveMember, chat.RemoveMember,
-		chat.SetMemberRole, chat.SetMemberRole, chat.SetTopic, chat.SetTopic, chat.ArchiveRoom)}
+	cmd := chat.ChangeRoom{Room: c.where(name, v),
+		Op: pick(c, chat.CreateRoom, chat.CreateRoom, chat.JoinRoom, chat.JoinRoom, chat.LeaveRoom,
+			chat.LeaveRoom, chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.InviteMember,
+			chat.RemoveMember, chat.RemoveMember,
+			chat.SetMemberRole, chat.SetMemberRole, chat.SetTopic, chat.SetTopic, chat.ArchiveRoom)}
 	switch cmd.Op {
 	case chat.CreateRoom:
 		cmd.Room = (chat.Where{Name: c.roomName()})
@@ -259,16 +265,19 @@ func (c *crowd) manage(name string) {
 	case 0, 1, 2:
 		c.login(name, c.oneIn(2))
 	case 3:
-		c.do(name, pick[chat.Command](c, chat.Logout{}, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}))
+		c.do(name, pick[chat.Command](c, chat.Logout{}, chat.Passwd{}, chat.Passwd{CloseOthers: true},
+			chat.DeleteAccount{}))
 	case 4: // of a device that may be fenced
 		if a := c.account(name); a != nil && len(a.Devices) > 0 {
-			c.order(Order{Device: pick(c, a.Devices...).ID, Command: pick[chat.Command](c, c.send(name, nil), chat.Logout{},
-				chat.Login{Name: c.whom(), Label: c.label()}, chat.Signup{Name: c.whom(), Label: c.label()})})
+			c.order(Order{Device: pick(c, a.Devices...).ID,
+				Command: pick[chat.Command](c, c.send(name, nil), chat.Logout{},
+					chat.Login{Name: c.whom(), Label: c.label()}, chat.Signup{Name: c.whom(), Label: c.label()})})
 		}
 	case 5, 6:
 		c.do(admin, chat.SetRole{Name: c.whom(), Admin: c.oneIn(2)})
 	case 7:
-		c.do(admin, pick[chat.Command](c, chat.Suspend{Name: c.whom()}, chat.Resume{Name: c.whom()}, chat.ResetPassword{Name: c.whom()}))
+		c.do(admin, pick[chat.Command](c, chat.Suspend{Name: c.whom()}, chat.Resume{Name: c.whom()},
+			chat.ResetPassword{Name: c.whom()}))
 	case 8:
 		c.do(admin, c.newInvite())
 	case 9:
@@ -282,7 +291,8 @@ func (c *crowd) manage(name string) {
 
 func (c *crowd) newInvite() chat.CreateInvite {
 	const year = 365 * 24 * time.Hour
-	cmd := chat.CreateInvite{Hash: chat.InviteHash(TokenOf(c.stranger())), Uses: uint64(1 + c.upTo(2)), LifeNs: int64(pick(c, time.Hour, year)), Admin: c.oneIn(2)}
+	cmd := chat.CreateInvite{Hash: chat.InviteHash(TokenOf(c.stranger())), Uses: uint64(1 + c.upTo(2)),
+		LifeNs: int64(pick(c, time.Hour, year)), Admin: c.oneIn(2)}
 	switch c.upTo(12) {
 	case 0, 1:
 		cmd.Hash = c.someInvite()
@@ -306,7 +316,8 @@ func (c *crowd) someInvite() (hash chat.InviteHash) {
 func (c *crowd) query(name string) replica.Query {
 	v := c.conversation(name, c.oneIn(3))
 	if c.conversational && c.oneIn(2) { // these need no feature level
-		return pick(c, c.threadQuery(name, v, c.root(name, v)), c.threadQuery(name, v, c.root(name, v)), replica.Query(c.filtered(c.search(""))))
+		return pick(c, c.threadQuery(name, v, c.root(name, v)), c.threadQuery(name, v, c.root(name, v)),
+			replica.Query(c.filtered(c.search(""))))
 	}
 	switch c.upTo(10) {
 	case 0:

@@ -29,7 +29,8 @@ func (c *crowd) chooseNotifications(name string) {
 		n.QuietDays = pick(c, uint8(c.upTo(160)), uint8(c.upTo(128)), chat.NoQuietDays)
 	}
 	v := c.conversation(name, c.oneIn(3))
-	c.do(name, chat.SetNotify{Parts: chat.NotifyParts(c.upTo(9)), Settings: n}, chat.SetNotifyLevel{In: c.where(name, v), Level: chat.NotifyLevel(c.upTo(5))})
+	c.do(name, chat.SetNotify{Parts: chat.NotifyParts(c.upTo(9)), Settings: n},
+		chat.SetNotifyLevel{In: c.where(name, v), Level: chat.NotifyLevel(c.upTo(5))})
 	c.say(c.memberOf(v), c.address(name, v), 2)
 	c.ask(name, replica.ShowNotify{})
 }
@@ -46,6 +47,7 @@ func (c *crowd) answerAlert(name string) {
 		c.do(author.Name, pick[chat.Command](c, c.edit(in, alert.Seq), chat.Unsend{In: in, Seq: alert.Seq}))
 		return
 	}
-	c.do(name, pick[chat.Command](c, chat.MarkRead{In: in, Seq: alert.Seq}, chat.MarkThread{In: in, Root: alert.ReplyTo, Seq: alert.Seq},
+	c.do(name, pick[chat.Command](c, chat.MarkRead{In: in, Seq: alert.Seq},
+		chat.MarkThread{In: in, Root: alert.ReplyTo, Seq: alert.Seq},
 		chat.Follow{In: in, Seq: alert.ReplyTo, Stop: c.oneIn(2)}))
 }

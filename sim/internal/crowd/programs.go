@@ -26,7 +26,8 @@ func (c *crowd) recentToken() chat.InviteHash {
 // postTwice ends the round with two posts. They draw from few keys, so some are repeats.
 func (c *crowd) postTwice(token chat.InviteHash) {
 	for range 2 {
-		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(8))}, To: pick(c, c.whom(), chat.General, c.roomName()),
+		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(8))},
+			To:   pick(c, c.whom(), chat.General, c.roomName()),
 			Body: pick(c, c.text(), c.text(), c.text(), ""), AttachmentsLine: 2}})
 	}
 	c.commit()
@@ -59,7 +60,8 @@ func (c *crowd) useHook(name string) {
 	default:
 		c.operate(chat.Suspend{Name: name})
 		c.postTwice(token)
-		c.operate(pick[chat.Command](c, chat.Resume{Name: name}, chat.DeleteUser{Name: name, UID: maker.UID, Date: int64(c.next())}))
+		c.operate(pick[chat.Command](c, chat.Resume{Name: name},
+			chat.DeleteUser{Name: name, UID: maker.UID, Date: int64(c.next())}))
 	}
 	c.postTwice(token)
 }
@@ -98,20 +100,23 @@ func (c *crowd) useBot(name string) {
 		c.readByToken(name, token)
 		c.operate(chat.Resume{Name: bot})
 	}
-	c.administer(name, chat.SetBotToken{Name: pick(c, bot, bot, bot, c.somebody(), "nobody"), Hash: pick(c, c.newToken(), c.recentToken())})
+	c.administer(name, chat.SetBotToken{Name: pick(c, bot, bot, bot, c.somebody(), "nobody"),
+		Hash: pick(c, c.newToken(), c.recentToken())})
 	c.postTwice(c.recentToken())
 	c.readByToken(name, token)
 }
 
-// configureBot changes a bot's settings, and has it post without keys of its own. Some posts fall within its repeat window.
+// configureBot changes a bot's settings, and has it post without keys of its own. Some posts fall within
+// its repeat window.
 func (c *crowd) configureBot(name, bot string) {
 	if c.model.Level() < chat.Continuity {
 		return
 	}
 	token := c.model.TokenOf(c.account(bot))
 	c.operate(chat.SetBotOption{Name: bot, Option: chat.BotRepeatWindow, Value: uint64(c.upTo(3))})
-	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"), Option: chat.BotOption(1 + c.upTo(9)),
-		Value: pick[uint64](c, 0, 1, 3601)})
+	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"),
+		Option: chat.BotOption(1 + c.upTo(9)),
+		Value:  pick[uint64](c, 0, 1, 3601)})
 	c.operate(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
 		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived"), Method: "m", Date: int64(c.next())}})
 	for range 3 {
@@ -143,7 +148,9 @@ func (c *crowd) upgradeWithBots() {
 		c.require(chat.NewestLevel)
 		return
 	}
-	for _, level := range []uint8{pick(c, chat.Upkeep, chat.Continuity, chat.Continuity, chat.Everyday), chat.NewestLevel} {
+	for _, level := range []uint8{
+		pick(c, chat.Upkeep, chat.Continuity, chat.Continuity, chat.Everyday), chat.NewestLevel,
+	} {
 		c.require(level)
 		c.operate(chat.CreateBot{Name: "elder", Hash: chatmodel.HashOf(c.next())})
 		c.ask(c.administrator(), replica.ListAccounts{}, replica.ListHooks{})
@@ -156,8 +163,10 @@ func (c *crowd) readByToken(person string, token chat.InviteHash) {
 	if token == (chat.InviteHash{}) {
 		return
 	}
-	for _, q := range []replica.Query{c.queryOf(person, c.conversation(person, c.oneIn(4))), replica.History{With: chat.General, Latest: true},
-		pick[replica.Query](c, replica.ListConversations{}, replica.ListRooms{}, replica.ListPeople{}, replica.ListAccounts{})} {
+	for _, q := range []replica.Query{c.queryOf(person, c.conversation(person, c.oneIn(4))),
+		replica.History{With: chat.General, Latest: true},
+		pick[replica.Query](c, replica.ListConversations{}, replica.ListRooms{}, replica.ListPeople{},
+			replica.ListAccounts{})} {
 		c.queries = append(c.queries, Order{Bot: token, Query: q})
 	}
 }
@@ -169,8 +178,10 @@ func (c *crowd) commandByToken(bot string) {
 		in := c.where(bot, v)
 		own := c.ownNumber(bot, v)
 		cmd := pick[chat.Command](c, c.send(bot, v), c.send(bot, v), c.edit(in, own), chat.Unsend{In: in, Seq: own},
-			c.attachment(bot, v, c.number(bot, v)), chat.Pin{In: in, Seq: own}, c.roomChangeOfBot(in), c.roomChangeOfBot(in))
-		c.order(Order{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)), Key: chat.PostKey{byte(c.upTo(16)), 0, 1}, Command: cmd,
+			c.attachment(bot, v, c.number(bot, v)), chat.Pin{In: in, Seq: own}, c.roomChangeOfBot(in),
+			c.roomChangeOfBot(in))
+		c.order(Order{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)),
+			Key: chat.PostKey{byte(c.upTo(16)), 0, 1}, Command: cmd,
 			AttachmentsLine: uint64(c.upTo(4))}})
 		c.commit()
 		c.findAttachments(bot, v, own)
@@ -201,7 +212,8 @@ func (c *crowd) findAttachments(bot string, v *chatmodel.Conversation, seq uint6
 	for _, msg := range v.Messages {
 		if msg.Seq == seq || msg.Seq == v.Last() {
 			first := replica.FindAttachments{Conversation: v.ID, Seq: msg.Seq, Written: msg.Index}
-			c.queries = append(c.queries, Order{Bot: token, Query: msg.AttachmentsQuery()}, Order{Bot: token, Query: first})
+			c.queries = append(c.queries, Order{Bot: token, Query: msg.AttachmentsQuery()},
+				Order{Bot: token, Query: first})
 		}
 	}
 }

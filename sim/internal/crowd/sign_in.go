@@ -11,8 +11,8 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// A crowd of its own tries all ways to sign in: the right ones, weaker ones, used ones and other people's. Its settings would lock
-// any other workload out.
+// A crowd of its own tries all ways to sign in: the right ones, weaker ones, used ones and other people's. Its settings
+// would lock any other workload out.
 
 // SignInCluster is what that crowd needs of a world.
 type SignInCluster interface {
@@ -30,8 +30,9 @@ type SignInCluster interface {
 	Await(most time.Duration, done func() bool)
 	// Give hands orders to the leader, and does not wait.
 	Give(...Order)
-	// Interrupt gives orders, and waits until the leader's shell has checked a proof or a refresh token. Then it calls meanwhile or,
-	// if that is nil, kills the leader before or after the commit. Last it repeats the orders, and waits for their results.
+	// Interrupt gives orders, and waits until the leader's shell has checked a proof or a refresh token. Then it calls
+	// meanwhile or, if that is nil, kills the leader before or after the commit. Last it repeats the orders, and waits
+	// for their results.
 	Interrupt(orders []Order, meanwhile func())
 	// SettleSignIns demands that all devices end whose people are removed, or whose sessions are too old.
 	SettleSignIns()
@@ -54,17 +55,21 @@ type SignInOptions struct {
 // RunSignIns lets a crowd give about so many commands.
 func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, o SignInOptions) {
 	c := &signInCrowd{&crowd{cluster: cluster, model: model, upTo: upTo, left: commands, all: true, serial: 1 << 48,
-		names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster, map[string][]*proofs.Proof{}, map[string][]*proofs.Proof{}}
+		names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster, map[string][]*proofs.Proof{},
+		map[string][]*proofs.Proof{}}
 	c.turn("sign-in", 0)
 	if !o.UpgradesLate {
 		c.require(chat.NewestLevel)
 	}
-	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-devices", Value: pick(c.crowd, "3", "16")}} {
+	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"},
+		{Name: "max-devices", Value: pick(c.crowd, "3", "16")}} {
 		c.operate(set)
 	}
 	c.setProvider()
-	moves := []func(string){c.tryAnyWay, c.tryAnyWay, c.tryAnyWay, c.useTwice, c.useTwice, c.addFactor, c.addFactor, c.removeFactor, c.guessCodes,
-		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.requireMore, c.letTimePass, c.overtakeProof,
+	moves := []func(string){c.tryAnyWay, c.tryAnyWay, c.tryAnyWay, c.useTwice, c.useTwice, c.addFactor, c.addFactor,
+		c.removeFactor, c.guessCodes,
+		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.requireMore,
+		c.letTimePass, c.overtakeProof,
 		c.returnAfterLeaving, c.moveProvider, c.sufferRefusals, c.endNewestSession, c.resetWithFactor,
 		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.sufferOutage, c.logOutAtProvider}
 	for n := 1; c.left > 0 && !cluster.Over(); n, c.left = n+1, c.left-1 {
@@ -82,7 +87,8 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 			if c.world.Recalls() && c.oneIn(2) {
 				c.showOldValues()
 			}
-			c.ask(name, pick[replica.Query](c.crowd, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{}, replica.ListInvites{}, replica.ListSettings{}))
+			c.ask(name, pick[replica.Query](c.crowd, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{},
+				replica.ListInvites{}, replica.ListSettings{}))
 		}
 	}
 	if o.AllRules && !cluster.Over() && c.turn("end of sign-in", 0) {
@@ -154,7 +160,8 @@ func (c *signInCrowd) anyProof(name string) *proofs.Proof {
 // entry opens a device with a proof, mostly by the command that takes it.
 func (c *signInCrowd) entry(name string, id chat.DeviceID, p *proofs.Proof) Order {
 	login := chat.Login{Name: name, Token: c.world.Token(id), Label: c.label(), Takeover: !c.oneIn(10)}
-	if alone := p.Way == chat.ByProvider || p.Way == chat.ByPasskey || p.Way == chat.ByApproval || p.Way == chat.ByRescue; alone != c.oneIn(25) {
+	if alone := p.Way == chat.ByProvider || p.Way == chat.ByPasskey || p.Way == chat.ByApproval ||
+		p.Way == chat.ByRescue; alone != c.oneIn(25) {
 		return Order{Device: id, Command: chat.SignIn(login), Proof: p}
 	}
 	return Order{Device: id, Command: login, Proof: p}
@@ -190,14 +197,16 @@ func (c *signInCrowd) proved(name string, cmd chat.Command, way chat.Way) {
 		return
 	}
 	if !c.oneIn(5) {
-		c.run(Order{Device: d.ID, Command: chat.Prove{}, Proof: pick(c.crowd, c.rightProof, c.rightProof, c.rightProof, c.anyProof)(name)})
+		c.run(Order{Device: d.ID, Command: chat.Prove{},
+			Proof: pick(c.crowd, c.rightProof, c.rightProof, c.rightProof, c.anyProof)(name)})
 	}
 	if c.oneIn(6) {
 		pick(c.crowd, c.disturb, c.letTimePass)(name)
 	}
 	p := c.proof(pick(c.crowd, name, name, name, c.somebody()), way)
 	if way == chat.ByNewFactor && c.oneIn(3) {
-		p.NewFactor = pick(c.crowd, chat.NewFactor{Recovery: p.Recovery}, chat.NewFactor{Seed: p.Seed, Passkey: p.Passkey})
+		p.NewFactor = pick(c.crowd, chat.NewFactor{Recovery: p.Recovery},
+			chat.NewFactor{Seed: p.Seed, Passkey: p.Passkey})
 		p.Mistyped = c.oneIn(4)
 	}
 	c.run(Order{Device: d.ID, Command: cmd, Proof: p})
@@ -205,7 +214,8 @@ func (c *signInCrowd) proved(name string, cmd chat.Command, way chat.Way) {
 
 // disturb does something that may end or weaken a proof, a grant or a link before its use.
 func (c *signInCrowd) disturb(name string) {
-	pick(c.crowd, c.addFactor, c.addFactor, c.removeFactor, c.link, c.leaveCompany, c.logOutAtProvider, c.changeAccount, c.changeSetting,
+	pick(c.crowd, c.addFactor, c.addFactor, c.removeFactor, c.link, c.leaveCompany, c.logOutAtProvider,
+		c.changeAccount, c.changeSetting,
 		c.letTimePass, c.letTimePass)(name)
 }
 
@@ -239,7 +249,8 @@ func (c *signInCrowd) overtakeProof(name string) {
 	o := Order{Query: replica.Operate{Command: change}}
 	if d := c.device(name); d != nil && p.Way == chat.ByCode {
 		c.run(Order{Device: d.ID, Command: chat.Prove{}, Proof: c.proof(name, chat.ByRecoveryCode)})
-		c.run(Order{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), false, 0)}, c.entry(name, c.stranger(), p))
+		c.run(Order{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), false, 0)},
+			c.entry(name, c.stranger(), p))
 		return
 	}
 	c.world.Interrupt([]Order{c.entry(name, c.stranger(), p)}, func() { c.world.Give(o) })
@@ -281,7 +292,8 @@ func (c *signInCrowd) grant(name string) {
 	c.useGrant(name, first, second)
 }
 
-// makeGrant approves a terminal, or makes a single-use password. It returns the tries of two devices with the same token.
+// makeGrant approves a terminal, or makes a single-use password. It returns the tries of two devices with
+// the same token.
 func (c *signInCrowd) makeGrant(name string) (first, second Order) {
 	id := c.stranger()
 	p := &proofs.Proof{Way: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
@@ -318,7 +330,8 @@ func (c *signInCrowd) useGrant(name string, first, second Order) {
 
 func (c *signInCrowd) rescue(name string) {
 	p := &proofs.Proof{Way: chat.ByRescue, Secret: chatmodel.HashOf(c.next())}
-	c.operate(chat.CreateRescue{Name: name, Hash: p.Secret, LifeNs: int64(pick(c.crowd, time.Minute, time.Minute, 24*time.Hour, 24*time.Hour+1, 1))})
+	c.operate(chat.CreateRescue{Name: name, Hash: p.Secret,
+		LifeNs: int64(pick(c.crowd, time.Minute, time.Minute, 24*time.Hour, 24*time.Hour+1, 1))})
 	c.useGrant(name, c.entry(c.somebody(), c.stranger(), p), c.entry(name, c.stranger(), p))
 }
 
@@ -330,7 +343,8 @@ func (c *signInCrowd) useResetLink(name string) {
 	if c.oneIn(4) {
 		c.disturb(pick(c.crowd, name, c.names[0]))
 	}
-	for _, p := range []*proofs.Proof{c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByNewFactor, chat.ByProvider)), c.newcomer(name).Proof, c.rightProof(name)} {
+	for _, p := range []*proofs.Proof{c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByNewFactor, chat.ByProvider)),
+		c.newcomer(name).Proof, c.rightProof(name)} {
 		o := c.entry(name, c.stranger(), p)
 		o.Invite = code
 		if p.Way != chat.ByProvider {
@@ -342,21 +356,25 @@ func (c *signInCrowd) useResetLink(name string) {
 
 func (c *signInCrowd) changeAccount(name string) {
 	if c.oneIn(3) {
-		c.proved(name, pick[chat.Command](c.crowd, chat.Passwd{}, chat.DeleteAccount{}), pick(c.crowd, chat.ByFreshProof, chat.ByFreshProof, chat.ByPassword, chat.ByCode))
+		c.proved(name, pick[chat.Command](c.crowd, chat.Passwd{}, chat.DeleteAccount{}),
+			pick(c.crowd, chat.ByFreshProof, chat.ByFreshProof, chat.ByPassword, chat.ByCode))
 		return
 	}
 	if c.oneIn(6) {
 		c.operate(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
 	}
-	c.administer(name, pick[chat.Command](c.crowd, chat.Unlink{Name: name}, chat.Unlink{Name: name}, chat.Unlink{Name: name}, chat.Suspend{Name: name},
+	c.administer(name, pick[chat.Command](c.crowd, chat.Unlink{Name: name}, chat.Unlink{Name: name},
+		chat.Unlink{Name: name}, chat.Suspend{Name: name},
 		chat.EndDevices{Name: name, All: true}, chat.SetRole{Name: name, Guest: c.oneIn(2)}))
 	c.commit()
 }
 
 func (c *signInCrowd) changeSetting(name string) {
 	c.administrator()
-	choices := pick(c.crowd, []string{"second-factor", "required", "optional"}, []string{"company-sign-in", "required", "required", "optional"},
-		[]string{"session-max", "off", "5m", "40d"}, []string{"session-idle", "off", "8m", "2d"}, []string{"login-policy", "multi", "multi", "exclusive"},
+	choices := pick(c.crowd, []string{"second-factor", "required", "optional"},
+		[]string{"company-sign-in", "required", "required", "optional"},
+		[]string{"session-max", "off", "5m", "40d"}, []string{"session-idle", "off", "8m", "2d"},
+		[]string{"login-policy", "multi", "multi", "exclusive"},
 		[]string{"registration", "open", "open", "invite", "closed"}, nil)
 	if choices == nil {
 		c.setProvider()
@@ -386,6 +404,7 @@ func (c *signInCrowd) requireMore(string) {
 
 func (c *signInCrowd) letTimePass(name string) {
 	c.attach(name)
-	c.world.Leap(pick(c.crowd, time.Minute, 9*time.Minute, 11*time.Minute, 11*time.Minute, 11*time.Minute, 25*time.Hour, 29*24*time.Hour))
+	c.world.Leap(pick(c.crowd, time.Minute, 9*time.Minute, 11*time.Minute, 11*time.Minute, 11*time.Minute,
+		25*time.Hour, 29*24*time.Hour))
 	c.world.SettleSignIns()
 }

@@ -13,7 +13,8 @@ import (
 // employeeName is the person of these moves. Were they to link the others, few accounts would keep a second factor.
 const employeeName = "vic"
 
-// employee signs a person in at the provider, and links the account first if need be. It is nil if that brings no token.
+// employee signs a person in at the provider, and links the account first if need be. It is nil if that
+// brings no token.
 func (c *signInCrowd) employee(name string) *chatmodel.Account {
 	c.getIn(name)
 	if c.account(name) == nil {
@@ -73,13 +74,14 @@ func (c *signInCrowd) endNewestSession(string) {
 	c.enter(name, p)
 	p.Grant.Revoked = true
 	if c.oneIn(3) {
-		c.operate(chat.EndProviderSession{Version: c.model.Provider().Version, Session: p.Grant.Session, IssuedAt: p.Grant.IssuedAt})
+		c.operate(chat.EndProviderSession{Version: c.model.Provider().Version, Session: p.Grant.Session,
+			IssuedAt: p.Grant.IssuedAt})
 	}
 	c.world.SettleSignIns()
 }
 
-// renameGroup has one of a few colleagues leave, and then renames the domain and the group of the others. The leader may
-// die while it asks the witnesses. Last the old name is back, somebody signs in again, and the warning ends.
+// renameGroup has one of a few colleagues leave, and then renames the domain and the group of the others. The leader
+// may die while it asks the witnesses. Last the old name is back, somebody signs in again, and the warning ends.
 func (c *signInCrowd) renameGroup() {
 	p := c.model.Provider()
 	if p.Issuer == "" {

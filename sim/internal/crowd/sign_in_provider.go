@@ -78,7 +78,8 @@ func (c *signInCrowd) join(name string) {
 	}
 	if c.oneIn(2) {
 		o.Invite = chatmodel.HashOf(c.next())
-		c.operate(chat.CreateInvite{Hash: o.Invite, Uses: 1, LifeNs: pick(c.crowd, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4)})
+		c.operate(chat.CreateInvite{Hash: o.Invite, Uses: 1,
+			LifeNs: pick(c.crowd, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4)})
 	}
 	c.run(o)
 	if c.model.Setting("registration") == "closed" {
@@ -86,15 +87,17 @@ func (c *signInCrowd) join(name string) {
 	}
 }
 
-// replaceAdministrator suspends one who is not linked, while warnings are open. A person of that name then comes through the provider,
-// first without an invite, and then with one for an administrator. Last the old account is resumed.
+// replaceAdministrator suspends one who is not linked, while warnings are open. A person of that name then comes
+// through the provider, first without an invite, and then with one for an administrator. Last the old account is
+// resumed.
 func (c *signInCrowd) replaceAdministrator() {
 	name := fmt.Sprint("L", c.next())
 	invite := chatmodel.HashOf(c.next())
 	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true, RefreshSec: 1}
 	p.Epoch, _ = c.world.Position()
 	for _, cmd := range []chat.Command{
-		chat.SetProvider{Provider: p}, chat.Set{Name: "registration", Value: "open"}, chat.Set{Name: "max-body", Value: pick(c.crowd, "80", "1000")},
+		chat.SetProvider{Provider: p}, chat.Set{Name: "registration", Value: "open"},
+		chat.Set{Name: "max-body", Value: pick(c.crowd, "80", "1000")},
 		chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember}, chat.SetRole{Name: name, Admin: true},
 		chat.Warn{Topic: "disk", Text: "full"}, chat.Warn{Topic: "backup", Text: "failing"}, chat.Suspend{Name: name},
 		chat.CreateInvite{Hash: invite, Uses: 1, LifeNs: int64(time.Hour), Admin: true},
@@ -125,14 +128,15 @@ func (c *signInCrowd) claim(string) {
 	c.run(c.newcomer(local))
 }
 
-// leaveCompany removes a person, or moves them out of the allowed domain and group. The provider may be away at first, and
-// the person may be back while its refusal is on the way.
+// leaveCompany removes a person, or moves them out of the allowed domain and group. The provider may be away at first,
+// and the person may be back while its refusal is on the way.
 func (c *signInCrowd) leaveCompany(name string) {
 	who := c.person(name)
 	if c.model.Subject(c.account(name)) == "" {
 		return
 	}
-	who.Refusal = pick(c.crowd, chat.TokenInvalid, chat.TokenDisowned, chat.TokenRefused, chat.TokenRefused, chat.TokenExpired)
+	who.Refusal = pick(c.crowd, chat.TokenInvalid, chat.TokenDisowned, chat.TokenRefused,
+		chat.TokenRefused, chat.TokenExpired)
 	who.TokenLifeSec = pick[uint64](c.crowd, 0, 0, 2, 600)
 	c.attach(name)
 	c.do(name, c.newInvite())

@@ -8,17 +8,19 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// Elsewhere tokens are renewed every few seconds, which is also the pause after a failure. Here the interval is five pauses long, so
-// a leader that only asks again differs from one that waits for an interval.
+// Elsewhere tokens are renewed every few seconds, which is also the pause after a failure. Here the interval is five
+// pauses long, so a leader that only asks again differs from one that waits for an interval.
 const (
 	retryPause   = time.Minute
 	longInterval = 5 * retryPause
 )
 
-// sufferUnevenOutage has the provider refuse some colleagues, and later everybody. It recovers for one after another, within an
-// interval. Nobody may lose a device by that. Then one of them really leaves, and must still be found out (G22).
+// sufferUnevenOutage has the provider refuse some colleagues, and later everybody. It recovers for one after another,
+// within an interval. Nobody may lose a device by that. Then one of them really leaves, and must still be found out
+// (G22).
 func (c *signInCrowd) sufferUnevenOutage() {
-	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true, RefreshSec: int64(longInterval / time.Second)}
+	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true,
+		RefreshSec: int64(longInterval / time.Second)}
 	p.Epoch, _ = c.world.Position()
 	provider := c.world.Provider()
 	c.operate(chat.SetProvider{Provider: p})
@@ -33,13 +35,14 @@ func (c *signInCrowd) sufferUnevenOutage() {
 	c.refuseEverybody(colleagues)
 	colleagues[0].Refusal = pick(c.crowd, chat.TokenRefused, chat.TokenInvalid)
 	provider.Remove(colleagues[0])
-	p.RefreshSec = 1 // SettleSignIns waits for a minute, which a token that two leaders have spent would otherwise outlast
+	// SettleSignIns waits for a minute, which a token that two leaders have spent would otherwise outlast
+	p.RefreshSec = 1
 	c.operate(chat.SetProvider{Provider: p})
 	c.passSlowly(retryPause)
 }
 
-// approachRenewals has all tokens renewed, and goes on to just before they are due again. Its last command gives the log that time,
-// from which the checker counts how long refusals last.
+// approachRenewals has all tokens renewed, and goes on to just before they are due again. Its last command gives the
+// log that time, from which the checker counts how long refusals last.
 func (c *signInCrowd) approachRenewals() {
 	c.world.Leap(longInterval)
 	c.world.Await(time.Second, func() bool { return false })
@@ -57,8 +60,8 @@ func (c *signInCrowd) refuseSome(people []*proofs.Person) {
 	c.recoverInTurn(people)
 }
 
-// refuseEverybody lasts until the leader has asked about all accounts. It then goes on only for the colleagues. A leader that has
-// seen all of it must not take their invalid_grant for a departure, although others work again.
+// refuseEverybody lasts until the leader has asked about all accounts. It then goes on only for the colleagues. A
+// leader that has seen all of it must not take their invalid_grant for a departure, although others work again.
 func (c *signInCrowd) refuseEverybody(colleagues []*proofs.Person) {
 	failure := pick(c.crowd, chat.TokenInvalid, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused)
 	c.approachRenewals()
@@ -76,7 +79,8 @@ func (c *signInCrowd) refuseEverybody(colleagues []*proofs.Person) {
 	}
 }
 
-// recoverInTurn ends the outage of most people within a pause, and that of the first two pauses later. Then all are asked again.
+// recoverInTurn ends the outage of most people within a pause, and that of the first two pauses later.
+// Then all are asked again.
 func (c *signInCrowd) recoverInTurn(people []*proofs.Person) {
 	for range 2 {
 		for _, who := range people[1:] {
@@ -94,8 +98,8 @@ func (c *signInCrowd) recoverInTurn(people []*proofs.Person) {
 	c.passSlowly(retryPause + retryPause/2)
 }
 
-// passSlowly lets cluster time pass in steps of half a pause, and gives the provider time to answer after each. A leader with
-// peers takes each step for their silence, so only a lone server stays in its term.
+// passSlowly lets cluster time pass in steps of half a pause, and gives the provider time to answer after each. A
+// leader with peers takes each step for their silence, so only a lone server stays in its term.
 func (c *signInCrowd) passSlowly(d time.Duration) {
 	for ; d > 0 && !c.world.Over(); d -= retryPause / 2 {
 		c.world.Leap(retryPause / 2)

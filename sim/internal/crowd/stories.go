@@ -9,12 +9,15 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// Stories lead to the dangerous moments, which chance would seldom reach. Any step may be refused, and then the story only tries other rules.
+// Stories lead to the dangerous moments, which chance would seldom reach. Any step may be refused, and then the story
+// only tries other rules.
 
 // tellStory tells one that this crowd has not had, until it has had all.
 func (c *crowd) tellStory() {
-	c.tellOneOf(&c.untold, c.formerMember, c.formerMember, c.blockedPartner, c.overtakenRead, c.overtakenDirect, c.namesake, c.longFeed,
-		c.fullQueue, c.manyOwn, c.flood, c.ownerless, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit, c.cleanUp, c.editWindow,
+	c.tellOneOf(&c.untold, c.formerMember, c.formerMember, c.blockedPartner, c.overtakenRead, c.overtakenDirect,
+		c.namesake, c.longFeed,
+		c.fullQueue, c.manyOwn, c.flood, c.ownerless, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit,
+		c.cleanUp, c.editWindow,
 		c.unusedDevices, c.severalDevices, c.changedPassword, c.invited, c.restartAndLook)
 }
 
@@ -24,8 +27,10 @@ func (c *crowd) look(name string, in chat.Where) {
 	if in.ID != 0 {
 		scope = fmt.Sprint("#any:", in.ID)
 	}
-	c.ask(name, replica.History{With: in.Name, Conversation: in.ID, Latest: c.oneIn(2), Limit: 8}, replica.ListConversations{Only: in},
-		pick[replica.Query](c, replica.ListMembers{Room: in}, replica.ListRooms{}, replica.ListBlocked{}), replica.ListConversations{},
+	c.ask(name, replica.History{With: in.Name, Conversation: in.ID, Latest: c.oneIn(2), Limit: 8},
+		replica.ListConversations{Only: in},
+		pick[replica.Query](c, replica.ListMembers{Room: in}, replica.ListRooms{}, replica.ListBlocked{}),
+		replica.ListConversations{},
 		c.search(pick(c, "", scope)))
 	c.attach(name)
 	c.commit()
@@ -80,16 +85,19 @@ func (c *crowd) formerMember() {
 		c.do(writer, chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: reader})
 	}
 	c.commit()
-	c.do(writer, c.edit(in, last-uint64(c.upTo(2))), chat.Unsend{In: in, Seq: last - 2}, chat.Send{To: v.Name, Body: c.text()},
+	c.do(writer, c.edit(in, last-uint64(c.upTo(2))), chat.Unsend{In: in, Seq: last - 2},
+		chat.Send{To: v.Name, Body: c.text()},
 		chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: c.text()})
 	c.commit()
 	if c.oneIn(2) {
-		c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: reader}, c.edit(in, last), chat.Send{To: v.Name, Body: c.text()})
+		c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: reader}, c.edit(in, last),
+			chat.Send{To: v.Name, Body: c.text()})
 	}
 	if c.oneIn(4) {
 		c.do(writer, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
 	}
-	c.do(reader, pick[chat.Command](c, c.edit(in, last+1), chat.Unsend{In: in, Seq: last + 1}, chat.MarkRead{In: in, Back: true},
+	c.do(reader, pick[chat.Command](c, c.edit(in, last+1), chat.Unsend{In: in, Seq: last + 1},
+		chat.MarkRead{In: in, Back: true},
 		chat.Send{To: v.Name, Body: c.text(), ReplyTo: last}, chat.ChangeRoom{Op: chat.JoinRoom, Room: in}))
 	c.commit()
 	c.look(reader, in)
@@ -107,11 +115,14 @@ func (c *crowd) blockedPartner() {
 	c.do(writer, c.edit(in, last))
 	c.do(reader, chat.Block{Name: writer})
 	c.commit()
-	c.do(writer, c.edit(in, last), pick[chat.Command](c, c.edit(in, last-1), chat.Unsend{In: in, Seq: last - 1}), chat.Send{To: reader, Body: c.text()})
-	c.do(reader, pick[chat.Command](c, c.edit(back, own), chat.Unsend{In: back, Seq: own}, chat.Send{To: writer, Body: c.text()}))
+	c.do(writer, c.edit(in, last), pick[chat.Command](c, c.edit(in, last-1), chat.Unsend{In: in, Seq: last - 1}),
+		chat.Send{To: reader, Body: c.text()})
+	c.do(reader, pick[chat.Command](c, c.edit(back, own), chat.Unsend{In: back, Seq: own},
+		chat.Send{To: writer, Body: c.text()}))
 	if v := c.conversation(writer, false); v != nil {
 		room := chat.Where{ID: v.ID}
-		c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: reader}, chat.Send{To: v.Name, Body: c.text() + " @" + reader})
+		c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: reader},
+			chat.Send{To: v.Name, Body: c.text() + " @" + reader})
 		c.commit()
 		c.do(writer, chat.Edit{In: room, Seq: v.Last(), Body: c.text() + " @" + reader})
 	}
@@ -144,7 +155,8 @@ func (c *crowd) overtakenRead() {
 	c.do(writer, c.edit(in, last))
 	c.commit()
 	for range 2 {
-		c.ask(reader, replica.History{With: v.Name, Limit: 2, Latest: true}, replica.History{Conversation: v.ID}, c.search(""))
+		c.ask(reader, replica.History{With: v.Name, Limit: 2, Latest: true},
+			replica.History{Conversation: v.ID}, c.search(""))
 		c.attach(reader)
 		switch c.upTo(6) {
 		case 0:
@@ -222,7 +234,8 @@ func (c *crowd) longFeed() {
 		if v != nil {
 			in := chat.Where{ID: v.ID}
 			last := c.say(writer, v.Name, 2)
-			c.do(writer, c.edit(in, last), chat.ChangeRoom{Op: pick(c, chat.SetMemberRole, chat.RemoveMember), Room: in, User: reader, Owner: true})
+			c.do(writer, c.edit(in, last), chat.ChangeRoom{Op: pick(c, chat.SetMemberRole, chat.RemoveMember), Room: in,
+				User: reader, Owner: true})
 		}
 	}
 	c.do(writer, c.edit(chat.Where{Name: reader}, c.say(writer, reader, 3)))
@@ -233,7 +246,8 @@ func (c *crowd) longFeed() {
 	c.set("max-queue", pick(c, "41", "10000"))
 }
 
-// fullQueue has one sender reach the reserve of a queue, and another fill that. Its owner's own messages wait, and get a place at a time.
+// fullQueue has one sender reach the reserve of a queue, and another fill that. Its owner's own messages wait, and get
+// a place at a time.
 func (c *crowd) fullQueue() {
 	writer, reader := c.two()
 	c.drain(reader)
@@ -280,13 +294,15 @@ func (c *crowd) manyOwn() {
 	}
 	v, _ := c.model.Find(c.account(writer), in, chatmodel.Now)
 	for i := range 3 {
-		c.do(writer, chat.MarkRead{In: in, Seq: pick(c, uint64(c.upTo(4)), c.number(writer, v)), Back: i == 0 || c.oneIn(3)})
+		c.do(writer, chat.MarkRead{In: in, Seq: pick(c, uint64(c.upTo(4)), c.number(writer, v)),
+			Back: i == 0 || c.oneIn(3)})
 		c.say(pick(c, writer, writer, other), in.Name, c.upTo(3))
 		c.ask(writer, replica.ListConversations{Only: in})
 	}
 }
 
-// flood makes a feed long by its number of events, with more mentions than a mark keeps. It costs much, so it is seldom.
+// flood makes a feed long by its number of events, with more mentions than a mark keeps. It costs much,
+// so it is seldom.
 func (c *crowd) flood() {
 	writer, reader := c.two()
 	if !c.oneIn(3) {
@@ -328,11 +344,14 @@ func (c *crowd) ownerless() {
 	for range 2 {
 		c.changeRoom(admin, v)
 		c.changeRoom(member, v)
-		c.do(admin, pick(c, chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: c.text()}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: admin},
-			chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: member}, chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: member}))
+		c.do(admin, pick(c, chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: c.text()},
+			chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: admin},
+			chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: member},
+			chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: member}))
 		c.ask(admin, replica.ListMembers{Room: in})
 		c.look(admin, in)
-		c.do(owner, pick(c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: owner}))
+		c.do(owner, pick(c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
+			chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: owner}))
 		c.commit()
 	}
 }
@@ -373,14 +392,17 @@ func (c *crowd) lowLimits() {
 		return chat.ChangeRoom{Op: op, Room: chat.Where{ID: v.ID}, User: user}
 	}
 	for range 2 {
-		limit := pick(c, "max-rooms", "max-created", "max-joined", "max-joined", "max-added", "max-added-person", "max-added-room", "max-members",
+		limit := pick(c, "max-rooms", "max-created", "max-joined", "max-joined", "max-added", "max-added-person",
+			"max-added-room", "max-members",
 			"cluster-rooms", "cluster-memberships", "max-blocked")
 		c.set(limit, fmt.Sprint(max(1, c.model.Usage(limit, a, b, foreign)+c.upTo(2))))
 		for range 8 {
 			create := chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#r", c.next())}}
 			in := pick(c, own, foreign)
-			c.do(name, pick[chat.Command](c, create, create, change(chat.JoinRoom, pick(c, open, open, own), ""), change(chat.InviteMember, own, other),
-				change(chat.InviteMember, in, c.somebody()), change(chat.InviteMember, in, c.somebody()), change(chat.InviteMember, in, c.somebody()),
+			c.do(name, pick[chat.Command](c, create, create, change(chat.JoinRoom, pick(c, open, open, own), ""),
+				change(chat.InviteMember, own, other),
+				change(chat.InviteMember, in, c.somebody()), change(chat.InviteMember, in, c.somebody()),
+				change(chat.InviteMember, in, c.somebody()),
 				change(pick(c, chat.LeaveRoom, chat.ArchiveRoom), pick(c, own, open), "")))
 			if limit == "max-blocked" {
 				c.do(name, chat.Block{Name: c.whom()})
@@ -391,7 +413,8 @@ func (c *crowd) lowLimits() {
 	}
 }
 
-// dailyLimit has somebody do all that counts for a day, and what does not. Then the limit is set to just what one more text needs, or a byte less.
+// dailyLimit has somebody do all that counts for a day, and what does not. Then the limit is set to just what one more
+// text needs, or a byte less.
 func (c *crowd) dailyLimit() {
 	name, other := c.two()
 	c.set("send-rate", pick(c, "0", "1000", "1000", "1000"))
@@ -406,11 +429,15 @@ func (c *crowd) dailyLimit() {
 	something := func() chat.Command {
 		if c.converses() && c.oneIn(2) {
 			return pick(c, c.attachment(name, v, last), chat.Command(c.configuration(name, v)),
-				chat.Command(chat.Send{To: v.Name, Body: c.text() + " @channel"}), chat.Command(chat.Edit{In: in, Seq: last, Body: c.text() + " @here"}))
+				chat.Command(chat.Send{To: v.Name, Body: c.text() + " @channel"}),
+				chat.Command(chat.Edit{In: in, Seq: last, Body: c.text() + " @here"}))
 		}
-		return pick[chat.Command](c, c.edit(in, last), chat.Unsend{In: in, Seq: last}, chat.Send{To: c.whom(), Body: c.anyText(600)}, chat.MarkRead{In: in},
-			chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: pick(c, "", c.text())}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: other},
-			chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: foreign.ID}, User: name}, chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: other})
+		return pick[chat.Command](c, c.edit(in, last), chat.Unsend{In: in, Seq: last},
+			chat.Send{To: c.whom(), Body: c.anyText(600)}, chat.MarkRead{In: in},
+			chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: pick(c, "", c.text())},
+			chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: other},
+			chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: foreign.ID}, User: name},
+			chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: other})
 	}
 	c.do(name, something(), something(), something())
 	c.commit()
@@ -430,20 +457,22 @@ func (c *crowd) dailyLimit() {
 	c.set("daily-bytes", "1000000", "send-rate", "1000")
 }
 
-// cleanUp has somebody make rooms and invite people, of whom one writes. Then that is undone. A cluster that is not at the newest
-// level is upgraded in between, so servers do not know who made all of these.
+// cleanUp has somebody make rooms and invite people, of whom one writes. Then that is undone. A cluster that is not at
+// the newest level is upgraded in between, so servers do not know who made all of these.
 func (c *crowd) cleanUp() {
 	maker, guest := c.two()
 	for range 2 {
 		if v := c.newRoom(maker, c.oneIn(3), guest, c.somebody()); v != nil {
 			in := chat.Where{ID: v.ID}
-			c.do(guest, pick[chat.Command](c, chat.Send{To: v.Name, Body: c.text()}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: c.somebody()}, chat.Void{}))
+			c.do(guest, pick[chat.Command](c, chat.Send{To: v.Name, Body: c.text()},
+				chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: c.somebody()}, chat.Void{}))
 			c.do(maker, chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.ArchiveRoom, chat.SetTopic), Room: in})
 		}
 	}
 	for _, name := range []string{maker, maker, guest} {
 		in := chat.Where{Name: fmt.Sprint("#r", c.next())}
-		c.do(name, chat.ChangeRoom{Op: chat.CreateRoom, Room: in}, chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom), Room: in})
+		c.do(name, chat.ChangeRoom{Op: chat.CreateRoom, Room: in},
+			chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom), Room: in})
 	}
 	c.commit()
 	c.upgradeWithBots()
@@ -469,7 +498,9 @@ func (c *crowd) cleanUp() {
 func (c *crowd) unusedDevices() {
 	name := c.somebody()
 	c.set("login-policy", "multi", "max-devices", "3")
-	for _, by := range []time.Duration{2 * time.Hour, 2 * time.Hour, pick[time.Duration](c, 29, 31, 31) * 24 * time.Hour} {
+	for _, by := range []time.Duration{
+		2 * time.Hour, 2 * time.Hour, pick[time.Duration](c, 29, 31, 31) * 24 * time.Hour,
+	} {
 		c.login(name, false)
 		c.commit()
 		c.cluster.Leap(by)
@@ -488,7 +519,8 @@ func (c *crowd) editWindow() {
 	c.commit()
 	for _, by := range []time.Duration{24*time.Hour - time.Minute, 2 * time.Minute} {
 		c.cluster.Leap(by)
-		c.do(writer, c.edit(in, last-1), pick[chat.Command](c, c.edit(in, last), c.edit(in, last), chat.Unsend{In: in, Seq: last}))
+		c.do(writer, c.edit(in, last-1),
+			pick[chat.Command](c, c.edit(in, last), c.edit(in, last), chat.Unsend{In: in, Seq: last}))
 		c.commit()
 	}
 }
@@ -545,7 +577,8 @@ func (c *crowd) invited() {
 		if c.oneIn(3) {
 			c.do(second, pick[chat.Command](c, chat.Passwd{}, chat.DeleteAccount{}))
 		} else {
-			c.do(admin, pick[chat.Command](c, chat.RevokeInvite{Hash: c.someInvite()}, chat.SetRole{Name: second}, chat.Suspend{Name: second},
+			c.do(admin, pick[chat.Command](c, chat.RevokeInvite{Hash: c.someInvite()}, chat.SetRole{Name: second},
+				chat.Suspend{Name: second},
 				chat.ResetPassword{Name: second}))
 		}
 	}

@@ -7,13 +7,15 @@ import (
 
 // turns is how a plan leaves out parts of what a crowd does: see plan.Move.
 type turns interface {
-	// Turn begins a turn, and says whether it takes place. It returns how many commands were left when the plan was recorded.
+	// Turn begins a turn, and says whether it takes place. It returns how many commands were left when
+	// the plan was recorded.
 	Turn(name string, left int) (int, bool)
 	// Story says whether the turn's story is told, and which one.
 	Story(drawn int) (int, bool)
 }
 
-// turn begins a part that shrinking may leave out, and says whether it takes place. Its name and number must be unique in a world.
+// turn begins a part that shrinking may leave out, and says whether it takes place. Its name and number
+// must be unique in a world.
 func (c *crowd) turn(name string, number int) bool {
 	left, ok := c.cluster.Turn(fmt.Sprint(name, " ", number), c.left)
 	c.left = left

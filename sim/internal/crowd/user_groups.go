@@ -35,9 +35,10 @@ func (c *crowd) setUserGroup(group, people string) {
 
 // groupChange draws any change. All fields are set, because those of other operations must be ignored.
 func (c *crowd) groupChange() chat.ChangeUserGroup {
-	cmd := chat.ChangeUserGroup{Op: chat.UserGroupOp(1 + c.upTo(8)), Name: c.userGroupName(), People: c.people(), MembersManage: c.oneIn(2),
-		NewName:     pick(c, c.userGroupName(), c.userGroupName(), "Here", "channel.", "system", "-x", ""),
-		Description: pick(c, "", "", "", "wakes up", "wakes up", "a\nb", strings.Repeat("é", 140+c.upTo(2)))}
+	cmd := chat.ChangeUserGroup{Op: chat.UserGroupOp(1 + c.upTo(8)), Name: c.userGroupName(), People: c.people(),
+		MembersManage: c.oneIn(2),
+		NewName:       pick(c, c.userGroupName(), c.userGroupName(), "Here", "channel.", "system", "-x", ""),
+		Description:   pick(c, "", "", "", "wakes up", "wakes up", "a\nb", strings.Repeat("é", 140+c.upTo(2)))}
 	if groups := c.model.UserGroups(chatmodel.Now); len(groups) > 0 && c.oneIn(3) {
 		cmd.ID = pick(c, groups...).ID + chat.UserGroupID(c.upTo(8)/7)
 	}
@@ -47,20 +48,25 @@ func (c *crowd) groupChange() chat.ChangeUserGroup {
 // manageUserGroup has administrators, managers, guests, a bot and anybody change groups, while a live feed listens.
 func (c *crowd) manageUserGroup(name string) {
 	if d := c.device(name); d != nil {
-		in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), FromCursor: true, Level: chat.NewestLevel, Live: true}
+		in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), FromCursor: true,
+			Level: chat.NewestLevel, Live: true}
 		send := c.cluster.Attach(c.upTo(12), in)
 		defer send(replica.Detach{Sub: in.Sub})
 	}
 	c.operate(chat.CreateBot{Name: "robo", Hash: c.newToken()})
 	token := c.model.TokenOf(c.account("robo"))
 	c.setUserGroup("oncall", c.people())
-	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", People: "robo," + name, MembersManage: c.oneIn(2)})
+	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", People: "robo," + name,
+		MembersManage: c.oneIn(2)})
 	c.operate(chat.SetRole{Name: c.names[2], Guest: c.oneIn(2)})
 	for range 5 {
 		c.administer(name, c.groupChange())
 		c.do(pick(c, name, c.somebody()), c.groupChange())
-		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(64)), 0, 2}, Command: c.groupChange()}})
-		c.ask(c.somebody(), replica.ListUserGroups{After: pick(c, "", "", "DEV"), Only: pick(c, "", "", c.userGroupName())})
+		c.order(Order{
+			Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(64)), 0, 2}, Command: c.groupChange()},
+		})
+		c.ask(c.somebody(),
+			replica.ListUserGroups{After: pick(c, "", "", "DEV"), Only: pick(c, "", "", c.userGroupName())})
 		c.commit()
 	}
 	if token != (chat.InviteHash{}) {
@@ -68,15 +74,18 @@ func (c *crowd) manageUserGroup(name string) {
 	}
 }
 
-// rotateDuty mentions user groups in every kind of conversation. Then their members change, and the messages are edited, answered and read.
+// rotateDuty mentions user groups in every kind of conversation. Then their members change, and the messages are
+// edited, answered and read.
 func (c *crowd) rotateDuty(third string) {
 	writer, reader := c.two()
 	c.setUserGroup("oncall", reader+","+c.somebody()+","+c.somebody())
 	c.setUserGroup("dev", c.people())
 	c.newRoom(writer, c.oneIn(2), reader, third)
-	to := pick(c, reader, reader+","+third, c.address(writer, c.conversation(writer, false)), c.address(writer, c.conversation(writer, false)))
+	to := pick(c, reader, reader+","+third, c.address(writer, c.conversation(writer, false)),
+		c.address(writer, c.conversation(writer, false)))
 	calling := func() string {
-		return c.text() + pick(c, "", " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " @dev", " `@oncall`", " @oncall @here")
+		return c.text() + pick(c, "", " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " @dev",
+			" `@oncall`", " @oncall @here")
 	}
 	c.do(writer, chat.Send{To: to, Body: c.text() + " @oncall"}, chat.Send{To: to, Body: calling()})
 	c.commit()
@@ -86,12 +95,14 @@ func (c *crowd) rotateDuty(third string) {
 	}
 	in := chat.Where{ID: v.ID}
 	seq := v.Last() - 1
-	c.operate(pick[chat.Command](c, c.groupChange(), chat.Suspend{Name: third}, chat.SetRole{Name: writer, Guest: true}))
+	c.operate(pick[chat.Command](c, c.groupChange(), chat.Suspend{Name: third},
+		chat.SetRole{Name: writer, Guest: true}))
 	c.setUserGroup("oncall", c.people())
 	c.do(reader, pick[chat.Command](c, chat.Void{}, chat.Void{}, chat.Block{Name: writer}))
 	for range 4 {
 		at := seq + uint64(c.upTo(2))
-		c.do(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: at, Body: calling()}, chat.Edit{In: in, Seq: at, Body: calling()},
+		c.do(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: at, Body: calling()},
+			chat.Edit{In: in, Seq: at, Body: calling()},
 			chat.Send{To: to, Body: calling(), ReplyTo: at, Placement: chat.Placement(c.upTo(3))}))
 		c.ask(reader, c.list(replica.Mentions, in, v), replica.History{Conversation: v.ID, Latest: true, Limit: 8})
 		if c.oneIn(2) {
@@ -113,7 +124,8 @@ func (c *crowd) competeForName(person string) {
 		case 1:
 			c.operate(chat.CreateBot{Name: c.spell(name), Hash: c.newToken()})
 		case 2:
-			c.operate(chat.ImportAccount{Source: c.source(), Name: c.spell(name), Role: pick(c, chat.AsMember, chat.AsBot, chat.AsLabel)})
+			c.operate(chat.ImportAccount{Source: c.source(), Name: c.spell(name),
+				Role: pick(c, chat.AsMember, chat.AsBot, chat.AsLabel)})
 		case 3:
 			c.operate(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: c.userGroupName(), NewName: c.spell(name)})
 		default:

@@ -29,7 +29,8 @@ func Command(c chat.Command) string {
 		return "change the password" + either(c.CloseOthers, ", and end the other devices", "")
 	case chat.DeleteAccount:
 		return either(c.Erase, "erase", "delete") + " the account"
-	case chat.RemoveMessage, chat.ReportMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.ExpireMessages,
+	case chat.RemoveMessage, chat.ReportMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention,
+		chat.ExpireMessages,
 		chat.AgeImports, chat.ExpireImported, chat.DeleteErased, chat.BlankErased:
 		return erasureCommand(c)
 	case chat.Send:
@@ -38,20 +39,24 @@ func Command(c chat.Command) string {
 			return fmt.Sprintf("%s, with files %d", Command(c), ids)
 		}
 		if c.Placement != chat.InConversation {
-			return fmt.Sprintf("reply %q in the thread of message %d of %q%s", c.Body, c.ReplyTo, c.To, either(c.Placement == chat.InBoth, ", and outside", ""))
+			return fmt.Sprintf("reply %q in the thread of message %d of %q%s",
+				c.Body, c.ReplyTo, c.To, either(c.Placement == chat.InBoth, ", and outside", ""))
 		}
 		return fmt.Sprintf("send %q to %q", c.Body, c.To)
 	case chat.React, chat.Pin, chat.Follow, chat.MarkThread, chat.ConfigureRoom:
 		return conversationCommand(c)
-	case chat.ReserveFile, chat.StoreFiles, chat.LoseFiles, chat.ExpireFiles, chat.DropFile, chat.SetPhoto, chat.SetBucket:
+	case chat.ReserveFile, chat.StoreFiles, chat.LoseFiles, chat.ExpireFiles, chat.DropFile,
+		chat.SetPhoto, chat.SetBucket:
 		return fileCommand(c)
 	case chat.AddEmoji:
 		return fmt.Sprintf("make file %d the emoji %q", c.File, c.Name)
 	case chat.RemoveEmoji:
 		return fmt.Sprintf("remove the emoji %q", c.Name)
-	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe, chat.Unsubscribe, chat.Notified:
+	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe,
+		chat.Unsubscribe, chat.Notified:
 		return notifyCommand(c)
-	case chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.Post, chat.SetBotOption, chat.NoteRefusal,
+	case chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.Post,
+		chat.SetBotOption, chat.NoteRefusal,
 		chat.NoteDelivery:
 		return programCommand(c)
 	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport,
@@ -60,7 +65,8 @@ func Command(c chat.Command) string {
 	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.Fire, chat.TellWriter:
 		return laterCommand(c)
 	case chat.SetProfile:
-		return fmt.Sprintf("set %s of the profile, from %.30q", Value(c.Parts), []string{c.DisplayName, c.Title, c.Status})
+		return fmt.Sprintf("set %s of the profile, from %.30q",
+			Value(c.Parts), []string{c.DisplayName, c.Title, c.Status})
 	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead, chat.CleanRooms, chat.LeaveRooms:
 		return roomCommand(c)
 	case chat.Void:
@@ -123,7 +129,8 @@ func roomCommand(cmd chat.Command) string {
 	case chat.ChangeRoom:
 		text := [...]string{chat.CreateRoom: "create" + either(c.Private, " the private room", ""),
 			chat.SetTopic: "set the topic of", chat.ArchiveRoom: "archive", chat.JoinRoom: "join",
-			chat.LeaveRoom: "leave", chat.InviteMember: "invite " + c.User + " to", chat.RemoveMember: "remove " + c.User + " from",
+			chat.LeaveRoom: "leave", chat.InviteMember: "invite " + c.User + " to",
+			chat.RemoveMember:  "remove " + c.User + " from",
 			chat.SetMemberRole: "make " + c.User + either(c.Owner, " an owner of", " a plain member of")}
 		if c.Op == 0 || int(c.Op) >= len(text) {
 			return Typed(c)
@@ -147,17 +154,21 @@ func roomCommand(cmd chat.Command) string {
 func conversationCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.React:
-		return fmt.Sprintf(either(c.Remove, "take %+q from message %d of %s", "react with %+q to message %d of %s"), c.Emoji, c.Seq, where(c.In))
+		return fmt.Sprintf(either(c.Remove, "take %+q from message %d of %s", "react with %+q to message %d of %s"),
+			c.Emoji, c.Seq, where(c.In))
 	case chat.Pin:
 		return fmt.Sprintf("%s message %d of %s", either(c.Remove, "unpin", "pin"), c.Seq, where(c.In))
 	case chat.Follow:
-		return fmt.Sprintf("%s the thread of message %d of %s", either(c.Stop, "stop following", "follow"), c.Seq, where(c.In))
+		return fmt.Sprintf("%s the thread of message %d of %s",
+			either(c.Stop, "stop following", "follow"), c.Seq, where(c.In))
 	case chat.MarkThread:
 		return fmt.Sprintf("move the read mark in the thread of message %d of %s %s %d",
 			c.Root, where(c.In), either(c.Back, "back to", "to"), c.Seq)
 	case chat.ConfigureRoom:
-		text := [...]string{chat.RenameRoom: fmt.Sprintf("give the name %q to", c.Name), chat.FreeRoomName: fmt.Sprintf("free the name %q of", c.Name),
-			chat.UnarchiveRoom: "unarchive", chat.ShareHistory: "share the history of", chat.HideHistory: "hide the history of"}
+		text := [...]string{chat.RenameRoom: fmt.Sprintf("give the name %q to", c.Name),
+			chat.FreeRoomName:  fmt.Sprintf("free the name %q of", c.Name),
+			chat.UnarchiveRoom: "unarchive", chat.ShareHistory: "share the history of",
+			chat.HideHistory: "hide the history of"}
 		if c.Op == 0 || int(c.Op) >= len(text) {
 			return Typed(c)
 		}
@@ -172,7 +183,8 @@ func fileCommand(cmd chat.Command) string {
 	case chat.ReserveFile:
 		return fmt.Sprintf("reserve the file %q of account %d, with %s", c.Name, c.Owner, Count(int(c.Size), "byte"))
 	case chat.StoreFiles:
-		return fmt.Sprintf("store files %d %s", c.Files.List(), either(c.Bucket == 0, "on the disks", fmt.Sprint("in the bucket of entry ", c.Bucket)))
+		return fmt.Sprintf("store files %d %s", c.Files.List(),
+			either(c.Bucket == 0, "on the disks", fmt.Sprint("in the bucket of entry ", c.Bucket)))
 	case chat.LoseFiles:
 		return fmt.Sprintf("declare files %d lost", c.Files.List())
 	case chat.DropFile:
@@ -218,15 +230,18 @@ func erasureCommand(cmd chat.Command) string {
 	case chat.EraseUser:
 		return fmt.Sprintf("erase %q (account %d)", c.Name, c.UID)
 	case chat.SetRetention:
-		return fmt.Sprintf("set the retention of %s to %d s", either(c.Cluster, "the cluster", fmt.Sprint("conversation ", c.Room)), c.Seconds)
+		return fmt.Sprintf("set the retention of %s to %d s",
+			either(c.Cluster, "the cluster", fmt.Sprint("conversation ", c.Room)), c.Seconds)
 	case chat.AgeImports:
-		return "let imported messages age " + either(c.DateMs == 0, "from their import", fmt.Sprint("by their dates, at the date ", c.DateMs))
+		return "let imported messages age " + either(c.DateMs == 0, "from their import",
+			fmt.Sprint("by their dates, at the date ", c.DateMs))
 	case chat.ExpireImported:
 		return fmt.Sprintf("expire imported messages: %s", Value(c.Items))
 	case chat.ExpireMessages:
 		return fmt.Sprintf("expire messages: %s", Value(c.Items))
 	case chat.DeleteErased:
-		return fmt.Sprintf("delete %s of messages %d to %d of conversation %d", Count(len(c.Rows), "row"), c.From, c.To, c.Conversation)
+		return fmt.Sprintf("delete %s of messages %d to %d of conversation %d",
+			Count(len(c.Rows), "row"), c.From, c.To, c.Conversation)
 	case chat.BlankErased:
 		return fmt.Sprintf("blank %s, in the walk of entry %d", Count(len(c.Messages), "message"), c.Walk)
 	}
@@ -265,7 +280,8 @@ func programCommand(cmd chat.Command) string {
 func importCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.ImportAccount:
-		return fmt.Sprintf("import %q as the %s %q", c.Source, either(c.Existing == 0, Value(c.Role), "existing account"), c.Name)
+		return fmt.Sprintf("import %q as the %s %q",
+			c.Source, either(c.Existing == 0, Value(c.Role), "existing account"), c.Name)
 	case chat.BeginImport:
 		return fmt.Sprintf("begin to import %q as %q", c.Source, c.Name)
 	case chat.UpdateImport:
@@ -273,19 +289,22 @@ func importCommand(cmd chat.Command) string {
 	case chat.NoteImport:
 		return fmt.Sprintf("keep an importer's note %q", c.Key)
 	case chat.AdjustImport:
-		return fmt.Sprintf("adjust the imported room %d: %s, with account %d and %q", c.Room, Value(c.Op), c.User, c.Text)
+		return fmt.Sprintf("adjust the imported room %d: %s, with account %d and %q",
+			c.Room, Value(c.Op), c.User, c.Text)
 	case chat.RematchImport:
 		return fmt.Sprintf("match %q with account %d", c.Source, c.UID)
 	case chat.ImportMessage:
 		if l := &c.Late; l.Update != 0 {
-			return fmt.Sprintf("step %d of update %d: %s imported message %d of conversation %d with %q", l.Step, l.Update, either(l.Amends, "amend", "add"), c.Seq, c.Conversation, c.Body)
+			return fmt.Sprintf("step %d of update %d: %s imported message %d of conversation %d with %q",
+				l.Step, l.Update, either(l.Amends, "amend", "add"), c.Seq, c.Conversation, c.Body)
 		}
 		return fmt.Sprintf("import %q as message %d of conversation %d", c.Body, c.Seq, c.Conversation)
 	case chat.FinishRestore:
 		return fmt.Sprintf("%s, as a copy of room %d that the accounts %v read from %v", importCommand(c.Finish),
 			c.Former, c.Finish.Members, c.First)
 	case chat.FinishImport:
-		return fmt.Sprintf("finish the import of conversation %d as %s", c.Conversation, either(c.Name == "", "a group or a direct one", fmt.Sprintf("%q", c.Name)))
+		return fmt.Sprintf("finish the import of conversation %d as %s",
+			c.Conversation, either(c.Name == "", "a group or a direct one", fmt.Sprintf("%q", c.Name)))
 	}
 	return "record an import"
 }
@@ -328,7 +347,8 @@ func Query(q replica.Query) string {
 		}
 		return fmt.Sprintf("read %s after %d%s", in, q.After, either(q.WithoutReplies, ", without replies", ""))
 	case replica.ListMessages:
-		return "list " + [...]string{replica.Mentions: "mentions", replica.FollowedThreads: "followed threads", replica.Pins: "the pins of " + where(q.In),
+		return "list " + [...]string{replica.Mentions: "mentions", replica.FollowedThreads: "followed threads",
+			replica.Pins:  "the pins of " + where(q.In),
 			replica.Files: "the files of " + where(q.In)}[q.Kind]
 	case replica.MayUpload:
 		return fmt.Sprintf("know whether it may upload %s", Count(int(q.Size), "byte"))
@@ -363,7 +383,8 @@ func Query(q replica.Query) string {
 	case replica.ListChoices:
 		return "list its choices"
 	case replica.ListEmoji:
-		return either(q.Only == "", fmt.Sprintf("list the emoji after %q", q.After), fmt.Sprintf("look up the emoji %q", q.Only))
+		return either(q.Only == "", fmt.Sprintf("list the emoji after %q", q.After),
+			fmt.Sprintf("look up the emoji %q", q.Only))
 	case replica.ListReports:
 		return "list the reports"
 	case replica.ListActions:

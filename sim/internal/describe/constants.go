@@ -23,20 +23,23 @@ func constantNames(t reflect.Type) []string {
 	case reflect.TypeFor[chat.FileState]():
 		return []string{chat.FileReserved: "reserved", chat.FileStored: "stored", chat.FileLost: "lost"}
 	case reflect.TypeFor[chat.ImportRole]():
-		return []string{chat.AsMember: "member", chat.AsGuest: "guest", chat.AsBot: "bot", chat.AsDeleted: "deleted account",
-			chat.AsLabel: "label"}
+		return []string{chat.AsMember: "member", chat.AsGuest: "guest", chat.AsBot: "bot",
+			chat.AsDeleted: "deleted account",
+			chat.AsLabel:   "label"}
 	case reflect.TypeFor[chat.AdjustOp]():
 		return []string{chat.AdjustAddMember: "add member", chat.AdjustAddOwner: "add owner",
 			chat.AdjustRemoveMember: "remove member", chat.AdjustMakePrivate: "make private",
 			chat.AdjustArchive: "archive", chat.AdjustReopen: "reopen", chat.AdjustName: "name",
 			chat.AdjustTopic: "topic", chat.AdjustRecordRestore: "record restore"}
 	case reflect.TypeFor[chat.BotOption]():
-		return []string{chat.BotRepeatWindow: "repeat window", chat.BotBacklog: "backlog", chat.BotEditEvents: "edit events",
-			chat.BotLegacyAPI: "legacy API", chat.BotEvents: "events", chat.BotRetryForever: "retry forever",
+		return []string{chat.BotRepeatWindow: "repeat window", chat.BotBacklog: "backlog",
+			chat.BotEditEvents: "edit events",
+			chat.BotLegacyAPI:  "legacy API", chat.BotEvents: "events", chat.BotRetryForever: "retry forever",
 			chat.BotLegacyMentions: "legacy mentions", chat.BotLegacyRetries: "legacy retries"}
 	case reflect.TypeFor[chat.UserGroupOp]():
-		return []string{chat.CreateUserGroup: "create", chat.RenameUserGroup: "rename", chat.DescribeUserGroup: "describe",
-			chat.DeleteUserGroup: "delete", chat.SetUserGroupManagers: "set managers", chat.AddToUserGroup: "add",
+		return []string{chat.CreateUserGroup: "create", chat.RenameUserGroup: "rename",
+			chat.DescribeUserGroup: "describe",
+			chat.DeleteUserGroup:   "delete", chat.SetUserGroupManagers: "set managers", chat.AddToUserGroup: "add",
 			chat.RemoveFromUserGroup: "remove", chat.SetUserGroupMembers: "set members"}
 	case reflect.TypeFor[chat.Mention]():
 		return []string{chat.MentionUntold: "untold", chat.NotMentioned: "not mentioned", chat.Mentioned: "mentioned"}
@@ -46,15 +49,17 @@ func constantNames(t reflect.Type) []string {
 		return []string{chat.Pending: "pending", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded",
 			chat.SentLate: "sent late"}
 	case reflect.TypeFor[chat.ScheduledOp]():
-		return []string{chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send now", chat.PutOffReminder: "put off",
-			chat.ReminderDone: "done"}
+		return []string{chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send now",
+			chat.PutOffReminder: "put off",
+			chat.ReminderDone:   "done"}
 	case reflect.TypeFor[chat.ScheduledParts]():
 		return combinations("text", "time")
 	case reflect.TypeFor[chat.Reach]():
 		return []string{chat.ReachesNamed: "named", chat.ReachesOnline: "online", chat.ReachesEveryone: "everyone"}
 	case reflect.TypeFor[chat.NotifyLevel]():
-		return []string{chat.NotifyDefault: "default", chat.NotifyEverything: "everything", chat.NotifyMentions: "mentions",
-			chat.NotifyNothing: "nothing"}
+		return []string{chat.NotifyDefault: "default", chat.NotifyEverything: "everything",
+			chat.NotifyMentions: "mentions",
+			chat.NotifyNothing:  "nothing"}
 	case reflect.TypeFor[chat.TokenFailure]():
 		return []string{chat.TokenUnanswered: "unanswered", chat.TokenRefused: "refused", chat.TokenInvalid: "invalid",
 			chat.TokenExpired: "expired", chat.TokenDisowned: "disowned"}
@@ -68,8 +73,9 @@ func constantNames(t reflect.Type) []string {
 			chat.LeftEvent: "left", chat.RemovedEvent: "removed", chat.OwnerEvent: "owner",
 			chat.MemberEvent: "member", chat.ErasedEvent: "erased"}
 	case reflect.TypeFor[chat.EndReason]():
-		return []string{chat.LoggedOut: "logged out", chat.TakenOver: "taken over", chat.AccountDeleted: "account deleted",
-			chat.DeviceClosed: "device closed"}
+		return []string{chat.LoggedOut: "logged out", chat.TakenOver: "taken over",
+			chat.AccountDeleted: "account deleted",
+			chat.DeviceClosed:   "device closed"}
 	case reflect.TypeFor[chat.Way]():
 		return []string{chat.ByPassword: "password", chat.ByProvider: "provider", chat.ByCode: "code",
 			chat.ByRecoveryCode: "recovery code", chat.ByPasskey: "passkey", chat.ByApproval: "approval",
@@ -84,7 +90,8 @@ func constantNames(t reflect.Type) []string {
 	case reflect.TypeFor[replica.ContentKind]():
 		return []string{replica.OfMessage: "message", replica.OfSummary: "summary", replica.OfTest: "test"}
 	case reflect.TypeFor[replica.NoteKind]():
-		return []string{replica.SpaceShort: "space short", replica.SpaceGone: "space gone", replica.SpaceBack: "space back",
+		return []string{replica.SpaceShort: "space short", replica.SpaceGone: "space gone",
+			replica.SpaceBack:   "space back",
 			replica.Quarantined: "quarantined", replica.Refilled: "refilled", replica.Diverged: "diverged",
 			replica.LogMended: "log mended", replica.EntriesRotten: "entries rotten",
 			replica.Administered: "administered", replica.RollbackReported: "rollback reported",

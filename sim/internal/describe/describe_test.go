@@ -13,16 +13,22 @@ import (
 // All that replicas and clients take and ask for has words, not the names of Go's types.
 func TestThereAreWordsForEverything(t *testing.T) {
 	var all []string
-	for _, in := range []replica.Input{replica.Tick{}, replica.Peer{}, replica.PeerDown{}, replica.Stored{}, replica.Fetched{},
-		replica.Exported{}, replica.Loaded{}, replica.Staged{}, replica.Calls{}, replica.Verified{}, replica.Hashed{}, replica.ProofChecked{}, replica.RefreshDone{},
+	for _, in := range []replica.Input{replica.Tick{}, replica.Peer{}, replica.PeerDown{},
+		replica.Stored{}, replica.Fetched{},
+		replica.Exported{}, replica.Loaded{}, replica.Staged{}, replica.Calls{}, replica.Verified{}, replica.Hashed{},
+		replica.ProofChecked{}, replica.RefreshDone{},
 		replica.Attach{},
-		replica.Ack{}, replica.Detach{}, replica.Hangup{}, replica.Disk{}, replica.Resign{}, replica.Scrubbed{}, replica.Knows{}} {
+		replica.Ack{}, replica.Detach{}, replica.Hangup{}, replica.Disk{}, replica.Resign{},
+		replica.Scrubbed{}, replica.Knows{}} {
 		all = append(all, Input(in))
 	}
-	for _, q := range []replica.Query{replica.Barrier{}, replica.List{}, replica.History{}, replica.Whoami{}, replica.Require{}} {
+	for _, q := range []replica.Query{
+		replica.Barrier{}, replica.List{}, replica.History{}, replica.Whoami{}, replica.Require{},
+	} {
 		all = append(all, Query(q))
 	}
-	for _, c := range []chat.Command{chat.Signup{}, chat.Login{}, chat.Logout{}, chat.Passwd{}, chat.DeleteAccount{}, chat.Send{},
+	for _, c := range []chat.Command{chat.Signup{}, chat.Login{}, chat.Logout{}, chat.Passwd{},
+		chat.DeleteAccount{}, chat.Send{},
 		chat.Void{}, chat.Heard{}, chat.Expire{}, chat.CloseIdle{}, chat.Raise{}} {
 		all = append(all, Command(c))
 	}

@@ -15,10 +15,13 @@ func laterCommand(cmd chat.Command) string {
 		return schedule(c)
 	case chat.ChangeScheduled:
 		text := either(c.Parts&chat.ScheduledText != 0, fmt.Sprintf(", to the text %q", c.Body), "")
-		return fmt.Sprint("change scheduled item ", c.ID, text, either(c.Parts&chat.ScheduledTime != 0, ", to "+times(c.Due, c.Repeat), ""))
+		return fmt.Sprint("change scheduled item ",
+			c.ID, text, either(c.Parts&chat.ScheduledTime != 0, ", to "+times(c.Due, c.Repeat), ""))
 	case chat.ManageScheduled:
-		forms := [...]string{chat.CancelScheduled: "cancel scheduled item %d", chat.SendScheduledNow: "send scheduled item %d now",
-			chat.PutOffReminder: "put reminder %d off until " + date(c.Due), chat.ReminderDone: "mark reminder %d as done"}
+		forms := [...]string{chat.CancelScheduled: "cancel scheduled item %d",
+			chat.SendScheduledNow: "send scheduled item %d now",
+			chat.PutOffReminder:   "put reminder %d off until " + date(c.Due),
+			chat.ReminderDone:     "mark reminder %d as done"}
 		if c.Op != 0 && int(c.Op) < len(forms) {
 			return fmt.Sprintf(forms[c.Op], c.ID)
 		}
@@ -39,7 +42,8 @@ func schedule(c chat.Schedule) string {
 		return Command(send) + ", later: at " + at
 	case chat.Reminder:
 		about := either(c.AboutSeq == 0, "", fmt.Sprintf(" about message %d of %s", c.AboutSeq, where(c.About)))
-		return fmt.Sprintf("remind %s%s with %q, at %s", either(c.To == "", "oneself", fmt.Sprintf("%q", c.To)), about, c.Body, at)
+		return fmt.Sprintf("remind %s%s with %q, at %s",
+			either(c.To == "", "oneself", fmt.Sprintf("%q", c.To)), about, c.Body, at)
 	case chat.StatusEnd:
 		return fmt.Sprintf("set the status %.30q until %s", c.Body, at)
 	}
@@ -50,7 +54,8 @@ func times(first int64, r chat.Repeat) string {
 	if r == (chat.Repeat{}) {
 		return date(first)
 	}
-	days := either(r.MonthDay == 0, fmt.Sprintf("the weekdays %07b", r.Days), fmt.Sprint("day ", r.MonthDay, " of each month"))
+	days := either(r.MonthDay == 0, fmt.Sprintf("the weekdays %07b", r.Days),
+		fmt.Sprint("day ", r.MonthDay, " of each month"))
 	return fmt.Sprintf("%s and then at %02d:%02d in %q on %s", date(first), r.Minute/60, r.Minute%60, r.Zone, days)
 }
 

@@ -31,7 +31,8 @@ func value(c row.Column, v row.Value) string {
 		return strconv.FormatInt(v.Int, 10)
 	case !strings.ContainsFunc(v.Str, func(r rune) bool { return r < ' ' || r > '~' }):
 		return strconv.Quote(cutWithChecksum(v.Str))
-	case len(v.Str) == len(session.DeviceID{}) && strings.Contains(c.Name, "dev"), len(v.Str) == len(session.DeviceID{}) && c.Name == "id":
+	case len(v.Str) == len(session.DeviceID{}) && strings.Contains(c.Name, "dev"),
+		len(v.Str) == len(session.DeviceID{}) && c.Name == "id":
 		return Device(session.DeviceID([]byte(v.Str)))
 	}
 	return cutWithChecksum(Hex([]byte(v.Str)))

@@ -20,7 +20,8 @@ func Input(in replica.Input) string {
 	case replica.PeerDown:
 		return fmt.Sprintf("%v is gone", in.Peer)
 	case replica.Dialed:
-		return fmt.Sprintf("%v %s the connection", in.Peer, either(in.Result == replica.DialRefused, "refuses", "accepts"))
+		return fmt.Sprintf("%v %s the connection",
+			in.Peer, either(in.Result == replica.DialRefused, "refuses", "accepts"))
 	case replica.Stored:
 		return fmt.Sprintf("save %d is stored", in.Saved.Seq)
 	case replica.Fetched:
@@ -64,7 +65,8 @@ func Input(in replica.Input) string {
 	case replica.ProofChecked:
 		return "has checked a proof" + either(in.Proof.Refusal == "", "", ": "+string(in.Proof.Refusal))
 	case replica.RefreshDone:
-		return "hears of a refresh token: " + either(in.Revoked, "it is revoked", either(in.Trouble == "", "it is good", in.Trouble))
+		return "hears of a refresh token: " + either(in.Revoked, "it is revoked",
+			either(in.Trouble == "", "it is good", in.Trouble))
 	case replica.Verified, replica.Hashed:
 		return "a password is done"
 	case replica.FilesDisk:
@@ -78,7 +80,8 @@ func Input(in replica.Input) string {
 	case replica.SpareKey:
 		return "gets a spare key for Web Push"
 	case replica.NotificationDone:
-		return fmt.Sprintf("notification %d %s", in.ID, either(in.Outcome == replica.Accepted, "is accepted", "fails: "+in.Why))
+		return fmt.Sprintf("notification %d %s", in.ID,
+			either(in.Outcome == replica.Accepted, "is accepted", "fails: "+in.Why))
 	case replica.ClockRead:
 		return fmt.Sprint("its wall clock shows ", in.Date)
 	case replica.Purged:
@@ -146,7 +149,8 @@ func Notification(n *replica.Notification) string {
 	case replica.OfSummary:
 		what = fmt.Sprintf("a summary of %s, up to entry %d", Count(c.Conversations, "conversation"), c.Index)
 	}
-	return fmt.Sprintf("notification %d to device %s at %s: %s", n.ID, Device(session.DeviceID(n.Device)), n.Service, what)
+	return fmt.Sprintf("notification %d to device %s at %s: %s",
+		n.ID, Device(session.DeviceID(n.Device)), n.Service, what)
 }
 
 // Reply says what a server answers, and at which position.

@@ -12,8 +12,8 @@ import (
 	"parley/core/replica"
 )
 
-// Value shows any value in words: {name "ann", way passkey, admin yes}. It leaves out fields that are zero, and nothing else. So
-// two values of one type have the same text only if their contents are equal.
+// Value shows any value in words: {name "ann", way passkey, admin yes}. It leaves out fields that are zero, and nothing
+// else. So two values of one type have the same text only if their contents are equal.
 func Value(v any) string { return valueText(reflect.ValueOf(v)) }
 
 // Typed is Value with the name of the type: list messages {kind pins}.
@@ -91,8 +91,8 @@ func Hex(b []byte) string {
 	return text
 }
 
-// Hash shows the beginning of a hash or a key, and a checksum of all of it, because keys may differ only at their ends. It skips
-// zeros, because those of crowds are counters.
+// Hash shows the beginning of a hash or a key, and a checksum of all of it, because keys may differ only at their ends.
+// It skips zeros, because those of crowds are counters.
 func Hash(hash []byte) string {
 	rest := bytes.ReplaceAll(hash, []byte{0}, nil)
 	return either(len(rest) == 0, "0", Hex(rest[:min(3, len(rest))])+"."+checksum(hash))
@@ -134,8 +134,8 @@ func words(name string) string {
 	return string(text)
 }
 
-// Difference names the fields in which two structs differ, with the values of each: "admin yes" and "admin no". Both texts are
-// empty for other types.
+// Difference names the fields in which two structs differ, with the values of each: "admin yes" and "admin no". Both
+// texts are empty for other types.
 func Difference[T any](a, b T) (ofA, ofB string) {
 	var as, bs []string
 	compareFields("", reflect.ValueOf(a), reflect.ValueOf(b), func(path, x, y string) {
@@ -166,7 +166,8 @@ func compareFields(path string, a, b reflect.Value, differs func(path, a, b stri
 	}
 }
 
-// Contrast puts the fields in which two values differ before their whole texts, if these fields are only a small part of them.
+// Contrast puts the fields in which two values differ before their whole texts, if these fields are only
+// a small part of them.
 func Contrast[T any](a, b T, textA, textB string) (string, string) {
 	ofA, ofB := Difference(a, b)
 	if ofA == "" || (textA != textB && 3*(len(ofA)+len(ofB)) > 2*(len(textA)+len(textB))) {

@@ -204,7 +204,8 @@ func Rots() []Rot {
 			}
 			d.Log[at] = d.Log[other]
 		}), "", Refetched},
-		{"entry gone", spoilEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true }), "", Refetched},
+		{"entry gone", spoilEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true }),
+			"", Refetched},
 		{"row changed", spoilRow(ChangeRow), "", Heals},
 		{"row under another key", spoilRow(func(d *Disk, r row.Row) Scar {
 			was := r.Sum()
@@ -218,7 +219,8 @@ func Rots() []Rot {
 			return Scar{Row: moved, sum: was}
 		}), "", Heals},
 		{"block gone, with a row and an entry", func(d *Disk, r *plan.Roll) bool {
-			return spoilEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true })(d, r) && LoseRow(d, r)
+			return spoilEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true })(d, r) &&
+				LoseRow(d, r)
 		}, "", Restored},
 		// A store that is open knows its vote by heart, and writes it again with every save.
 		{"vote changed", func(d *Disk, _ *plan.Roll) bool {
@@ -255,7 +257,9 @@ func spoilEntry(how func(d *Disk, at int, r *plan.Roll)) func(*Disk, *plan.Roll)
 
 // LoseEntry makes an entry of the log unreadable.
 func LoseEntry(d *Disk, i raft.Index) {
-	spoilEntryAt(d, int(i-d.Compact.Index-1), nil, func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true })
+	spoilEntryAt(d, int(i-d.Compact.Index-1), nil, func(d *Disk, _ int, _ *plan.Roll) {
+		d.Scars[len(d.Scars)-1].Gone = true
+	})
 }
 
 func spoilEntryAt(d *Disk, at int, r *plan.Roll, how func(d *Disk, at int, r *plan.Roll)) bool {
@@ -288,12 +292,13 @@ func spoilRow(how func(d *Disk, r row.Row) Scar) func(*Disk, *plan.Roll) bool {
 // keysCopiedIn names the tables whose keys another table repeats, so that a reader notices a lost row.
 var keysCopiedIn = map[string]string{"edit": "edited", "removal": "edited", "activity": "activity_key"}
 
-// CopyIsDamaged says that a row's key is stored twice, and that the other row is damaged. No reader could notice the loss of both, so
-// faults spare such a row.
+// CopyIsDamaged says that a row's key is stored twice, and that the other row is damaged. No reader could notice the
+// loss of both, so faults spare such a row.
 func (d *Disk) CopyIsDamaged(r row.Row) bool {
 	return slices.ContainsFunc(d.Scars, func(s Scar) bool {
 		other := s.Row
-		if other.Table == nil || (keysCopiedIn[r.Table.Name] != other.Table.Name && keysCopiedIn[other.Table.Name] != r.Table.Name) {
+		if other.Table == nil ||
+			(keysCopiedIn[r.Table.Name] != other.Table.Name && keysCopiedIn[other.Table.Name] != r.Table.Name) {
 			return false
 		}
 		return r.Values[0].Int == other.Values[0].Int%bump && r.Values[1].Int == other.Values[1].Int

@@ -23,8 +23,8 @@ import (
 // Opening a store therefore ends with a sync (D5). Any failure poisons the store until it is opened
 // again (D4).
 //
-// What is at rest may rot, or be gone (damage.go). Reading finds what a real store's sums would find, and while the system
-// cannot read, what SQLite says then (trouble.go).
+// What is at rest may rot, or be gone (damage.go). Reading finds what a real store's sums would find, and while the
+// system cannot read, what SQLite says then (trouble.go).
 
 // Disk is one replica's store. It is a replica.Store whose Save may also be taken in two steps.
 type Disk struct {
@@ -43,8 +43,8 @@ type Disk struct {
 	Trouble  Troubles
 	Freed    Freed // what it has deleted, and not purged
 
-	// Lies makes the disk report saves that it does not keep, Hasty makes it open without a sync, Tidy makes it write when
-	// it is closed. No seed draws that; it is there to show that the checkers would notice.
+	// Lies makes the disk report saves that it does not keep, Hasty makes it open without a sync, Tidy makes it write
+	// when it is closed. No seed draws that; it is there to show that the checkers would notice.
 	Lies, Hasty, Tidy bool
 }
 
@@ -96,7 +96,10 @@ func FromBackup(backup *replica.Held, chain raft.Chain) (*Disk, error) {
 	d.Hard = begin.Hard
 	d.Compact = begin.Compact
 	d.Applied = begin.Applied
-	return d, replica.ReadSnapshot(backup.Of, backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil })
+	return d, replica.ReadSnapshot(backup.Of, backup.Load, d.Tables, func(r row.Row) error {
+		d.Put(r, nil)
+		return nil
+	})
 }
 
 // Clone returns another disk that holds what is visible on d, and has none of its troubles.
@@ -142,7 +145,8 @@ func (d *Disk) Reopen() error {
 func (d *Disk) look() replica.Look {
 	switch why := d.RowDamage(); {
 	case !d.LogIsReadable():
-		return replica.Look{Verdict: replica.EntryDamaged, Why: "entries do not have the sums that they were written with"}
+		return replica.Look{Verdict: replica.EntryDamaged,
+			Why: "entries do not have the sums that they were written with"}
 	case why != "":
 		return replica.Look{Verdict: replica.StateDamaged, Why: why}
 	}
@@ -161,8 +165,9 @@ func (d *Disk) setAside() {
 // chains is for whoever takes it over to see.
 func (d *Disk) Recover() (replica.Recovered, error) {
 	rec := replica.Recovered{
-		Raft: raft.Recovered{Hard: d.Hard, Compact: d.Compact, Entries: d.Readable(), Applied: d.Applied, Members: d.members},
-		Seq:  d.Seq, Boot: d.Boot, End: d.MarkAt(d.Last()), Aside: d.Aside != nil,
+		Raft: raft.Recovered{Hard: d.Hard, Compact: d.Compact, Entries: d.Readable(), Applied: d.Applied,
+			Members: d.members},
+		Seq: d.Seq, Boot: d.Boot, End: d.MarkAt(d.Last()), Aside: d.Aside != nil,
 	}
 	found := d.look()
 	rec.Verdict = found.Verdict

@@ -51,8 +51,8 @@ func (list Copies) Without(key chat.FileKey) Copies {
 	return slices.DeleteFunc(slices.Clone(list), func(c Copy) bool { return c.Key == key })
 }
 
-// Folder is a server's folder of files. A change shows at once, and survives a crash. It survives a power cut only after a sync.
-// An assignment copies it.
+// Folder is a server's folder of files. A change shows at once, and survives a crash. It survives a power cut only
+// after a sync. An assignment copies it.
 type Folder struct {
 	Seen    Copies // by the server
 	Durable Copies
@@ -110,7 +110,9 @@ func (f *Folder) Sync(key chat.FileKey) {
 
 // LosePower undoes what was not synced, and says whether there was any.
 func (f *Folder) LosePower() bool {
-	lost := len(f.Seen) != len(f.Durable) || slices.ContainsFunc(f.Seen, func(c Copy) bool { return !slices.Contains(f.Durable, c) })
+	lost := len(f.Seen) != len(f.Durable) || slices.ContainsFunc(f.Seen, func(c Copy) bool {
+		return !slices.Contains(f.Durable, c)
+	})
 	f.Seen = f.Durable
 	return lost
 }

@@ -9,7 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// Freed is what a store has deleted or overwritten. As in the free pages and the WAL of SQLite, it stays readable until a purge.
+// Freed is what a store has deleted or overwritten. As in the free pages and the WAL of SQLite, it stays
+// readable until a purge.
 type Freed struct {
 	Kept    bool // or it is forgotten at once, because nobody will look
 	Rows    []row.Row
@@ -28,11 +29,12 @@ func (f *Freed) entries(list []raft.Entry) {
 	}
 }
 
-// BeginPurge refuses what a correct machine never asks for. Otherwise it gives the function that ends the purge. That removes what was
-// freed before the beginning, and a staged snapshot from before the position.
+// BeginPurge refuses what a correct machine never asks for. Otherwise it gives the function that ends the purge. That
+// removes what was freed before the beginning, and a staged snapshot from before the position.
 func (d *Disk) BeginPurge(through raft.Index) (end func() error, err error) {
 	if d.Applied < through || d.Compact.Index < through {
-		return nil, fmt.Errorf("purge up to %d, but the rows are saved up to %d, and the log is compacted up to %d", through, d.Applied, d.Compact.Index)
+		return nil, fmt.Errorf("purge up to %d, but the rows are saved up to %d, and the log is compacted up to %d",
+			through, d.Applied, d.Compact.Index)
 	}
 	rows := len(d.Freed.Rows)
 	entries := len(d.Freed.Entries)

@@ -8,8 +8,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The stage holds the snapshot that is arriving. It is not synced: a crash leaves any part of its beginning. Trouble with the disk
-// costs the snapshot and nothing else.
+// The stage holds the snapshot that is arriving. It is not synced: a crash leaves any part of its beginning. Trouble
+// with the disk costs the snapshot and nothing else.
 
 // Export makes a snapshot of the rows as they are durable now. It checks them against the digest: a
 // row that is missing or stale is an error, not a snapshot.

@@ -204,11 +204,13 @@ func (k *checker) stepped(p *process, in replica.Input, sends []replica.PeerMess
 	}
 }
 
-// hurried is called when an acknowledgement asks for a commit of its own. Only a queue that is filling up is worth that.
+// hurried is called when an acknowledgement asks for a commit of its own. Only a queue that is filling up
+// is worth that.
 func (k *checker) hurried(p *process, reader *page) {
 	feed, _ := p.machine.Chat().Attach(chat.DeviceID(reader.device))
 	if queued := feed.Length - feed.Cursor; queued < chat.RoomQueue/2 {
-		k.fail("a reader forces a commit\n%v at n%d has only %d of %d events in its queue", reader, p.id, queued, chat.RoomQueue)
+		k.fail("a reader forces a commit\n%v at n%d has only %d of %d events in its queue",
+			reader, p.id, queued, chat.RoomQueue)
 	}
 }
 
@@ -259,7 +261,8 @@ func (k *checker) watchServers() (stopping bool) {
 		case s.suffers(plan.Resign):
 			stopping = true
 			k.changed = k.now()
-		case s.suffers(plan.Isolate) && len(k.servers) > 1 && k.now() > s.fault.began+letGoWithin && s.process.feeds > 0:
+		case s.suffers(plan.Isolate) && len(k.servers) > 1 && k.now() > s.fault.began+letGoWithin &&
+			s.process.feeds > 0:
 			k.fail("n%d is cut off from its peers, and still has %d feeds after %v", s.id, s.process.feeds, letGoWithin)
 		}
 	}

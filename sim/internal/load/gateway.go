@@ -129,7 +129,8 @@ func (p *process) listen(c *connection) {
 func (p *process) accept(since time.Duration) {
 	p.work(&p.acceptor, 0, func() {
 		pressure := replica.Pressure{
-			Sessions: len(p.byID), Runnable: len(p.cpu.runnable), Processors: p.plan.Load.Processors, Queued: len(p.fromClients),
+			Sessions: len(p.byID), Runnable: len(p.cpu.runnable), Processors: p.plan.Load.Processors,
+			Queued: len(p.fromClients),
 		}
 		pause := replica.AcceptPause(pressure, p.now()-since)
 		if pause > 0 && p.phase != founding && !p.backlog[0].closed {

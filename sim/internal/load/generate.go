@@ -48,7 +48,8 @@ const (
 
 func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 	const forGood = 10 * time.Minute
-	at := plan.LoadBegins + r.Between(500*time.Millisecond, 3500*time.Millisecond) // at any moment between two batches of rows
+	// at any moment between two batches of rows
+	at := plan.LoadBegins + r.Between(500*time.Millisecond, 3500*time.Millisecond)
 	add := func(kind plan.FaultKind, on plan.Target, lasts time.Duration) {
 		id := uint64(len(p.Faults) + 1)
 		p.Faults = append(p.Faults, plan.Fault{ID: id, At: plan.Span(at), For: plan.Span(lasts), Kind: kind, On: on})
@@ -86,7 +87,8 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 		add(plan.Isolate, plan.TheLeader, forGood)
 	case cutOffWhileDown:
 		add(plan.Crash, plan.TheNext, 0)
-		p.Faults[0].For = plan.Span(at+100*time.Millisecond) - p.Faults[0].At // it returns to a majority without the leader
+		// it returns to a majority without the leader
+		p.Faults[0].For = plan.Span(at+100*time.Millisecond) - p.Faults[0].At
 		add(plan.Isolate, plan.TheLeader, forGood)
 	case restartThenKill:
 		add(plan.Resign, anyone(), 500*time.Millisecond)

@@ -91,7 +91,8 @@ func (c *Cluster) searchCost() time.Duration {
 	return returnCost + times(len(c.servers)-1, handshakeCost+requestCost+callCost)
 }
 
-// timeToTake is how long the slowest survivor needs for its share of so many pages, in the time that its daily work leaves.
+// timeToTake is how long the slowest survivor needs for its share of so many pages, in the time that its
+// daily work leaves.
 func (c *Cluster) timeToTake(pages int, each time.Duration) time.Duration {
 	share := times(pages, each) / time.Duration(max(c.checker.healthy(), c.checker.quorum()))
 	return share * 100 * 100 / time.Duration(capacity(c.plan)*(100-utilization(c.plan)))

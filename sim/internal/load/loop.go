@@ -87,7 +87,8 @@ func (p *process) step(in replica.Input) {
 		p.role = role
 		p.outline()
 		p.host.Tape.Tell(tape.Fact{
-			Kind: tape.FactRole, On: tape.Node(p.id), To: tape.Node(role.Leader), N: uint64(role.Term), M: uint64(role.Kind),
+			Kind: tape.FactRole, On: tape.Node(p.id), To: tape.Node(role.Leader), N: uint64(role.Term),
+			M: uint64(role.Kind),
 		})
 		p.giveUpForwards(func(leader raft.ID) bool { return role.Leader != 0 && role.Leader != leader })
 	}

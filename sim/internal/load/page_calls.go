@@ -126,7 +126,8 @@ func (p *page) show(e chat.Event) {
 	p.host.Stats.Pushed++
 	kind := slices.IndexFunc(p.rooms[:], func(r *room) bool { return r.id == e.Conversation })
 	if e.N != p.n+1 || kind < 0 || e.From > p.seen[kind]+1 {
-		p.host.Fail("feed", "page %d has event %d and the messages %v, and gets event %d with message %d of conversation %d",
+		p.host.Fail("feed",
+			"page %d has event %d and the messages %v, and gets event %d with message %d of conversation %d",
 			p.number, p.n, p.seen, e.N, e.From, e.Conversation)
 		return
 	}

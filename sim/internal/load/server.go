@@ -214,7 +214,8 @@ func (p *process) outline() {
 		state = tape.PreVote
 	}
 	o := tape.OutlineOf(t)
-	o.States = append(o.States, tape.StateChange{Step: t.Here(), On: tape.Node(p.id), State: state, Term: uint64(p.role.Term)})
+	o.States = append(o.States,
+		tape.StateChange{Step: t.Here(), On: tape.Node(p.id), State: state, Term: uint64(p.role.Term)})
 }
 
 func (s *server) String() string {

@@ -76,7 +76,8 @@ func (c *Cluster) makeRooms() bool {
 		for members := range slices.Chunk(c.pages, k.members) {
 			r := &room{name: fmt.Sprint("#r", len(c.rooms)), members: members}
 			c.rooms = append(c.rooms, r)
-			calls = append(calls, replica.Call{Query: replica.Operate{Command: chat.BeginImport{Source: r.name, Name: r.name}}})
+			calls = append(calls,
+				replica.Call{Query: replica.Operate{Command: chat.BeginImport{Source: r.name, Name: r.name}}})
 			for _, p := range members {
 				p.rooms[kind] = r
 			}
@@ -124,8 +125,12 @@ func (c *Cluster) callLeader(calls []replica.Call, atOnce int) (results []chat.R
 
 func (c *Cluster) startHabits() {
 	load := c.plan.Load
-	c.repeat(c.roll(forHabits, 0), load.Messages, func(r *plan.Roll) { c.someVisible(r, load.Pages).write(someKind(r)) })
-	c.repeat(c.roll(forHabits, 1), load.Messages/2, func(r *plan.Roll) { c.someVisible(r, load.Pages).scroll(someKind(r)) })
+	c.repeat(c.roll(forHabits, 0), load.Messages, func(r *plan.Roll) {
+		c.someVisible(r, load.Pages).write(someKind(r))
+	})
+	c.repeat(c.roll(forHabits, 1), load.Messages/2, func(r *plan.Roll) {
+		c.someVisible(r, load.Pages).scroll(someKind(r))
+	})
 	c.repeat(c.roll(forHabits, 2), load.BusyRoom, func(r *plan.Roll) {
 		c.someVisible(r, min(load.Pages, roomKinds[busyKind].members)).write(busyKind)
 	})

@@ -17,15 +17,16 @@ type Proof struct {
 	Grant  *Grant          // whose authorization code it is; nil: a code that the provider never issued
 	Secret chat.InviteHash // of a rescue link, or a single-use password
 
-	// NewFactor is the app or passkey that has made the proof, or that it enrols. With ByRecoveryCode it has that one code.
+	// NewFactor is the app or passkey that has made the proof, or that it enrols. With ByRecoveryCode it
+	// has that one code.
 	chat.NewFactor
 	Counter   uint64 // the step of a code, or the counter of a passkey
 	Challenge uint64 // the position at which a server has issued it
 	Mistyped  bool
 }
 
-// Next is the next good proof of an account in a way that needs no provider. If the account lacks that way, the proof is a wrong one.
-// pos is the end of the committed log, and nth chooses among several.
+// Next is the next good proof of an account in a way that needs no provider. If the account lacks that way, the proof
+// is a wrong one. pos is the end of the committed log, and nth chooses among several.
 func Next(a *chatmodel.Account, way chat.Way, pos uint64, nth int) *Proof {
 	p := &Proof{Way: way, Secret: a.Grant(way)}
 	own := a.Factors()
@@ -51,7 +52,8 @@ func Enrolment(unique uint64, passkey bool, pos uint64) *Proof {
 		p.Recovery += fmt.Sprintf("%030d.%d", unique, i)
 	}
 	if passkey {
-		p.Passkey = chat.Passkey{Credential: fmt.Sprint("id", unique), Key: fmt.Sprint("key", unique), Host: "chat.example", Name: "phone"}
+		p.Passkey = chat.Passkey{Credential: fmt.Sprint("id", unique), Key: fmt.Sprint("key", unique),
+			Host: "chat.example", Name: "phone"}
 		p.Counter = unique % 2
 		p.Challenge = pos
 	} else {

@@ -17,8 +17,8 @@ const (
 	Group  = "staff"
 )
 
-// Provider is the company's OpenID Connect provider, under any issuer. It is as strict as real ones can be: a code or a rotated
-// refresh token that comes a second time revokes its grant.
+// Provider is the company's OpenID Connect provider, under any issuer. It is as strict as real ones can be: a code or a
+// rotated refresh token that comes a second time revokes its grant.
 type Provider struct {
 	people   []*Person
 	grants   []*Grant
@@ -55,8 +55,9 @@ type Grant struct {
 
 	OldSession bool // the person was not asked to sign in again
 
-	// outages tells apart those in which its token was wrongly refused: each has the number of renewals that had worked before.
-	// They are listed by the entry that had stored the token last, because checkers read the log again after a rollback.
+	// outages tells apart those in which its token was wrongly refused: each has the number of renewals that had worked
+	// before. They are listed by the entry that had stored the token last, because checkers read the log again after a
+	// rollback.
 	outages map[raft.Index][]int
 	heldBy  raft.Index
 	// refusedSince is no later than the cluster time of the first of those refusals. It is listed in the same way.
@@ -77,7 +78,8 @@ func (p *Provider) Person(subject string) *Person {
 // Authorize signs a person in, and returns the code that the browser brings back.
 func (p *Provider) Authorize(who *Person, issuer string) *Proof {
 	n := len(p.grants)
-	p.grants = append(p.grants, &Grant{Person: who, Issuer: issuer, Session: fmt.Sprint("s", n), IssuedAt: int64(n + 1)})
+	p.grants = append(p.grants,
+		&Grant{Person: who, Issuer: issuer, Session: fmt.Sprint("s", n), IssuedAt: int64(n + 1)})
 	return &Proof{Way: chat.ByProvider, Grant: p.grants[n]}
 }
 

@@ -23,7 +23,8 @@ func (m *Memory) Keep(call any) {
 	}
 	edit(call, func(kind string, field reflect.Value) {
 		if value := field.Interface(); kind != text {
-			m.values[kind] = append(slices.DeleteFunc(m.values[kind], func(old any) bool { return old == value }), value)
+			m.values[kind] = append(slices.DeleteFunc(m.values[kind], func(old any) bool { return old == value }),
+				value)
 		}
 	})
 }
@@ -58,8 +59,8 @@ func Pick[T any](list []T, upTo func(int) int) T {
 	return list[len(list)-least-upTo(min(least, len(list)+1-least))]
 }
 
-// Repeatable says that people may give a command again at any time. The others set the cluster up, or are steps of an import or an
-// order, which their own workloads repeat.
+// Repeatable says that people may give a command again at any time. The others set the cluster up, or are steps of an
+// import or an order, which their own workloads repeat.
 func Repeatable(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.Set:
@@ -75,7 +76,8 @@ const text = "text"
 // kindOf returns a name that all fields share whose values fit each other. It is empty for a field that names nothing.
 func kindOf(in reflect.Type, f reflect.StructField) string {
 	switch reflect.Zero(f.Type).Interface().(type) {
-	case chat.InviteHash, chat.DeviceID, chat.UID, chat.ConversationID, chat.Where, chat.FileID, chat.FileIDs, chat.Approval,
+	case chat.InviteHash, chat.DeviceID, chat.UID, chat.ConversationID, chat.Where, chat.FileID,
+		chat.FileIDs, chat.Approval,
 		chat.ScheduledID:
 		return f.Type.Name()
 	}

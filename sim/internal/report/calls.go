@@ -37,7 +37,8 @@ type pageHop struct {
 
 func (d *picturing) call(c *tape.Call) pageCall {
 	short := func(s string) string { return describe.CutTo(describe.OneLine(s), 240) }
-	shown := pageCall{interval: interval{d.times[c.Began], d.times[c.Ended]}, On: c.By.String(), Text: short(d.c.withNames(c.Text)),
+	shown := pageCall{interval: interval{d.times[c.Began], d.times[c.Ended]}, On: c.By.String(),
+		Text: short(d.c.withNames(c.Text)),
 		Body: short(c.Body), Outcome: c.Outcome, Hops: []pageHop{}}
 	for i, h := range c.Hops {
 		hop := pageHop{Kind: h.Kind, At: d.times[h.Step], On: h.On.String(), Sent: d.times[h.Sent]}
@@ -86,14 +87,17 @@ func hopWords(h tape.Hop, before []tape.Hop) (word, text string) {
 	case tape.HopKept:
 		return "kept", fmt.Sprintf("%v had not synced entry %d, but by luck its disk keeps it.", h.On, h.Entry.Index)
 	case tape.HopDrop:
-		committed := slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Kind == tape.HopCommit && g.Entry == h.Entry })
+		committed := slices.ContainsFunc(before, func(g tape.Hop) bool {
+			return g.Kind == tape.HopCommit && g.Entry == h.Entry
+		})
 		return "drop", fmt.Sprintf("%v drops its %s%v.", h.On, only(!committed, "uncommitted "), h.Entry)
 	case tape.HopNewLeader:
 		return "", newLeaderText(h, before)
 	case tape.HopCommit:
 		return "commit", commitText(h) + only(again, " This is a repeat, which must not take effect twice.")
 	case tape.HopDelivery:
-		return "delivered", fmt.Sprintf("%v delivers it to the feed of %v%s.", h.Peer, h.On, only(again, ", which reads it again"))
+		return "delivered", fmt.Sprintf("%v delivers it to the feed of %v%s.",
+			h.Peer, h.On, only(again, ", which reads it again"))
 	}
 	return answerWords(h)
 }

@@ -40,12 +40,14 @@ func (t *cardText) lastLines(label string, list []string, most int) {
 func Card(c *Case) string {
 	f := c.Result.Failure
 	head, rest := c.shownFailure()
-	top := cardText{c, []string{fmt.Sprintf("FAIL %s: %s", f.Checker, describe.CutTo(c.withNames(describe.OneLine(head)), cardWidth))}}
+	top := cardText{c,
+		[]string{fmt.Sprintf("FAIL %s: %s", f.Checker, describe.CutTo(c.withNames(describe.OneLine(head)), cardWidth))}}
 	impactFirst := c.leadsWithImpact()
 	if impactFirst {
 		c.outside(top.line)
 		if c.seenByClients() != c {
-			top.line("note", "the rest of this report covers the first violation, which a checker caught at %s s", describe.Seconds(f.At))
+			top.line("note", "the rest of this report covers the first violation, which a checker caught at %s s",
+				describe.Seconds(f.At))
 		}
 	}
 	if c.Repro != "" {
@@ -77,7 +79,8 @@ func Card(c *Case) string {
 func (c *Case) cardEnd(withImpact bool) []string {
 	end := cardText{c: c}
 	for i, l := range c.Story() {
-		text := fmt.Sprintf("%2d %11s  %s", i+1, describe.Seconds(c.Tape.Steps[l.Step].At), describe.CutTo(l.Text, cardWidth-20))
+		text := fmt.Sprintf("%2d %11s  %s", i+1, describe.Seconds(c.Tape.Steps[l.Step].At),
+			describe.CutTo(l.Text, cardWidth-20))
 		end.lines = append(end.lines, text+only(l.Here, "   <- here"))
 	}
 	if withImpact {
@@ -111,7 +114,9 @@ func (c *Case) details(line func(label, format string, args ...any), rest []stri
 	for _, text := range rest {
 		label, text = labelled(label, text)
 		number, _, _ := strings.Cut(text, " ")
-		if label != "entry" || !slices.ContainsFunc(entries, func(e string) bool { return strings.HasPrefix(e, number+" ") }) {
+		if label != "entry" || !slices.ContainsFunc(entries, func(e string) bool {
+			return strings.HasPrefix(e, number+" ")
+		}) {
 			line(label, "%s", text)
 		}
 	}
@@ -120,7 +125,8 @@ func (c *Case) details(line func(label, format string, args ...any), rest []stri
 	}
 }
 
-// labelled takes the label from a detail such as "expected: E_FENCED". Only the list "since" has several lines under one label.
+// labelled takes the label from a detail such as "expected: E_FENCED". Only the list "since" has several
+// lines under one label.
 func labelled(before, detail string) (label, text string) {
 	label, text, found := strings.Cut(detail, ": ")
 	switch {
@@ -185,7 +191,8 @@ func (c *Case) faultCount(line func(label, format string, args ...any)) {
 	if c.Tape == nil || c.Was != nil {
 		return
 	}
-	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) { // it fails at the end of the run, when no fault looks relevant
+	// it fails at the end of the run, when no fault looks relevant
+	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) {
 		return
 	}
 	steps, all := c.relevantFaults(c.Tape.CausalPast(c.crux()), numbersOf(c.Result.Failure.Text))
@@ -202,8 +209,10 @@ func (c *Case) faultCount(line func(label, format string, args ...any)) {
 
 func sizeOf(p *plan.Plan) string {
 	if l := p.Load; l != nil {
-		return fmt.Sprintf("seed %d %s: %s, %s, %s, %s a second", p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"),
-			describe.Count(p.Voters, "node"), describe.Count(l.Pages, "page"), describe.Count(l.Messages+l.BusyRoom, "message"))
+		return fmt.Sprintf("seed %d %s: %s, %s, %s, %s a second",
+			p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"),
+			describe.Count(p.Voters, "node"), describe.Count(l.Pages, "page"),
+			describe.Count(l.Messages+l.BusyRoom, "message"))
 	}
 	dice := "dice on"
 	if p.Still {
@@ -212,6 +221,7 @@ func sizeOf(p *plan.Plan) string {
 	if len(p.Moves) > 0 {
 		dice = describe.Count(len(p.Moves), "move") + " of a crowd, " + dice
 	}
-	return fmt.Sprintf("seed %d %s: %s, %s, %s, %s, %s", p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"), describe.Count(len(p.Ops), "op"),
+	return fmt.Sprintf("seed %d %s: %s, %s, %s, %s, %s",
+		p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"), describe.Count(len(p.Ops), "op"),
 		dice, describe.Count(p.Machines(), "node"), describe.Count(p.Clients, "client"))
 }

@@ -18,7 +18,8 @@ type Case struct {
 	Log    string         // where the log is; empty: nowhere
 	Build  string         // commit and Go version; empty: not known
 
-	// KeepIDs makes the card say c0 for the first client and u0 for its account, as plans and histories do. Otherwise both are ada.
+	// KeepIDs makes the card say c0 for the first client and u0 for its account, as plans and histories do. Otherwise
+	// both are ada.
 	KeepIDs bool
 
 	unchecked *Case // the same run with the checkers off, or the case itself; nil until SetUnchecked sets it

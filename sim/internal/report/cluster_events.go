@@ -14,7 +14,8 @@ func (d *picturing) clusterEvents(o *tape.Outline) (events []pageHop) {
 	for i := range d.c.Tape.Facts {
 		f := &d.c.Tape.Facts[i]
 		if word, text := serverEventWords(d.c.Tape, f); text != "" {
-			events = append(events, pageHop{Kind: "cluster", At: d.times[f.Step], On: f.On.String(), Word: word, Text: text})
+			events = append(events,
+				pageHop{Kind: "cluster", At: d.times[f.Step], On: f.On.String(), Word: word, Text: text})
 		}
 	}
 	for _, r := range o.Refusals {

@@ -11,8 +11,9 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// The story of a card tells the last steps, and its past the entries about the accounts and rooms of the failure. A cause may lie in
-// neither: a client has crashed, a question was asked before, a server was upgraded, or another command had the same address.
+// The story of a card tells the last steps, and its past the entries about the accounts and rooms of the failure. A
+// cause may lie in neither: a client has crashed, a question was asked before, a server was upgraded, or another
+// command had the same address.
 
 // earlierEvent is one line "before" of a card.
 type earlierEvent struct {
@@ -47,7 +48,8 @@ func (c *Case) earlier() (lines []string) {
 
 func lastOf(events []earlierEvent, n int) []earlierEvent { return events[max(0, len(events)-n):] }
 
-// involved lists who takes the steps at which the failure shows, and whom its text and entries name, also by a device or an account.
+// involved lists who takes the steps at which the failure shows, and whom its text and entries name, also by a device
+// or an account.
 func (c *Case) involved(crux []int) (list []tape.Who) {
 	head, rest := c.said()
 	list = tape.AllNamed(c.Tape, strings.Join(slices.Concat([]string{head}, rest, c.Result.Failure.Entries), "\n"))
@@ -76,7 +78,8 @@ func (c *Case) factsUpTo(step int) []tape.Fact {
 	return t.Facts[t.Steps[min(c.founding(), step)].Facts : t.Steps[step].Facts+len(t.FactsOf(step))]
 }
 
-// clientCrashes tells when the clients that are involved have crashed, what they had asked last, and when they came back.
+// clientCrashes tells when the clients that are involved have crashed, what they had asked last, and when
+// they came back.
 func (c *Case) clientCrashes(involved []tape.Who, last int) (events []earlierEvent) {
 	asked := map[tape.Who]string{}
 	down := map[tape.Who]int{} // a place in events, plus 1
@@ -118,7 +121,8 @@ func question(f *tape.Fact) string {
 	return ""
 }
 
-// repeatedQuestions tells of each question in the failing step, or in the step that caused it, when it was asked or answered before.
+// repeatedQuestions tells of each question in the failing step, or in the step that caused it, when it was asked or
+// answered before.
 func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
 	t := c.Tape
 	var told []string
@@ -133,7 +137,8 @@ func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
 			}
 			told = append(told, q)
 			if before, n := c.lastLike(&f, q); n > 0 {
-				text := fmt.Sprintf("the same question came %s before, last here: %v %s", describe.Count(n, "time"), before.On, before.Words())
+				text := fmt.Sprintf("the same question came %s before, last here: %v %s",
+					describe.Count(n, "time"), before.On, before.Words())
 				events = append(events, earlierEvent{t.Steps[before.Step].At, text})
 			}
 		}
@@ -157,7 +162,8 @@ func (c *Case) versionChanges(involved []tape.Who, last int) (events []earlierEv
 	level := map[tape.Who]int{}
 	for _, v := range tape.OutlineOf(c.Tape).Versions {
 		if was := level[v.On]; was != 0 && was != v.Level && v.Step <= last && slices.Contains(involved, v.On) {
-			text := fmt.Sprintf("%v starts with another version: it knows feature level %d instead of %d", v.On, v.Level, was)
+			text := fmt.Sprintf("%v starts with another version: it knows feature level %d instead of %d",
+				v.On, v.Level, was)
 			events = append(events, earlierEvent{c.Tape.Steps[v.Step].At, text})
 		}
 		level[v.On] = v.Level

@@ -10,11 +10,12 @@ import (
 	"parley/sim/plan"
 )
 
-// mostLeftOut is how many faults, and how many timed operations, LeftOut names one by one. A generated plan has more, on purpose.
+// mostLeftOut is how many faults, and how many timed operations, LeftOut names one by one. A generated
+// plan has more, on purpose.
 const mostLeftOut = 3
 
-// LeftOut says what the plan of a run that has passed asks for in vain: faults that never struck or were cut short, and timed operations
-// that did not happen.
+// LeftOut says what the plan of a run that has passed asks for in vain: faults that never struck or were cut short, and
+// timed operations that did not happen.
 func LeftOut(r *result.Result) (lines []string) {
 	never := 0
 	short := 0
@@ -33,7 +34,8 @@ func LeftOut(r *result.Result) (lines []string) {
 	if len(lines) > mostLeftOut {
 		lines = slices.DeleteFunc([]string{
 			only(never > 0, describe.Count(never, "planned fault")+" never struck"),
-			only(short > 0, fmt.Sprintf("the end of the chaos at %v cut %s short", r.Plan.Chaos, describe.Count(short, "fault"))),
+			only(short > 0, fmt.Sprintf("the end of the chaos at %v cut %s short",
+				r.Plan.Chaos, describe.Count(short, "fault"))),
 		}, func(line string) bool { return line == "" })
 	}
 	skipped := timedOpsLeftOut(r)
@@ -71,7 +73,8 @@ func timedOpsLeftOut(r *result.Result) (lines []string) {
 		switch {
 		case why == "" || !op.IsTimed():
 		case op.Text != "":
-			lines = append(lines, fmt.Sprintf("the message %q at %v was not sent, because %s", describe.CutTo(op.Text, 40), op.At, why))
+			lines = append(lines, fmt.Sprintf("the message %q at %v was not sent, because %s",
+				describe.CutTo(op.Text, 40), op.At, why))
 		default:
 			lines = append(lines, fmt.Sprintf("the read at %v did not happen, because %s", op.At, why))
 		}

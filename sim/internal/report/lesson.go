@@ -17,7 +17,8 @@ type pageLesson struct {
 	Changed    bool     `json:"changed"`
 }
 
-// ChangedNote returns the note for a plan that was edited. A lesson keeps only its title, because its text tells another run.
+// ChangedNote returns the note for a plan that was edited. A lesson keeps only its title, because its
+// text tells another run.
 func ChangedNote(note string) string {
 	if title := lessonOf(note).Title; title != "" {
 		return title + "\n" + changedText

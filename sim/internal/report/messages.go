@@ -56,7 +56,8 @@ func readMessages(h *lin.History) *messageLog {
 				answered[request] = true
 				l.sends = append(l.sends, exchange{call, e})
 			}
-		case call.Op == lin.OpHistory, call.Kind == lin.RoomMessages && e.Last > 0: // the page of a room that is gone is empty
+		case call.Op == lin.OpHistory, call.Kind == lin.RoomMessages && e.Last > 0:
+			// the page of a room that is gone is empty
 			l.pages = append(l.pages, exchange{call, e})
 		}
 	}
@@ -81,20 +82,23 @@ func messagesFate(r *result.Result) (count, fate string) {
 	}
 	count = describe.Count(len(l.sends), "message") + " acknowledged"
 	if faultsByFamily(r.Stats.Faults) != "none" {
-		early := slices.DeleteFunc(slices.Clone(l.sends), func(x exchange) bool { return l.healed != 0 && x.answer.T > l.healed })
+		early := slices.DeleteFunc(slices.Clone(l.sends), func(x exchange) bool {
+			return l.healed != 0 && x.answer.T > l.healed
+		})
 		count += fmt.Sprintf(", %d of them during the chaos", len(early))
 	}
 	switch {
 	case r.Report.Stats.Events == 0, r.Report.Verdict != lin.Pass && !r.Vacuous:
 		return count, "the judge has not passed this run, so some may be lost, repeated or reordered"
 	case !l.drained:
-		return count, "no answer shows one lost, repeated or reordered, but the servers had stopped before the final reads"
+		return count,
+			"no answer shows one lost, repeated or reordered, but the servers had stopped before the final reads"
 	}
 	return count, "none was lost, repeated or reordered"
 }
 
-// Losses tells what people have lost in a run in which Porcupine finds no order: acknowledged messages that are gone or shown twice, and
-// reads that lack them.
+// Losses tells what people have lost in a run in which Porcupine finds no order: acknowledged messages that are gone or
+// shown twice, and reads that lack them.
 func Losses(c *Case) (lines []string) {
 	if Porcupine(c).Word != "Fail" {
 		return nil
@@ -115,7 +119,9 @@ func (l *messageLog) lossOf(i int) string {
 	seq := sent.answer.Seq
 	text := fmt.Sprintf("%q", describe.CutTo(sent.call.Body, 40))
 	whose := l.who(sent) + "'s message " + text
-	lost := slices.ContainsFunc(l.sends[i+1:], func(x exchange) bool { return x.answer.Seq == seq && x.conversation() == sent.conversation() })
+	lost := slices.ContainsFunc(l.sends[i+1:], func(x exchange) bool {
+		return x.answer.Seq == seq && x.conversation() == sent.conversation()
+	})
 	var lacking *exchange // the last page that lacks it
 	shownLater := false
 	for k := range l.pages {

@@ -9,10 +9,12 @@ import (
 // A loss, a missing message, a stale read and a repeat each get their own words.
 func TestLossesInWords(t *testing.T) {
 	send := func(at, seq uint64) exchange {
-		return exchange{lin.Event{Op: lin.OpSend, Dev: "a", Body: "Hi", T: at}, lin.Event{Conv: []uint64{1, 2}, Seq: seq, T: at + 1}}
+		return exchange{lin.Event{Op: lin.OpSend, Dev: "a", Body: "Hi", T: at},
+			lin.Event{Conv: []uint64{1, 2}, Seq: seq, T: at + 1}}
 	}
 	page := func(at uint64, texts ...string) exchange {
-		x := exchange{lin.Event{Op: lin.OpHistory, Dev: "b", Conv: []uint64{1, 2}, T: at}, lin.Event{Last: uint64(len(texts)), T: at + 1}}
+		x := exchange{lin.Event{Op: lin.OpHistory, Dev: "b", Conv: []uint64{1, 2}, T: at},
+			lin.Event{Last: uint64(len(texts)), T: at + 1}}
 		for i, text := range texts {
 			x.answer.Rows = append(x.answer.Rows, lin.Row{Seq: uint64(i + 1), Body: text})
 		}

@@ -105,7 +105,8 @@ func (d *picturing) overview() {
 	p.Cluster = d.clusterEvents(o)
 	for _, s := range o.Skipped {
 		p.Faults = append(p.Faults, pageFault{interval{d.times[s.Step], d.times[s.Step]}, s.By.String(), "not sent",
-			cmp.Or(only(s.IsRead, "Nothing is read: "), "A message is not sent: ") + simnames.Replace(s.Why) + ".", true, ""})
+			cmp.Or(only(s.IsRead, "Nothing is read: "), "A message is not sent: ") + simnames.Replace(s.Why) + ".",
+			true, ""})
 	}
 	d.lateFaults()
 	for _, call := range o.Calls {
@@ -121,7 +122,8 @@ func (d *picturing) states(changes []tape.StateChange) {
 			p.States[i].Until = d.times[c.Step]
 		}
 		last[c.On] = len(p.States)
-		p.States = append(p.States, pageState{interval{d.times[c.Step], p.End + 1}, c.On.String(), c.State, c.Term, c.LogTerm})
+		p.States = append(p.States,
+			pageState{interval{d.times[c.Step], p.End + 1}, c.On.String(), c.State, c.Term, c.LogTerm})
 	}
 }
 
@@ -170,8 +172,9 @@ func (d *picturing) lateFaults() {
 	r := &d.c.Result
 	for _, f := range r.Plan.Faults {
 		if text, struck := faultLeftOut(r, f); !struck && f.At >= r.Plan.Chaos && d.p.End >= d.p.Chaos {
-			d.p.Faults = append(d.p.Faults, pageFault{interval{d.p.Chaos, d.p.Chaos}, "", "left out", "The " + text + ".", true,
-				fmt.Sprint(f.ID)})
+			d.p.Faults = append(d.p.Faults,
+				pageFault{interval{d.p.Chaos, d.p.Chaos}, "", "left out", "The " + text + ".", true,
+					fmt.Sprint(f.ID)})
 		}
 	}
 }

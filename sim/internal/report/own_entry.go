@@ -7,7 +7,8 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// A leader commits an entry of an earlier term only together with one of its own term (the Raft paper, §5.4.2 and figure 8).
+// A leader commits an entry of an earlier term only together with one of its own term (the Raft paper,
+// §5.4.2 and figure 8).
 
 // commitText tells a commit by the entry whose copies the leader has counted.
 func commitText(h tape.Hop) string {

@@ -75,7 +75,8 @@ func (d *picturing) unstruckFaults() (list []pageFault) {
 			text = "run has ended before this fault"
 		}
 		at := int64(f.At)
-		list = append(list, pageFault{interval: interval{at, at}, Kind: string(f.Kind), Text: "The " + text + ".", Faint: true, ID: id})
+		list = append(list, pageFault{interval: interval{at, at}, Kind: string(f.Kind), Text: "The " + text + ".",
+			Faint: true, ID: id})
 	}
 	return list
 }

@@ -24,7 +24,8 @@ const (
 	playPolicy   = "connect-src 'self'; worker-src 'self'; script-src 'unsafe-inline' 'wasm-unsafe-eval'"
 )
 
-// WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask for pictures as transport.js says.
+// WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask for pictures
+// as transport.js says.
 func WritePlayground(w io.Writer, setup any) error {
 	return writePage(w, setup, playModules, pageFile("play.html")+challengeParts(), playPolicy)
 }

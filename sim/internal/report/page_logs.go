@@ -36,6 +36,7 @@ func (d *picturing) logs(o *tape.Outline) {
 	d.p.Logs = map[string][]pageLog{}
 	for _, c := range o.Logs.Changes {
 		on := c.On.String()
-		d.p.Logs[on] = append(d.p.Logs[on], pageLog{d.times[c.Step], c.Last, uint64(c.Compacted), uint64(c.Durable), uint64(c.Commit)})
+		d.p.Logs[on] = append(d.p.Logs[on],
+			pageLog{d.times[c.Step], c.Last, uint64(c.Compacted), uint64(c.Durable), uint64(c.Commit)})
 	}
 }

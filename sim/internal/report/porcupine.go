@@ -25,7 +25,8 @@ type Opinion struct {
 // It is no method, because package sim exports those of Case.
 func SetUnchecked(c, unchecked *Case) { c.unchecked = unchecked }
 
-// seenByClients returns the run without checkers, or the case itself if that run got no further: a replica may break down in both.
+// seenByClients returns the run without checkers, or the case itself if that run got no further: a replica may break
+// down in both.
 func (c *Case) seenByClients() *Case {
 	u := c.unchecked
 	if u == nil || u.Result.History == nil || (u.isCutShort() && u.Result.Stats.Events <= c.Result.Stats.Events) {
@@ -93,8 +94,8 @@ func (c *Case) porcupinePage() (string, error) {
 	return page.String(), err
 }
 
-// withFaultTimes returns a copy of the history in which each fault lasts until the line at which it has ended. A recorder writes a fault
-// before it knows that line. Scenarios break nothing, and are left out.
+// withFaultTimes returns a copy of the history in which each fault lasts until the line at which it has ended. A
+// recorder writes a fault before it knows that line. Scenarios break nothing, and are left out.
 func (c *Case) withFaultTimes() *lin.History {
 	t := c.Tape
 	h := *c.Result.History

@@ -100,5 +100,6 @@ func retriesText(series []*attempt) string {
 		fates = append(fates, fmt.Sprintf("%d did not arrive", lost))
 	}
 	fates = append(fates, fmt.Sprintf(`%d got the answer "not the leader"`, len(series)-lost))
-	return fmt.Sprintf("Meanwhile %v has made %d more attempts: %s.", series[0].On, len(series), strings.Join(fates, ", and "))
+	return fmt.Sprintf("Meanwhile %v has made %d more attempts: %s.",
+		series[0].On, len(series), strings.Join(fates, ", and "))
 }

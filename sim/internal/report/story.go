@@ -73,7 +73,8 @@ func (c *Case) Story() []Line {
 	}
 	var all []candidate
 	for i := c.founding(); i <= crux[len(crux)-1]; i++ {
-		if first := t.FactsOf(i); len(first) > 0 && first[0].Kind == tape.FactFault && !faults[i] && !slices.Contains(crux, i) {
+		if first := t.FactsOf(i); len(first) > 0 && first[0].Kind == tape.FactFault && !faults[i] &&
+			!slices.Contains(crux, i) {
 			continue
 		}
 		score := 0
@@ -131,7 +132,8 @@ func (c *Case) Story() []Line {
 	return lines
 }
 
-// changesState says that a fact is a fault, a note, the answer to an entry that matters, or how the one who fails got its state.
+// changesState says that a fact is a fault, a note, the answer to an entry that matters, or how the one
+// who fails got its state.
 func changesState(f *tape.Fact, m matters, hero tape.Who) bool {
 	switch f.Kind {
 	case tape.FactFault, tape.FactNote:
@@ -223,11 +225,14 @@ func factScore(f *tape.Fact, m matters, inCone bool) int {
 	return score
 }
 
-// noteScore prefers what a shell does with a file or a conversation that the failure names, and stages of jobs that were held back.
+// noteScore prefers what a shell does with a file or a conversation that the failure names, and stages of jobs that
+// were held back.
 func noteScore(f *tape.Fact, m matters) int {
 	words := strings.Fields(f.Text)
 	for i := 1; i < len(words); i++ {
-		if n, _ := strconv.ParseUint(strings.TrimRight(words[i], ",:"), 10, 64); (words[i-1] == "file" || words[i-1] == "conversation") && m[words[i-1]][n] {
+		if n, _ := strconv.ParseUint(
+			strings.TrimRight(words[i], ",:"), 10, 64,
+		); (words[i-1] == "file" || words[i-1] == "conversation") && m[words[i-1]][n] {
 			return 85
 		}
 	}
@@ -353,7 +358,8 @@ func toldFacts(t *tape.Tape, step int) []tape.Fact {
 	}
 	for _, f := range t.FactsOf(step) {
 		switch {
-		case f.Words() == "", f.Kind == tape.FactTook, f.Kind == tape.FactBroken, f.Kind == tape.FactApplied, f.Kind == tape.FactMark:
+		case f.Words() == "", f.Kind == tape.FactTook, f.Kind == tape.FactBroken, f.Kind == tape.FactApplied,
+			f.Kind == tape.FactMark:
 			continue
 		case leads && (f.Kind == tape.FactArrived || f.Kind == tape.FactNote), asks && f.Kind == tape.FactAsked:
 			continue
@@ -384,7 +390,8 @@ func voters(t *tape.Tape, f *tape.Fact, step int) []string {
 		if g.Kind == tape.FactRole && g.On == f.On && g.N < f.N {
 			break
 		}
-		if g.Kind == tape.FactArrived && g.On == f.On && g.Say.Kind == raft.VoteReply.String() && uint64(g.Say.Term) == f.N {
+		if g.Kind == tape.FactArrived && g.On == f.On && g.Say.Kind == raft.VoteReply.String() &&
+			uint64(g.Say.Term) == f.N {
 			if name := g.To.String(); !slices.Contains(by, name) {
 				by = append(by, name)
 			}

@@ -17,8 +17,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Summary tells a run that has passed, in about twenty short lines. picture is how to see the run. The last lines say what
-// became of the messages.
+// Summary tells a run that has passed, in about twenty short lines. picture is how to see the run. The last lines say
+// what became of the messages.
 func Summary(r *result.Result, picture string) string {
 	var b strings.Builder
 	line := func(label, text string) { fmt.Fprintf(&b, "%-10s %s\n", label, describe.OneLine(text)) }
@@ -114,8 +114,8 @@ var disruptive = []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Isolate,
 	plan.CrashWhen, plan.Suspend, plan.PauseLeader, plan.Groups, plan.Rolling, plan.Stall, plan.Partition, plan.Crash,
 	plan.CutLink, plan.Pause, plan.ClientCrash}
 
-// mainFaults returns the faults that struck, in the order of time. If they are too many, it takes the first of each kind, and
-// prefers the disruptive kinds.
+// mainFaults returns the faults that struck, in the order of time. If they are too many, it takes the first of each
+// kind, and prefers the disruptive kinds.
 func mainFaults(r *result.Result) (main []plan.Fault) {
 	struck := slices.DeleteFunc(slices.Clone(r.Pinned.Faults), func(f plan.Fault) bool { return isScenario(f.Kind) })
 	if len(struck) <= mostFaultsTold {
@@ -242,7 +242,8 @@ func porcupineVerdict(r *result.Result) (word, why string) {
 func opinionOf(c crosscheck.Counts) Opinion {
 	switch {
 	case c.Unknown > 0:
-		return Opinion{"Unknown", fmt.Sprintf("%d operations are linearizable, and it gave up on %d", c.Checked, c.Unknown)}
+		return Opinion{"Unknown", fmt.Sprintf("%d operations are linearizable, and it gave up on %d",
+			c.Checked, c.Unknown)}
 	case c.Checked == 0:
 		return Opinion{"Unknown", "no call that its model knows was answered"}
 	}

@@ -12,8 +12,9 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// The rules for devices, from docs/reference/recovery.md and core/session/epoch.go. A pending command runs once in the new history, and what
-// a caller is told of it is true. A device is told of each loss, follows the newest history that it meets, and never goes back.
+// The rules for devices, from docs/reference/recovery.md and core/session/epoch.go. A pending command runs once in the
+// new history, and what a caller is told of it is true. A device is told of each loss, follows the newest history that
+// it meets, and never goes back.
 
 // command is what a person has given, and what they were told of it.
 type command struct {
@@ -176,7 +177,8 @@ func (d *device) checkCrossing(st *step) {
 	}
 	s.markIf(d.machine.Stopped() == string(chat.Fenced), fencedCrossing)
 	s.markIf(from != nil && from.falseEpoch && !to.falseEpoch, leftFalseEpoch)
-	d.knows = knowledge{history: to, left: d.knows.left, crossings: d.knows.crossings + 1, strayed: d.crossedWithLostPosition(st)}
+	d.knows = knowledge{history: to, left: d.knows.left, crossings: d.knows.crossings + 1,
+		strayed: d.crossedWithLostPosition(st)}
 	if to.epoch != st.epoch {
 		d.knows.left = st.epoch
 	}
@@ -185,8 +187,8 @@ func (d *device) checkCrossing(st *step) {
 	d.parted = false
 }
 
-// crossedWithLostPosition says that the cluster went back in time during the crossing. The device keeps the highest position that it
-// was told meanwhile, so it may learn of that rollback later, and cross again.
+// crossedWithLostPosition says that the cluster went back in time during the crossing. The device keeps the highest
+// position that it was told meanwhile, so it may learn of that rollback later, and cross again.
 func (d *device) crossedWithLostPosition(st *step) bool {
 	p := d.shown
 	to := st.from
@@ -198,7 +200,8 @@ func (d *device) crossedWithLostPosition(st *step) bool {
 // checkHeldBack demands that a fenced device which has just crossed lets nobody wait for what it will not send.
 func (d *device) checkHeldBack() {
 	pending := d.machine.Outbox()
-	if d.machine.Stopped() == "" || slices.ContainsFunc(pending, func(l session.Line) bool { return l.Alone }) { // a login takes the others along
+	// a login takes the others along
+	if d.machine.Stopped() == "" || slices.ContainsFunc(pending, func(l session.Line) bool { return l.Alone }) {
 		return
 	}
 	for _, l := range pending {
@@ -208,14 +211,16 @@ func (d *device) checkHeldBack() {
 	}
 }
 
-// checkOrder asks the device which of any two clusters has taken the other's place. Its shell asks so for feeds and connections.
+// checkOrder asks the device which of any two clusters has taken the other's place. Its shell asks so for
+// feeds and connections.
 func (d *device) checkOrder() {
 	k := &d.knows
 	knownFalse := func(h *history) bool {
 		if !h.falseEpoch {
 			return false
 		}
-		return h.epoch > uint64(d.s.date()) || h.epoch == k.history.epoch || (h.epoch == k.left && h.epoch > k.history.epoch)
+		return h.epoch > uint64(d.s.date()) || h.epoch == k.history.epoch ||
+			(h.epoch == k.left && h.epoch > k.history.epoch)
 	}
 	for _, a := range d.s.histories {
 		for _, b := range d.s.histories {
@@ -248,7 +253,8 @@ func (d *device) checkAttempt(a *session.ClientSend) {
 	case a.Anchor.Index == 0 && a.MinPos.Index != 0:
 		d.s.fail(d, "%v shows no anchor, so a log that ends before entry %d would serve it", d, a.MinPos.Index)
 	case !d.parted && seen.in != nil && (a.Anchor.Index < uint64(seen.index) || a.Anchor.Check == 0):
-		d.s.fail(d, "%v has seen entry %d of %v, and shows the anchor %s", d, seen.index, seen.in, describe.Value(a.Anchor))
+		d.s.fail(d, "%v has seen entry %d of %v, and shows the anchor %s",
+			d, seen.index, seen.in, describe.Value(a.Anchor))
 	}
 }
 
@@ -266,7 +272,8 @@ func (d *device) checkTimeLimits() {
 
 // checkNothingGivenUp looks at the step that saves a crossing. A shell could not tell which line such a Save gives up.
 func (d *device) checkNothingGivenUp(st *step) {
-	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before && len(st.out.Done) == 0 {
+	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before &&
+		len(st.out.Done) == 0 {
 		d.s.fail(d, "%v gives %d commands up in the Save that takes it to %v", d, before-after, d.knows.history)
 	}
 }
@@ -292,7 +299,8 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 		d.shown = point{st.from, raft.Index(pos.Index)}
 	}
 	// A device keeps one anchor, the highest. If answers of two histories overtake each other, it may be of either.
-	if k, index := &d.knows, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highest && (k.crossings == 0 || st.from.number >= k.history.number) {
+	if k, index := &d.knows, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highest &&
+		(k.crossings == 0 || st.from.number >= k.history.number) {
 		k.highest = index
 		if k.seen.in != st.from {
 			k.seen = point{}
@@ -324,7 +332,8 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 	}
 }
 
-var classWords = [...]string{session.Unknown: "unknown", session.Applied: "applied", session.Rejected: "rejected", session.NotApplied: "not applied"}
+var classWords = [...]string{session.Unknown: "unknown", session.Applied: "applied", session.Rejected: "rejected",
+	session.NotApplied: "not applied"}
 
 // checkOutcome looks at what a caller is told.
 func (d *device) checkOutcome(st *step, o *session.Outcome) {
@@ -353,7 +362,8 @@ func (d *device) checkOutcome(st *step, o *session.Outcome) {
 		}
 	case ofVoid, c.voided && (r.Code == string(session.Voided) || r.Code == string(session.SeqReused)):
 	case decided && uint64(st.from.ran[c.text]) != r.Pos.Index:
-		s.fail(d, "%s is answered with %q at entry %d; in %v it is entry %d", c.text, r.Code, r.Pos.Index, st.from, st.from.ran[c.text])
+		s.fail(d, "%s is answered with %q at entry %d; in %v it is entry %d",
+			c.text, r.Code, r.Pos.Index, st.from, st.from.ran[c.text])
 	case decided:
 		c.answeredBy = st.from
 	case r.Class == session.NotApplied && !c.voided:
@@ -379,13 +389,15 @@ func (d *device) checkServed(h *history, r *session.Reply) {
 			d.s.fail(d, "%v has the numbers of %v, and is served by %v", d, k.history, h)
 		}
 	case !r.Replayed && seen.in != nil && h.number > seen.in.number && h.lacks(seen):
-		d.s.fail(d, "%v has seen entry %d of %v, which is lost, and goes on with %v without being told", d, seen.index, seen.in, h)
+		d.s.fail(d, "%v has seen entry %d of %v, which is lost, and goes on with %v without being told",
+			d, seen.index, seen.in, h)
 	case index >= k.highest && r.Check != 0:
 		k.seen = point{h, index}
 	}
 }
 
-// checkSave looks at the outbox as a Save will leave it. It must hold just what is pending, and be wholly of one history.
+// checkSave looks at the outbox as a Save will leave it. It must hold just what is pending, and be wholly
+// of one history.
 func (d *device) checkSave(box *session.ClientRecovered) {
 	commands := func(lines []session.Line) []session.Line {
 		return slices.DeleteFunc(lines, func(l session.Line) bool { return l.Void })

@@ -11,8 +11,8 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// The rules for servers. They refuse a request of another epoch, and one whose anchor they lack. They refuse no other. All that
-// they serve has a check, and the operator hears of each rollback that a known device shows.
+// The rules for servers. They refuse a request of another epoch, and one whose anchor they lack. They refuse no other.
+// All that they serve has a check, and the operator hears of each rollback that a known device shows.
 
 // anchors are those that servers have given out.
 type anchors struct {
@@ -50,15 +50,18 @@ type asked struct {
 
 func (v *server) call(by *device, c replica.Call) {
 	c.Date = v.s.date()
-	v.asked[callID{c.Conn, c.ID}] = asked{shown: shown{c.Pos, c.Anchor}, by: by, stranger: c.Token != by.token, stale: c.Stale, command: c.Command != nil, committed: len(v.log)}
+	v.asked[callID{c.Conn, c.ID}] = asked{shown: shown{c.Pos, c.Anchor}, by: by, stranger: c.Token != by.token,
+		stale: c.Stale, command: c.Command != nil, committed: len(v.log)}
 	v.take(replica.Calls{List: []replica.Call{c}})
 }
 
-// probeLater shows some server some anchor, again and again. A device shows each lost anchor only until it is told, and has no feed.
+// probeLater shows some server some anchor, again and again. A device shows each lost anchor only until
+// it is told, and has no feed.
 func (s *scenario) probeLater() {
 	s.after(s.roll.Between(0, 60*time.Millisecond), func() {
 		if list := s.anchors.list; len(list) > 0 && len(s.histories) > 1 {
-			s.newest.servers[s.roll.UpTo(s.voters)].probe(s.devices[s.roll.UpTo(devices)], list[len(list)-s.roll.LogUpTo(len(list))])
+			s.newest.servers[s.roll.UpTo(s.voters)].probe(s.devices[s.roll.UpTo(devices)],
+				list[len(list)-s.roll.LogUpTo(len(list))])
 		}
 		if !s.calm {
 			s.probeLater()
@@ -75,7 +78,8 @@ func (v *server) probe(d *device, what shown) {
 	case 1:
 		what.pos.Index = 1
 	}
-	c := replica.Call{Conn: s.conns, ID: 1, Device: d.id, Token: d.token, Pos: what.pos, Anchor: what.anchor, Query: replica.Whoami{}}
+	c := replica.Call{Conn: s.conns, ID: 1, Device: d.id, Token: d.token, Pos: what.pos, Anchor: what.anchor,
+		Query: replica.Whoami{}}
 	switch s.roll.UpTo(8) {
 	case 0:
 		c.Token[0]++
@@ -86,8 +90,10 @@ func (v *server) probe(d *device, what shown) {
 		c.Command = chat.Void{}
 		c.DSeq = probeNumber
 	case 4, 5, 6:
-		v.asked[callID{c.Conn, 1}] = asked{shown: what, by: d, committed: len(v.log), role: v.machine.Raft().Status().Role}
-		v.take(replica.Attach{Conn: c.Conn, Sub: 1, Device: d.id, Token: d.token, Pos: what.pos, Anchor: what.anchor, FromCursor: true})
+		v.asked[callID{c.Conn, 1}] = asked{shown: what, by: d, committed: len(v.log),
+			role: v.machine.Raft().Status().Role}
+		v.take(replica.Attach{Conn: c.Conn, Sub: 1, Device: d.id, Token: d.token, Pos: what.pos,
+			Anchor: what.anchor, FromCursor: true})
 		s.after(holdCalls+50*time.Millisecond, func() { v.take(replica.Hangup{Conn: c.Conn}) })
 		return
 	}
@@ -174,10 +180,12 @@ func (v *server) checkTaken(a asked, what string, recorded bool) {
 		v.s.fail(a.by, "%v, of epoch %d, takes %s of epoch %d", v, v.epoch, what, a.pos.Epoch)
 	case recorded:
 	case v.lacks(p):
-		v.s.fail(a.by, "%v takes %s whose anchor is the lost entry %d of %v; its log has %d entries, and is compacted up to %d",
+		v.s.fail(a.by,
+			"%v takes %s whose anchor is the lost entry %d of %v; its log has %d entries, and is compacted up to %d",
 			v, what, p.index, p.in, len(v.log), v.disk.Compact.Index)
 	case int(a.anchor.Index) > len(v.log), !a.command && a.anchor.Index != 0 && int(a.pos.Index) > len(v.log):
-		v.s.fail(a.by, "%v takes %s that has seen entries %d and %d, and its log has %d", v, what, a.anchor.Index, a.pos.Index, len(v.log))
+		v.s.fail(a.by, "%v takes %s that has seen entries %d and %d, and its log has %d",
+			v, what, a.anchor.Index, a.pos.Index, len(v.log))
 	}
 }
 
@@ -188,7 +196,9 @@ func (v *server) checkRefused(a asked) (reports int) {
 	}
 	p := v.anchored(a)
 	if v.has(p) && max(int(a.anchor.Index), int(a.pos.Index)) <= a.committed {
-		v.s.fail(a.by, "%v says that it went back in time to a device at entry %d with an anchor at %d, and it has lost neither", v, a.pos.Index, a.anchor.Index)
+		v.s.fail(a.by,
+			"%v says that it went back in time to a device at entry %d with an anchor at %d, and it has lost neither",
+			v, a.pos.Index, a.anchor.Index)
 	}
 	v.s.markIf(v.withMemory && p.index != 0 && p.index < v.disk.Compact.Index, lostWithMemory)
 	if !a.stranger && v.machine.Sessions().Authenticate(a.by.id, a.by.token) == session.Known {
@@ -206,11 +216,13 @@ func (v *server) checkDeclined(a asked, c replica.Closing) (reports int) {
 	}
 	switch {
 	case c.WentBack != (sameEpoch && c.Why == replica.OtherHistory), !sameEpoch && c.Why != replica.OtherHistory:
-		v.s.fail(a.by, "%v, of epoch %d, declines a feed of epoch %d for reason %d, and went back in time: %t", v, v.epoch, a.pos.Epoch, c.Why, c.WentBack)
+		v.s.fail(a.by, "%v, of epoch %d, declines a feed of epoch %d for reason %d, and went back in time: %t",
+			v, v.epoch, a.pos.Epoch, c.Why, c.WentBack)
 	case c.WentBack:
 		return v.checkRefused(a)
 	case c.Why == replica.Resume && (v.lacks(p) || int(a.pos.Index) > len(v.log)) && knowsLeader():
-		v.s.fail(a.by, "%v lets a feed wait in vain that has seen entries %d and %d, and does not tell it of the loss", v, p.index, a.pos.Index)
+		v.s.fail(a.by, "%v lets a feed wait in vain that has seen entries %d and %d, and does not tell it of the loss",
+			v, p.index, a.pos.Index)
 	}
 	return 0
 }

@@ -109,7 +109,8 @@ func (s *scenario) begin(h *history, site int, disks []*disk.Disk, old *memory) 
 	var voters []raft.ID
 	for i, d := range disks {
 		voters = append(voters, raft.ID(i+1))
-		c.servers = append(c.servers, &server{cluster: c, id: raft.ID(i + 1), disk: d, tickAt: -1, lag: s.roll.Between(time.Millisecond, 4*time.Millisecond),
+		c.servers = append(c.servers, &server{cluster: c, id: raft.ID(i + 1), disk: d, tickAt: -1,
+			lag:    s.roll.Between(time.Millisecond, 4*time.Millisecond),
 			spools: map[uint64]replica.Spool{}, conns: map[replica.Conn]*connection{}, asked: map[callID]asked{}})
 	}
 	if len(disks) > 1 && s.oneIn(2) {
@@ -123,8 +124,10 @@ func (s *scenario) begin(h *history, site int, disks []*disk.Disk, old *memory) 
 		s.must(v.disk.Reopen())
 		recovered, err := v.disk.Recover()
 		s.must(err)
-		v.wake(memory{recovered: recovered, config: replica.Config{Raft: raft.Config{ID: v.id, Voters: voters, Chain: h.chain, Seed: s.roll.Next()},
-			Epoch: h.epoch, Level: s.level, KeepEntries: s.keep, LogGrowth: 1, EffectDelay: 40 * time.Millisecond, HoldCalls: holdCalls}})
+		v.wake(memory{recovered: recovered,
+			config: replica.Config{Raft: raft.Config{ID: v.id, Voters: voters, Chain: h.chain, Seed: s.roll.Next()},
+				Epoch: h.epoch, Level: s.level, KeepEntries: s.keep, LogGrowth: 1, EffectDelay: 40 * time.Millisecond,
+				HoldCalls: holdCalls}})
 		for _, id := range voters {
 			v.take(replica.Knows{Member: id, Level: chat.NewestLevel})
 		}

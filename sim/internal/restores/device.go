@@ -18,7 +18,8 @@ const (
 	fullOutbox = 12
 )
 
-// device is a client with an account of its own, an outbox that survives crashes, and a person who writes to themselves.
+// device is a client with an account of its own, an outbox that survives crashes, and a person who writes
+// to themselves.
 type device struct {
 	s       *scenario
 	name    string
@@ -55,8 +56,10 @@ func (d *device) String() string { return d.name }
 
 func (s *scenario) newDevice() *device {
 	n := len(s.accounts)
-	d := &device{s: s, name: fmt.Sprint("d", n), id: session.DeviceID{1, byte(n), byte(n >> 8)}, token: session.Token{1, byte(n)},
-		follows: !s.oneIn(6), window: []int{2, 8, 64}[s.roll.UpTo(3)], box: session.ClientRecovered{Server: s.newest.site*s.voters + s.roll.UpTo(s.voters)}}
+	d := &device{s: s, name: fmt.Sprint("d", n), id: session.DeviceID{1, byte(n), byte(n >> 8)},
+		token:   session.Token{1, byte(n)},
+		follows: !s.oneIn(6), window: []int{2, 8, 64}[s.roll.UpTo(3)],
+		box: session.ClientRecovered{Server: s.newest.site*s.voters + s.roll.UpTo(s.voters)}}
 	s.accounts = append(s.accounts, d.name)
 	d.begin()
 	d.submit(session.Submit{First: true}, func(text string) chat.Command {
@@ -77,8 +80,10 @@ func (d *device) begin() {
 	d.recovered()
 	box := d.box
 	box.Current = s.oneIn(2)
-	d.machine = session.NewClient(session.ClientConfig{Servers: len(d.conns), Seed: s.roll.Next(), Void: chat.EncodeCommand(chat.Void{}), Window: d.window,
-		Silence: silence, BackoffMin: 10 * time.Millisecond, BackoffMax: 80 * time.Millisecond, FollowRestore: d.follows, Date: s.date()}, box, s.now)
+	d.machine = session.NewClient(session.ClientConfig{Servers: len(d.conns), Seed: s.roll.Next(),
+		Void: chat.EncodeCommand(chat.Void{}), Window: d.window,
+		Silence: silence, BackoffMin: 10 * time.Millisecond, BackoffMax: 80 * time.Millisecond,
+		FollowRestore: d.follows, Date: s.date()}, box, s.now)
 	if d.knows.history != nil {
 		d.checkOrder()
 	}
@@ -92,7 +97,8 @@ func (d *device) crash() {
 	if d.saving != nil && (s.oneIn(2) || d.box.NextDSeq == 0) {
 		d.store()
 	}
-	s.say(d, "%v crashes; its outbox has %d lines, at entry %d of epoch %d", d, len(d.box.Lines), d.box.Pos.Index, d.box.Pos.Epoch)
+	s.say(d, "%v crashes; its outbox has %d lines, at entry %d of epoch %d",
+		d, len(d.box.Lines), d.box.Pos.Index, d.box.Pos.Epoch)
 	s.markIf(d.knows.crossings > d.saved.crossings, crashWhileCrossing)
 	d.dropConnections()
 	d.begin()
@@ -167,7 +173,8 @@ func (d *device) act() {
 	switch stopped := d.machine.Stopped(); {
 	case stopped == string(chat.Fenced) && !d.unknown:
 		d.logIn()
-	case stopped == string(replica.WrongEpoch) && d.machine.Pos().Epoch == s.newest.epoch && d.refusedBy.epoch == s.newest.epoch:
+	case stopped == string(replica.WrongEpoch) && d.machine.Pos().Epoch == s.newest.epoch &&
+		d.refusedBy.epoch == s.newest.epoch:
 		if s.calm && !d.member && len(pending) == 0 { // its signup was refused
 			d.giveUp()
 		} else if s.calm {
@@ -193,7 +200,8 @@ func (d *device) act() {
 		d.crash()
 	case s.oneIn(6):
 		d.dropConnections()
-		d.take(session.ServerDown{Server: d.machine.Server()}, nil) // it turns to another server, which may be of another cluster
+		// it turns to another server, which may be of another cluster
+		d.take(session.ServerDown{Server: d.machine.Server()}, nil)
 	case s.oneIn(3):
 		d.read()
 	default:
@@ -224,7 +232,9 @@ func (d *device) write() {
 }
 
 func (d *device) send(timeout time.Duration) *command {
-	return d.submit(session.Submit{Timeout: timeout}, func(text string) chat.Command { return chat.Send{To: d.name, Body: text} })
+	return d.submit(session.Submit{Timeout: timeout}, func(text string) chat.Command {
+		return chat.Send{To: d.name, Body: text}
+	})
 }
 
 func (d *device) logIn() {
@@ -304,10 +314,13 @@ func (d *device) answered(c *connection, r *replica.Reply) {
 		leader = c.server.site*d.s.voters + int(r.Leader) - 1
 	}
 	if d.s.narrate {
-		d.s.say(d, "%v answers %s with %s at entry %d", c.server, request(sent.number), answer(r.Code, r.Expected), r.Pos.Index)
+		d.s.say(d, "%v answers %s with %s at entry %d",
+			c.server, request(sent.number), answer(r.Code, r.Expected), r.Pos.Index)
 	}
-	d.take(session.Answered{Server: c.address, Reply: session.Reply{ID: r.ID, DSeq: sent.number, Class: r.Class, Code: r.Code, Leader: leader,
-		Expected: r.Expected, AfterMs: r.AfterMs, Pos: session.Pos{Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index)}, Replayed: r.Replayed, Check: r.Check}},
+	d.take(session.Answered{Server: c.address,
+		Reply: session.Reply{ID: r.ID, DSeq: sent.number, Class: r.Class, Code: r.Code, Leader: leader,
+			Expected: r.Expected, AfterMs: r.AfterMs, Pos: session.Pos{Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index)},
+			Replayed: r.Replayed, Check: r.Check}},
 		c.server.history)
 }
 
@@ -335,7 +348,8 @@ func (d *device) take(in session.ClientInput, from *history) {
 	if s.Failure != "" {
 		return
 	}
-	step := step{in: in, from: from, pending: d.machine.Outbox(), server: d.machine.Server(), epoch: d.machine.Pos().Epoch}
+	step := step{in: in, from: from, pending: d.machine.Outbox(), server: d.machine.Server(),
+		epoch: d.machine.Pos().Epoch}
 	d.machine.Step(s.now, in, &step.out)
 	d.check(&step)
 	if step.out.Save != nil {
@@ -362,7 +376,8 @@ func (d *device) take(in session.ClientInput, from *history) {
 	}
 	if at := d.machine.Deadline(); at != d.tickAt && at != session.Never {
 		d.tickAt = at
-		d.later(max(at-s.now, 0)+s.roll.Between(0, 20*time.Millisecond), func() { // timers are late, so an answer may find a time-out due
+		// timers are late, so an answer may find a time-out due
+		d.later(max(at-s.now, 0)+s.roll.Between(0, 20*time.Millisecond), func() {
 			if d.tickAt == at {
 				d.tickAt = -1
 				d.take(session.Tick{}, nil)
@@ -383,7 +398,8 @@ func (d *device) attempt(a *session.ClientSend) {
 	}
 	conn := d.connect(a.Server)
 	if d.s.narrate && conn.server != nil {
-		d.s.say(d, "%v sends %s to %v, showing epoch %d, entry %d and an anchor at %d", d, strings.TrimSpace(request(a.DSeq)+" "+textOf(call.Command)),
+		d.s.say(d, "%v sends %s to %v, showing epoch %d, entry %d and an anchor at %d",
+			d, strings.TrimSpace(request(a.DSeq)+" "+textOf(call.Command)),
 			conn.server, a.MinPos.Epoch, a.MinPos.Index, a.Anchor.Index)
 	}
 	conn.send(call)
@@ -393,7 +409,8 @@ func (d *device) attempt(a *session.ClientSend) {
 func (d *device) save(v *session.Save) {
 	box := d.box
 	box.Lines = slices.DeleteFunc(slices.Clone(box.Lines), func(l session.Line) bool {
-		return slices.Contains(v.Settle, l.DSeq) || slices.ContainsFunc(v.Add, func(a session.Line) bool { return a.DSeq == l.DSeq })
+		return slices.Contains(v.Settle, l.DSeq) ||
+			slices.ContainsFunc(v.Add, func(a session.Line) bool { return a.DSeq == l.DSeq })
 	})
 	box.Lines = append(box.Lines, v.Add...)
 	slices.SortFunc(box.Lines, func(a, b session.Line) int { return cmp.Compare(a.DSeq, b.DSeq) })

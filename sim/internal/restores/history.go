@@ -84,8 +84,8 @@ func (h *history) has(p point) bool {
 	return p.index == 0 || (int(p.index) <= len(h.log) && h.log[p.index-1].chain == p.in.log[p.index-1].chain)
 }
 
-// lacks says that this history has lost a client's command up to a point, which a server must notice. Between has and lacks lie
-// entries that nobody misses, and the one case in a million in which the 20 bits of two checks are equal.
+// lacks says that this history has lost a client's command up to a point, which a server must notice. Between has and
+// lacks lie entries that nobody misses, and the one case in a million in which the 20 bits of two checks are equal.
 func (h *history) lacks(p point) bool {
 	if p.index == 0 {
 		return false

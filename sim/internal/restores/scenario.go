@@ -86,7 +86,8 @@ type line struct {
 }
 
 func play(seed uint64, narrate bool) (r Result) {
-	s := &scenario{roll: plan.Dice(seed).Roll(0, 0), narrate: narrate, commands: map[string]*command{}, anchors: newAnchors(), trueEpoch: 1}
+	s := &scenario{roll: plan.Dice(seed).Roll(0, 0), narrate: narrate, commands: map[string]*command{},
+		anchors: newAnchors(), trueEpoch: 1}
 	defer func() {
 		switch broken := recover().(type) {
 		case nil:
@@ -216,7 +217,8 @@ func (s *scenario) restore(backup *replica.Held) {
 	default:
 		s.trueEpoch = h.epoch
 	}
-	s.say(nil, "%v is restored at site %d from the backup of entry %d, with epoch %d (from a wrong clock: %t)", h, site, len(h.log), h.epoch, h.falseEpoch)
+	s.say(nil, "%v is restored at site %d from the backup of entry %d, with epoch %d (from a wrong clock: %t)",
+		h, site, len(h.log), h.epoch, h.falseEpoch)
 	s.stop(s.clusters[site])
 	// A device cannot tell the order of a false epoch and another one, unless it has left one for the other.
 	confusing := h.falseEpoch || old.falseEpoch
@@ -249,7 +251,8 @@ func (s *scenario) rollBack(m image) {
 	old := s.newest
 	h := s.fork(m.committed)
 	h.rolledBack = true
-	s.say(nil, "%v is %v put back to entry %d of %d (with its memory: %t)", h, old, m.committed, len(old.log), m.memory != nil)
+	s.say(nil, "%v is %v put back to entry %d of %d (with its memory: %t)",
+		h, old, m.committed, len(old.log), m.memory != nil)
 	s.stop(old)
 	if m.memory != nil {
 		s.skipped += time.Minute
@@ -261,7 +264,8 @@ func (s *scenario) rollBack(m image) {
 	s.begin(h, site, m.disks, m.memory)
 }
 
-// fork begins a history with the first entries of the newest one. Later backups are of no use then: devices follow one line.
+// fork begins a history with the first entries of the newest one. Later backups are of no use then:
+// devices follow one line.
 func (s *scenario) fork(at raft.Index) *history {
 	h := s.newest.fork(at, len(s.histories))
 	s.histories = append(s.histories, h)
@@ -282,14 +286,16 @@ func (s *scenario) finish() {
 	busy := func(d *device) bool { return !d.atRest() }
 	if !s.runUntil(20*time.Second, func() bool { return !slices.ContainsFunc(s.devices, busy) }) && s.Failure == "" {
 		d := s.devices[slices.IndexFunc(s.devices, busy)]
-		s.fail(d, "%v does not go on with %v: it has %d commands without an answer, and is stopped by %q", d, s.newest, len(d.machine.Outbox()), d.machine.Stopped())
+		s.fail(d, "%v does not go on with %v: it has %d commands without an answer, and is stopped by %q",
+			d, s.newest, len(d.machine.Outbox()), d.machine.Stopped())
 	}
 	for _, d := range s.devices {
 		d.checkNothingDropped()
 	}
 }
 
-// keepWriting lets the log grow. Without anchors a device notices a rollback only when the cluster has passed its position.
+// keepWriting lets the log grow. Without anchors a device notices a rollback only when the cluster has
+// passed its position.
 func (s *scenario) keepWriting() {
 	if s.blind {
 		s.logInElsewhere("nobody")
@@ -302,13 +308,17 @@ func (s *scenario) logInElsewhere(name string) {
 	s.conns++
 	id := session.DeviceID{0xff, byte(s.conns), byte(s.conns >> 8)}
 	for _, v := range s.newest.servers { // one of them leads
-		v.take(replica.Calls{List: []replica.Call{{Conn: s.conns, ID: 1, Device: id, DSeq: 1, Date: s.date(), Command: chat.Login{Name: name, Takeover: true}}}})
+		v.take(replica.Calls{
+			List: []replica.Call{{Conn: s.conns, ID: 1, Device: id, DSeq: 1, Date: s.date(),
+				Command: chat.Login{Name: name, Takeover: true}}},
+		})
 	}
 }
 
 func (s *scenario) say(who *device, format string, args ...any) {
 	if s.narrate && s.Failure == "" {
-		s.lines = append(s.lines, line{who, fmt.Sprintf("%v: ", s.now.Round(100*time.Microsecond)) + fmt.Sprintf(format, args...)})
+		s.lines = append(s.lines,
+			line{who, fmt.Sprintf("%v: ", s.now.Round(100*time.Microsecond)) + fmt.Sprintf(format, args...)})
 	}
 }
 
@@ -359,6 +369,7 @@ const (
 
 // Marks returns all that a scenario may mark.
 func Marks() []plan.Mark {
-	return []plan.Mark{decidedBeforeCrossing, renumberedByCrossing, timeoutAfterCrossing, crashWhileCrossing, fencedCrossing, oldServerAnswers,
+	return []plan.Mark{decidedBeforeCrossing, renumberedByCrossing, timeoutAfterCrossing, crashWhileCrossing,
+		fencedCrossing, oldServerAnswers,
 		leftFalseEpoch, unknownAfterCrossing, resumedAfterRollback, lostWithMemory}
 }

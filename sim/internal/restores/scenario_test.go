@@ -13,7 +13,8 @@ import (
 
 var scenarios = flag.Uint64("scenarios", 150, "how many scenarios TestScenarios runs")
 
-// Devices and servers keep their rules through restores and rollbacks, and the scenarios reach every situation that they mark.
+// Devices and servers keep their rules through restores and rollbacks, and the scenarios reach every
+// situation that they mark.
 func TestScenarios(t *testing.T) {
 	t.Parallel()
 	met := map[plan.Mark]int{}

@@ -2,8 +2,8 @@ package result
 
 import lin "parley/linearizability"
 
-// Gravest returns the finding that should lead: the first of the worst verdict. "Too little seen" leads only if there is no other.
-// The report must have a finding.
+// Gravest returns the finding that should lead: the first of the worst verdict. "Too little seen" leads only if there
+// is no other. The report must have a finding.
 func Gravest(r *lin.Report) lin.Finding {
 	gravest := r.Findings[0]
 	for _, f := range r.Findings {

@@ -22,10 +22,12 @@ func TestSignatures(t *testing.T) {
 		}
 	}
 	state := "stuck after all healed: c%d waits, logged in: %t, with %d commands"
-	if a, b := RuleOf("liveness", fmt.Sprintf(state, 1, true, 3)), RuleOf("liveness", fmt.Sprintf(state, 2, false, 4)); a != b {
+	if a, b := RuleOf("liveness", fmt.Sprintf(state, 1, true, 3)),
+		RuleOf("liveness", fmt.Sprintf(state, 2, false, 4)); a != b {
 		t.Errorf("%q and %q", a, b)
 	}
-	for text, want := range map[string]tape.Who{"n3: entry c1 is lost": {Kind: 'n', N: 3}, "entry 4 of c12's, at n1": {Kind: 'c', N: 12}, "nobody leads": {}, "": {}} {
+	for text, want := range map[string]tape.Who{"n3: entry c1 is lost": {Kind: 'n', N: 3},
+		"entry 4 of c12's, at n1": {Kind: 'c', N: 12}, "nobody leads": {}, "": {}} {
 		if got := tape.FirstNamed(text); got != want {
 			t.Errorf("%q names %v first, want %v", text, got, want)
 		}

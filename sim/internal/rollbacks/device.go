@@ -69,7 +69,8 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 	}
 	must(c.Check())
 	c.Step(c.Now()+2*pause, session.Recalled{}, &s.out) // only moves the clock
-	if s.scope.bounds[timeOut] > 0 {                    // all time limits end together, so their distance must not tell states apart
+	// all time limits end together, so their distance must not tell states apart
+	if s.scope.bounds[timeOut] > 0 {
 		c = c.Clone()
 		c.Step(c.Now()+2*timeLimit, session.Recalled{}, &s.out)
 	}

@@ -46,8 +46,9 @@ type bounds [deliver]uint8
 
 // moves appends all that can happen in a state.
 //
-// A step of the cluster and one of the client give the same state in either order. So only one order is tried: the client does
-// nothing while a request that is not late is on its way, and other people write only just before a request can arrive.
+// A step of the cluster and one of the client give the same state in either order. So only one order is tried: the
+// client does nothing while a request that is not late is on its way, and other people write only just before a request
+// can arrive.
 func (s *state) moves(list []move) []move {
 	add := func(k kind, arg int, possible bool) {
 		if possible && (k >= deliver || s.left[k] > 0) {
@@ -148,7 +149,8 @@ func (s *step) do(m move) {
 
 func (s *step) submit() {
 	i := int(s.scope.bounds[submit] - s.left[submit] - 1)
-	in := session.Submit{ID: uint64(i + 1), Command: []byte{letter(i)}, Persist: true, First: i == 0 && s.scope.newDevice}
+	in := session.Submit{ID: uint64(i + 1), Command: []byte{letter(i)}, Persist: true,
+		First: i == 0 && s.scope.newDevice}
 	if s.left[timeOut] > 0 {
 		in.Timeout = timeLimit
 	}
@@ -253,7 +255,8 @@ func (s *step) serve(p packet, how kind) *answer {
 	switch how {
 	case refuseBusy:
 		s.say("the cluster is too busy for %v", p)
-		return &answer{session.Reply{DSeq: p.dseq, Class: session.NotApplied, Code: string(replica.Busy), Pos: s.cluster.pos()}, s.cluster}
+		return &answer{session.Reply{DSeq: p.dseq, Class: session.NotApplied, Code: string(replica.Busy),
+			Pos: s.cluster.pos()}, s.cluster}
 	case reachOld:
 		v = &s.old
 		story = "the old cluster gets %v: %s"

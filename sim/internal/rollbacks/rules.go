@@ -8,7 +8,8 @@ import (
 	"parley/core/session"
 )
 
-// past is what the rules must remember. It is part of the state, so the search never merges two pasts that differ for a rule.
+// past is what the rules must remember. It is part of the state, so the search never merges two pasts
+// that differ for a rule.
 type past struct {
 	facts     [maxCommands]fact
 	boundTo   session.Anchor // the client's, when Scope.bound was given
@@ -34,7 +35,9 @@ const (
 
 func (p *past) hash() hash {
 	h := hash(0).add(p.boundTo.Index, p.boundTo.Check, bit(p.warned), bit(p.resumed))
-	return h.text(string([]byte{byte(p.facts[0]), byte(p.facts[1]), byte(p.facts[2]), p.follows, p.crossings, p.stops, p.waits}))
+	return h.text(
+		string([]byte{byte(p.facts[0]), byte(p.facts[1]), byte(p.facts[2]), p.follows, p.crossings, p.stops, p.waits}),
+	)
 }
 
 // forgetAtCrash releases the client from the commands that never reached its outbox.
@@ -55,7 +58,8 @@ func (s *step) checkReply(v *server, q *request, r *session.Reply) {
 	recorded := r.Replayed || r.Code == string(session.Window) // such an answer changes nothing
 	switch refused := r.Code == string(replica.WrongEpoch); {
 	case foreign && !refused && !recorded:
-		s.fail("anchor", "the cluster lacks entry %d of epoch %d, which the request shows, and does not say so", q.anchor.Index, q.pos.Epoch)
+		s.fail("anchor", "the cluster lacks entry %d of epoch %d, which the request shows, and does not say so",
+			q.anchor.Index, q.pos.Epoch)
 	case refused && !foreign && q.pos.Index <= v.pos().Index:
 		s.fail("false-alarm", "the cluster refuses a request that shows nothing lost")
 	}
@@ -126,7 +130,8 @@ func (s *step) checkOutcome(o *session.Outcome) {
 		class = session.NotApplied
 	}
 	if s.narrate {
-		words := [...]string{session.Unknown: "unknown", session.Applied: "applied", session.Rejected: "rejected", session.NotApplied: "not applied"}
+		words := [...]string{session.Unknown: "unknown", session.Applied: "applied", session.Rejected: "rejected",
+			session.NotApplied: "not applied"}
 		s.say("the user is told of %c: %s", name, strings.TrimSpace(words[class]+" "+r.Code))
 	}
 	outdated := r.Code == string(session.Outdated)
@@ -184,13 +189,15 @@ func (s *step) checkAtRest() {
 		case f&owed != 0:
 			s.fail("progress", "the client has dropped %c without an outcome", letter(i))
 		case f&applied != 0 && s.cluster.ran[i] == 0 && unaware:
-			s.fail("warning", "%c was acknowledged and is lost; the user was not told, and the next request will not show it", letter(i))
+			s.fail("warning",
+				"%c was acknowledged and is lost; the user was not told, and the next request will not show it",
+				letter(i))
 		}
 	}
 }
 
-// checkFeed demands that a feed which the cluster grants now could go on after a crash. Otherwise its reader would take the
-// refusal for another rollback, and get its events again.
+// checkFeed demands that a feed which the cluster grants now could go on after a crash. Otherwise its reader would take
+// the refusal for another rollback, and get its events again.
 func (s *step) checkFeed() {
 	pos := s.client.FeedPos()
 	saved := s.outbox.Pos
@@ -205,6 +212,8 @@ func (s *step) checkFeed() {
 	case !s.servers.has(s.cluster, anchor):
 		s.fail("anchor", "the cluster grants a feed that shows the lost entry %d", anchor.Index)
 	case s.servers.ask(s.cluster, again).reply.Class != session.Applied:
-		s.fail("feed", "a feed can begin at entry %d, and is refused after a crash, because the outbox has the lost entry %d", pos.Index, saved.Index)
+		s.fail("feed",
+			"a feed can begin at entry %d, and is refused after a crash, because the outbox has the lost entry %d",
+			pos.Index, saved.Index)
 	}
 }

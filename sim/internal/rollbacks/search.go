@@ -114,7 +114,8 @@ func Run(scope Scope, maxStates int) (r Result) {
 
 // begin returns the first state. Unless the device is new, it has signed up, and no copy or backup is older than that.
 func (x *search) begin() *state {
-	s := step{search: x, state: state{cluster: x.servers.found(), left: x.scope.bounds, device: device{outbox: &session.Save{}}}}
+	s := step{search: x,
+		state: state{cluster: x.servers.found(), left: x.scope.bounds, device: device{outbox: &session.Save{}}}}
 	if !x.scope.newDevice {
 		a := x.servers.ask(s.cluster, request{what: signUp, dseq: 1})
 		s.cluster = a.from

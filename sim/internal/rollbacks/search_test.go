@@ -12,7 +12,8 @@ func TestStoryOfARollback(t *testing.T) {
 	scope := &Scope{bounds: bounds{submit: 2, rollBack: 1}, fastDisk: true}
 	x := &search{scope: scope, servers: newServers(scope)}
 	next := move{kind: deliver}
-	got := x.tell(x.begin(), []move{{kind: submit}, next, next, {rollBack, 1}, {hangUp, 0}, {kind: submit}, next, next, next, next})
+	got := x.tell(x.begin(),
+		[]move{{kind: submit}, next, next, {rollBack, 1}, {hangUp, 0}, {kind: submit}, next, next, next, next})
 	want := []string{
 		"the user gives a; the client sends a as #2 to s0",
 		"the cluster gets a as #2: done at entry 4",

@@ -12,7 +12,8 @@ import (
 	"parley/sim/internal/disk"
 )
 
-// A server is a cluster of one real replica, at rest. It never changes: each input goes to a copy, and the result is remembered.
+// A server is a cluster of one real replica, at rest. It never changes: each input goes to a copy, and
+// the result is remembered.
 type server struct {
 	id      uint64
 	earlier *server // before its last entries, so a copy or a backup may be of that; nil: the search began here
@@ -105,7 +106,8 @@ func (all *servers) found() *server {
 
 func foundingChain(epoch uint64) raft.Chain { return raft.Chain{byte(epoch)} }
 
-// findOrAdd returns the first server that had the log of v. So a request that adds no entry leaves its server as it was.
+// findOrAdd returns the first server that had the log of v. So a request that adds no entry leaves its
+// server as it was.
 func (all *servers) findOrAdd(v *server) *server {
 	key := serverKey{origin: v.origin}
 	for _, chain := range v.log {
@@ -127,8 +129,9 @@ func (all *servers) ask(to *server, r request) *answer {
 	}
 	v := to.clone()
 	got := v.serve(r, all.command(r.what))
-	reply := session.Reply{DSeq: r.dseq, Class: got.Class, Code: got.Code, Leader: -1, Expected: got.Expected, Replayed: got.Replayed,
-		Pos: session.Pos{Epoch: got.Pos.Epoch, Index: uint64(got.Pos.Index)}, Check: got.Check}
+	reply := session.Reply{DSeq: r.dseq, Class: got.Class, Code: got.Code, Leader: -1, Expected: got.Expected,
+		Replayed: got.Replayed,
+		Pos:      session.Pos{Epoch: got.Pos.Epoch, Index: uint64(got.Pos.Index)}, Check: got.Check}
 	if i, ok := commandIndex(r.what); ok && executed(&reply) {
 		v.ran[i] = reply.Pos.Index
 	}
@@ -168,7 +171,8 @@ func (all *servers) after(c change) *server {
 	case othersWrite:
 		for range 2 {
 			n := byte(len(v.log))
-			v.call(replica.Call{Device: session.DeviceID{2, n}, DSeq: 1, Command: chat.Signup{Name: fmt.Sprint("other", n)}})
+			v.call(replica.Call{Device: session.DeviceID{2, n}, DSeq: 1,
+				Command: chat.Signup{Name: fmt.Sprint("other", n)}})
 		}
 	case restore:
 		backup, err := v.disk.Snapshot()
@@ -186,8 +190,8 @@ func (all *servers) after(c change) *server {
 	return all.changed[c]
 }
 
-// has reports whether an anchor names an entry of v's log. A check has 20 bits of its entry's chain, and where those are equal by
-// chance, no server can tell the entries apart.
+// has reports whether an anchor names an entry of v's log. A check has 20 bits of its entry's chain, and where those
+// are equal by chance, no server can tell the entries apart.
 func (all *servers) has(v *server, a session.Anchor) bool {
 	if a.Check == 0 || a.Index > v.pos().Index {
 		return a.Index <= v.pos().Index
@@ -212,7 +216,8 @@ func (v *server) start(compact bool) {
 	must(v.disk.Reopen())
 	recovered, err := v.disk.Recover()
 	must(err)
-	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: []raft.ID{1}, Chain: foundingChain(v.epoch)}, Epoch: v.epoch, Level: chat.NewestLevel, EffectDelay: rowDelay}
+	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: []raft.ID{1}, Chain: foundingChain(v.epoch)}, Epoch: v.epoch,
+		Level: chat.NewestLevel, EffectDelay: rowDelay}
 	if compact {
 		cfg.KeepEntries = 1
 		cfg.LogGrowth = 1
@@ -234,13 +239,15 @@ func (v *server) runUntil(end time.Duration) {
 }
 
 func (v *server) serve(r request, command chat.Command) replica.Reply {
-	c := replica.Call{Device: session.DeviceID{1}, Token: session.Token{1}, DSeq: r.dseq, Through: r.through, Command: command,
+	c := replica.Call{Device: session.DeviceID{1}, Token: session.Token{1}, DSeq: r.dseq,
+		Through: r.through, Command: command,
 		Pos: replica.Pos{Epoch: r.pos.Epoch, Index: raft.Index(r.pos.Index)}, Anchor: r.anchor}
 	switch r.what {
 	case read:
 		c.Query = replica.Whoami{}
 	case attach:
-		out := v.step(replica.Attach{Conn: 1, Sub: 1, Device: c.Device, Token: c.Token, Pos: c.Pos, Anchor: c.Anchor, FromCursor: true})
+		out := v.step(replica.Attach{Conn: 1, Sub: 1, Device: c.Device, Token: c.Token, Pos: c.Pos,
+			Anchor: c.Anchor, FromCursor: true})
 		if len(out.Attached) == 0 {
 			return replica.Reply{Class: session.NotApplied}
 		}

@@ -18,14 +18,16 @@ type state struct {
 	late              []packet // each may arrive at any time, or never
 	cut               bool     // the network loses all requests, and the client does not know yet
 
-	// links has, for the connection to each address, 1 + origin.losses of the history that has answered on it; 0: none has.
+	// links has, for the connection to each address, 1 + origin.losses of the history that has answered
+	// on it; 0: none has.
 	links [addresses]uint8
 
 	left bounds
 	past
 }
 
-// The client reaches the cluster at two addresses, so it can talk to a new history while replies of the lost one are on their way.
+// The client reaches the cluster at two addresses, so it can talk to a new history while replies of the
+// lost one are on their way.
 const addresses = 2
 
 // broken reports whether a connection leads to a cluster that is gone. The replies in it may still arrive.
@@ -127,5 +129,6 @@ func (p packet) hash() hash {
 		return h.add(p.through, p.pos.Epoch, p.pos.Index, p.anchor.Index, p.anchor.Check)
 	}
 	r := &p.reply
-	return h.add(uint64(r.Class), r.Expected, r.Pos.Epoch, r.Pos.Index, r.Check, bit(r.Replayed), uint64(p.from.losses)).add(p.from.ran[:]...).text(r.Code)
+	return h.add(uint64(r.Class), r.Expected, r.Pos.Epoch, r.Pos.Index, r.Check, bit(r.Replayed),
+		uint64(p.from.losses)).add(p.from.ran[:]...).text(r.Code)
 }

@@ -13,7 +13,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Search says what to make small, and how candidates are tried. Package sim documents the fields that its ShrinkOptions have.
+// Search says what to make small, and how candidates are tried. Package sim documents the fields that its
+// ShrinkOptions have.
 type Search struct {
 	Plan   plan.Plan
 	Try    func(candidates []Candidate, good func(result.Result) bool) []result.Result
@@ -63,7 +64,8 @@ func (s *Shrunk) Keep() (string, plan.Plan) {
 	p := s.Now.Plan
 	f := s.Now.Failure
 	text, _, _ := strings.Cut(f.Text, "\n")
-	p.Note = fmt.Sprintf("%s: %s. From seed %d %s: %s, %s.", f.Checker, describe.OneLine(text), s.Was.Plan.Seed, s.Was.Plan.Profile,
+	p.Note = fmt.Sprintf("%s: %s. From seed %d %s: %s, %s.",
+		f.Checker, describe.OneLine(text), s.Was.Plan.Seed, s.Was.Plan.Profile,
 		describe.Count(len(s.Was.Plan.Faults), "fault"), describe.Count(len(s.Was.Plan.Ops), "op"))
 	return fmt.Sprintf("%s-%04x.json", f.Checker, plan.HashText(string(p.Encode()))&0xffff), p
 }
@@ -192,7 +194,8 @@ func (s *shrinker) events() uint64 {
 // other keeps a failure that nobody looked for.
 func (s *shrinker) other(r result.Result) {
 	sig := r.Signature()
-	if sig == "" || r.Failure.Checker == "budget" || len(r.Plan.Moves) > 0 { // a crowd may rely on a move that was removed
+	// a crowd may rely on a move that was removed
+	if sig == "" || r.Failure.Checker == "budget" || len(r.Plan.Moves) > 0 {
 		return
 	}
 	if !slices.ContainsFunc(s.out.Others, func(o result.Result) bool { return o.Signature() == sig }) {

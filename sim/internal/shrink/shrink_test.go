@@ -150,7 +150,8 @@ func TestAKeptPlanIsAPlan(t *testing.T) {
 	if err != nil || !samePlan(&again, &p) {
 		t.Errorf("%v\n%s", err, p.Encode())
 	}
-	if !strings.HasPrefix(name, "durable-ack-") || !strings.HasSuffix(name, ".json") || !strings.Contains(p.Note, "disk") {
+	if !strings.HasPrefix(name, "durable-ack-") || !strings.HasSuffix(name, ".json") ||
+		!strings.Contains(p.Note, "disk") {
 		t.Errorf("it is called %q, its note is %q", name, p.Note)
 	}
 }

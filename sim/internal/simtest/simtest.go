@@ -61,7 +61,9 @@ func Planted() plan.Plan {
 		p := catalog.Generate(seed, plan.Lite)
 		p.Prefer = false                                                 // its elections would crowd the story
 		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { // the only disk in trouble is the lying one
-			return slices.ContainsFunc(world.DiskFaults().Faults, func(d world.FaultType) bool { return d.Spec.Kind == f.Kind })
+			return slices.ContainsFunc(world.DiskFaults().Faults, func(d world.FaultType) bool {
+				return d.Spec.Kind == f.Kind
+			})
 		})
 		crash := slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.Crash && f.On == "n2" })
 		if crash && p.Voters == 3 && len(p.Faults) > 8 && len(p.Ops) > 100 {

@@ -82,7 +82,8 @@ func (t *Tape) Dull(step int) bool {
 		case FactTook, FactLog:
 		case FactSent, FactArrived, FactLost, FactMissed:
 			copied := f.N > 0 && f.Kind != FactLost
-			if copied || (f.Say.Kind != "heartbeat" && f.Say.Kind != "presence" && f.Say.Kind != raft.AppendReply.String()) {
+			if copied ||
+				(f.Say.Kind != "heartbeat" && f.Say.Kind != "presence" && f.Say.Kind != raft.AppendReply.String()) {
 				return false
 			}
 		default:

@@ -139,8 +139,9 @@ type Hop struct {
 	Code    string // of an answer
 	Replay  bool   // the answer came from the table of sessions
 
-	// Own is the entry of its own term with which a new leader begins, or by which it commits an Entry of an earlier term.
-	// Disks are then those that have Own. LeaderTerm is set for each such commit, also for one without an Own, which is a bug.
+	// Own is the entry of its own term with which a new leader begins, or by which it commits an Entry of an earlier
+	// term. Disks are then those that have Own. LeaderTerm is set for each such commit, also for one without an Own,
+	// which is a bug.
 	Own        Position
 	LeaderTerm raft.Term
 }

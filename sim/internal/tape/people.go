@@ -31,13 +31,15 @@ func NameAccount(t *Tape, uid uint64, name string) {
 }
 
 var (
-	quoteOrAccounts = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|\(account [0-9]+\)|\baccounts [0-9]+ and [0-9]+|\baccount [0-9]+`)
-	number          = regexp.MustCompile(`[0-9]+`)
-	cutDevice       = regexp.MustCompile(`\b[0-9a-f]{8}…|\b[0-9a-f]{12}\b`)
+	quoteOrAccounts = regexp.MustCompile(
+		`"(?:[^"\\\n]|\\.)*"|\(account [0-9]+\)|\baccounts [0-9]+ and [0-9]+|\baccount [0-9]+`,
+	)
+	number    = regexp.MustCompile(`[0-9]+`)
+	cutDevice = regexp.MustCompile(`\b[0-9a-f]{8}…|\b[0-9a-f]{12}\b`)
 )
 
-// withIDs puts c0.2 for a device, also if its id is cut short, and u0 for the number of an account. The number stays beside a name that
-// several accounts have had.
+// withIDs puts c0.2 for a device, also if its id is cut short, and u0 for the number of an account. The number stays
+// beside a name that several accounts have had.
 func withIDs(t *Tape, text string) string {
 	if t == nil {
 		return text
@@ -71,8 +73,8 @@ func (t *Tape) accountName(uid string) string {
 	return it.name
 }
 
-// Named is simnames.Replace for a text about the run of a tape, which may name people by their devices or by the numbers of their
-// accounts. The tape may be nil.
+// Named is simnames.Replace for a text about the run of a tape, which may name people by their devices or by the
+// numbers of their accounts. The tape may be nil.
 func Named(t *Tape, text string) string { return simnames.Replace(withIDs(t, text)) }
 
 var anyID = regexp.MustCompile(`\b[ncu][0-9]{1,3}\b`)

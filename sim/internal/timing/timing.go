@@ -29,7 +29,8 @@ const (
 // PreferWithin is how long the winner of an election may still hand over to a lower voter, by the slowest clock.
 const PreferWithin = 2 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 
-// ExportPause is how long a replica waits after a failed snapshot, by the slowest clock. See putOff in core/replica/courier.go.
+// ExportPause is how long a replica waits after a failed snapshot, by the slowest clock. See putOff in
+// core/replica/courier.go.
 func ExportPause(earlierFailures int) time.Duration {
 	return (ResendChunks << min(earlierFailures, 6)) * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 }
@@ -43,8 +44,8 @@ const LongestRead = 3 * time.Millisecond
 // SaveReplyDelay is how long the word of a disk takes to its replica.
 const SaveReplyDelay = 200 * time.Microsecond
 
-// HungDiskLimit is the longest patience with a disk, a transfer that was under way and one of its own, of two timeouts each, and
-// one timeout to spare.
+// HungDiskLimit is the longest patience with a disk, a transfer that was under way and one of its own, of two timeouts
+// each, and one timeout to spare.
 const HungDiskLimit = (LongestTimeout + 5*ElectionBase) * (1_000_000 + MaxDriftPpm) / 1_000_000
 
 // WallClockStart is the wall clock's reading when a world begins, in Unix milliseconds.

@@ -27,7 +27,8 @@ type World interface {
 	MembersMayChange() bool
 	Leaving(raft.ID) bool // an operator has asked to remove or replace it
 
-	LivenessPhase() (nth int, settled bool)               // settled: a phase is on, and all healthy servers follow one leader
+	// settled: a phase is on, and all healthy servers follow one leader
+	LivenessPhase() (nth int, settled bool)
 	KeptBroken(raft.ID) bool                              // it is in the minority that stays broken during this phase
 	LinkClear(from, to raft.ID, since time.Duration) bool // it has neither lost nor delayed a packet
 	AnswersUntaken(s *Server, since time.Duration) bool   // a client has left long answers there

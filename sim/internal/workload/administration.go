@@ -31,7 +31,8 @@ func addAdministration(p *plan.Plan, r *plan.Roll) {
 	}
 	kinds := []plan.OpKind{plan.DoOperate, plan.DoAdminister, plan.DoAdminister, plan.DoAdminister, plan.DoJoin}
 	if r.UpTo(2) == 0 {
-		kinds = []plan.OpKind{plan.DoOperate, plan.DoAdminister, plan.DoJoin, plan.DoSet, plan.DoSet, plan.DoSet, plan.DoSet, plan.DoManage, plan.DoManage, plan.DoSearch, plan.DoSearch}
+		kinds = []plan.OpKind{plan.DoOperate, plan.DoAdminister, plan.DoJoin, plan.DoSet, plan.DoSet, plan.DoSet,
+			plan.DoSet, plan.DoManage, plan.DoManage, plan.DoSearch, plan.DoSearch}
 	}
 	for i := range p.Ops {
 		if r.Ppm(200_000) {
@@ -60,7 +61,8 @@ func askUpgrade(w *world.World, r *plan.Roll) {
 }
 
 func drawInvite(w *world.World, r *plan.Roll) chat.CreateInvite {
-	cmd := chat.CreateInvite{Uses: uint64(1 + r.UpTo(3)), LifeNs: int64(r.Between(time.Millisecond, 10*time.Second)), Admin: r.UpTo(3) == 0}
+	cmd := chat.CreateInvite{Uses: uint64(1 + r.UpTo(3)), LifeNs: int64(r.Between(time.Millisecond, 10*time.Second)),
+		Admin: r.UpTo(3) == 0}
 	cmd.Hash = chatmodel.HashOf(w.Identifier(r.Next() | 1))
 	return cmd
 }
@@ -96,7 +98,8 @@ func administer(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	other := world.AccountName(op.To)
-	if open := c.World.Checks.Ledger.Chat.Invites(0); len(open) > 0 && open[0].By != "" && open[0].By != world.AccountName(c.Account) {
+	if open := c.World.Checks.Ledger.Chat.Invites(0); len(open) > 0 && open[0].By != "" &&
+		open[0].By != world.AccountName(c.Account) {
 		other = open[0].By // so that invites end with their creators' rights and passwords
 	}
 	switch r.UpTo(4) {
@@ -111,12 +114,13 @@ func administer(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// inviteAsThief makes an invite that lasts, while an operator makes one that ends earlier. Then the operator revokes the thief's, or
-// resets the password.
+// inviteAsThief makes an invite that lasts, while an operator makes one that ends earlier. Then the operator revokes
+// the thief's, or resets the password.
 func inviteAsThief(c *world.Client, r *plan.Roll, op plan.Op) {
 	stolen := drawInvite(c.World, r)
 	stolen.LifeNs = int64(time.Minute)
-	remedies := []chat.Command{chat.RevokeInvite{Hash: stolen.Hash}, chat.SetPassword{Name: world.AccountName(c.Account), Hash: fmt.Sprint(check.OperatorSalt, op.ID)}}
+	remedies := []chat.Command{chat.RevokeInvite{Hash: stolen.Hash},
+		chat.SetPassword{Name: world.AccountName(c.Account), Hash: fmt.Sprint(check.OperatorSalt, op.ID)}}
 	askUpgrade(c.World, r)
 	c.World.AskServer(r, drawInvite(c.World, r))
 	c.Submit(stolen, false, func(reply *replica.Reply, code string) {

@@ -9,12 +9,14 @@ import (
 	"parley/sim/plan"
 )
 
-// Servers order certificates by what each of them has applied, from a CA that often fails, while operators change the domain.
+// Servers order certificates by what each of them has applied, from a CA that often fails, while
+// operators change the domain.
 
 const doCertify plan.OpKind = "certify"
 
 func certificatesFeature() world.Feature {
-	return world.Feature{Name: "certificates", Mix: addCertificates, Ops: []world.Operation{{Kind: doCertify, Do: certify}}}
+	return world.Feature{Name: "certificates", Mix: addCertificates,
+		Ops: []world.Operation{{Kind: doCertify, Do: certify}}}
 }
 
 // addCertificates replaces the first op, in a tenth of the plans. Later features may replace it in turn.
@@ -58,7 +60,8 @@ func nextOfOrder(w *world.World, s *world.Server, r *plan.Roll, life time.Durati
 	self := uint64(s.ID)
 	switch n := r.UpTo(100); {
 	case d == nil || n < 2:
-		return chat.SetDomain{Name: []string{"a.test", "a.test", "b.test", ""}[r.UpTo(4)], Directory: []string{"", "one", "two"}[r.UpTo(3)], AccountKey: "key"}
+		return chat.SetDomain{Name: []string{"a.test", "a.test", "b.test", ""}[r.UpTo(4)],
+			Directory: []string{"", "one", "two"}[r.UpTo(3)], AccountKey: "key"}
 	case n < 12:
 		return chat.RenewCertificates{}
 	}
@@ -68,8 +71,9 @@ func nextOfOrder(w *world.World, s *world.Server, r *plan.Roll, life time.Durati
 	update := chat.UpdateOrder{Name: name, Order: cert.Order}
 	switch n := r.UpTo(8); {
 	case !cert.Open || n == 0:
-		return chat.BeginOrder{Name: name, Server: self, Order: w.Identifier(r.Next()), DateMs: dateMs, Addresses: fmt.Sprint(r.UpTo(2)),
-			Up: uint64(1 + r.UpTo(3)), Down: uint64(r.UpTo(2)) * cert.Server, BadRecords: r.UpTo(8) == 0}
+		return chat.BeginOrder{Name: name, Server: self, Order: w.Identifier(r.Next()), DateMs: dateMs,
+			Addresses: fmt.Sprint(r.UpTo(2)),
+			Up:        uint64(1 + r.UpTo(3)), Down: uint64(r.UpTo(2)) * cert.Server, BadRecords: r.UpTo(8) == 0}
 	case cert.Token == "" && n > 1:
 		update.Token = fmt.Sprint("token ", cert.Order)
 	case n > 4:

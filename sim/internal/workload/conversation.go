@@ -12,14 +12,15 @@ import (
 	"parley/sim/plan"
 )
 
-// Reactions, pins, threads, lists and the settings of rooms. People gather at the same few messages, so that their changes meet at the
-// leader. people.go has guests, groups and profiles.
+// Reactions, pins, threads, lists and the settings of rooms. People gather at the same few messages, so that their
+// changes meet at the leader. people.go has guests, groups and profiles.
 
 const (
 	doReact      plan.OpKind = "react"       // or pin, several times at once
 	doReply      plan.OpKind = "reply"       // or follow, stop or mark the thread
 	doThreadRead plan.OpKind = "thread-read" // a thread, a page without replies, or a list
-	doConfigure  plan.OpKind = "configure"   // rename, free a name, unarchive, share or hide a history, or bring a newcomer
+	// rename, free a name, unarchive, share or hide a history, or bring a newcomer
+	doConfigure plan.OpKind = "configure"
 )
 
 func conversationFeature() world.Feature {
@@ -41,7 +42,8 @@ func addConversation(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || !r.Ppm(600_000) {
 		return
 	}
-	kinds := []plan.OpKind{doReact, doReact, doReply, doReply, doReply, doThreadRead, doThreadRead, doConfigure, doConfigure, doGroup, doPresence}
+	kinds := []plan.OpKind{doReact, doReact, doReply, doReply, doReply, doThreadRead, doThreadRead, doConfigure,
+		doConfigure, doGroup, doPresence}
 	if r.UpTo(2) == 0 {
 		kinds = append(kinds, doGuest, doGuest)
 	}
@@ -52,8 +54,9 @@ func addConversation(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// atLevelTeams has an operation wait for its feature level, and seldom asks for that. Now and then the command goes out too early, and
-// must be refused. A real client knows from a server's hello that it is of the version before, and sends it no such command.
+// atLevelTeams has an operation wait for its feature level, and seldom asks for that. Now and then the command goes out
+// too early, and must be refused. A real client knows from a server's hello that it is of the version before, and sends
+// it no such command.
 func atLevelTeams(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		switch w := c.World; {
@@ -74,7 +77,8 @@ func pick[T any](r *plan.Roll, list ...T) T { return list[r.UpTo(len(list))] }
 // burst is how many commands a client gives at once.
 func burst(c *world.Client, r *plan.Roll) int { return 1 + r.UpTo(min(4, c.World.Plan.Knobs.Window)) }
 
-// meetingPlace is mostly the person's conversation with the most members, or a private room. It also gives a number there.
+// meetingPlace is mostly the person's conversation with the most members, or a private room. It also
+// gives a number there.
 func meetingPlace(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint64) {
 	v := someConversation(c, r, r.UpTo(4) == 0)
 	kind := r.UpTo(5)
@@ -161,7 +165,8 @@ func reply(c *world.Client, r *plan.Roll, op plan.Op) {
 		case kind == 3:
 			c.Send(chat.MarkThread{In: in, Root: root, Seq: v.Last() + 2 - uint64(r.LogUpTo(int(v.Last())))})
 		default:
-			c.Send(chat.Send{To: address(c, r, v), Body: text(c, r, op, i), ReplyTo: root, Placement: pick(r, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)})
+			c.Send(chat.Send{To: address(c, r, v), Body: text(c, r, op, i), ReplyTo: root,
+				Placement: pick(r, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)})
 		}
 	}
 	c.AskAside(r, replica.Typing{In: whereOrOld(c, r, v), Root: root})
@@ -188,7 +193,8 @@ func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root 
 		}
 		return q
 	}
-	page := replica.History{With: in.Name, Conversation: in.ID, Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page), WithoutReplies: kind > 6}
+	page := replica.History{With: in.Name, Conversation: in.ID, Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page),
+		WithoutReplies: kind > 6}
 	if kind > 3 && kind <= 6 {
 		page.Root = root
 	}
@@ -205,7 +211,9 @@ func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root 
 
 // configure is mostly for a room that the person owns. Who owns none creates one.
 func configure(c *world.Client, r *plan.Roll, op plan.Op) {
-	owned := slices.DeleteFunc(slices.Clone(conversations(c)), func(v *chatmodel.Conversation) bool { return member(c, v) == nil || !member(c, v).Owner() })
+	owned := slices.DeleteFunc(slices.Clone(conversations(c)), func(v *chatmodel.Conversation) bool {
+		return member(c, v) == nil || !member(c, v).Owner()
+	})
 	v := someConversation(c, r, false)
 	if len(owned) == 0 && r.UpTo(4) > 0 {
 		c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: drawNewName(r)}, Private: r.UpTo(4) > 0})
@@ -263,6 +271,7 @@ func everyList(c *world.Client) []replica.Query {
 	if !slices.ContainsFunc(c.World.Plan.Ops, func(op plan.Op) bool { return op.Kind == doReply }) {
 		return nil
 	}
-	return []replica.Query{replica.ListMessages{Kind: replica.Mentions, Limit: 100}, replica.ListMessages{Kind: replica.FollowedThreads, Limit: 100},
+	return []replica.Query{replica.ListMessages{Kind: replica.Mentions, Limit: 100},
+		replica.ListMessages{Kind: replica.FollowedThreads, Limit: 100},
 		replica.ListConversations{Groups: true}}
 }

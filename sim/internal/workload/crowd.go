@@ -7,7 +7,8 @@ import (
 	"parley/sim/plan"
 )
 
-// doCrowd has the world end with a crowd: see package crowd. Each such operation gives it crowdCommands more, so shrinking can shorten it.
+// doCrowd has the world end with a crowd: see package crowd. Each such operation gives it crowdCommands more, so
+// shrinking can shorten it.
 const doCrowd plan.OpKind = "crowd"
 
 const crowdCommands = 150
@@ -19,15 +20,17 @@ func countOps(w *world.World, kind plan.OpKind) int {
 func crowdFeature() world.Feature {
 	size := func(w *world.World) int { return countOps(w, doCrowd) }
 	return world.Feature{
-		Name:     "crowd",
-		Mix:      addCrowd,
-		Ops:      []world.Operation{{Kind: doCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
-		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return size(w) > 0 }, Run: func(w *world.World) { w.RunCrowd(crowdCommands * size(w)) }},
+		Name: "crowd",
+		Mix:  addCrowd,
+		Ops:  []world.Operation{{Kind: doCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
+		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return size(w) > 0 }, Run: func(w *world.World) {
+			w.RunCrowd(crowdCommands * size(w))
+		}},
 	}
 }
 
-// addCrowd gives a crowd to a quarter of the larger plans, and to few of the lite ones. It prefers the worlds that may end below the
-// newest level.
+// addCrowd gives a crowd to a quarter of the larger plans, and to few of the lite ones. It prefers the worlds that may
+// end below the newest level.
 func addCrowd(p *plan.Plan, r *plan.Roll) {
 	chance := uint32(200_000)
 	if !p.Newest && len(p.Older) == 0 {

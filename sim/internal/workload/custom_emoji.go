@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// People add custom emoji, use them and remove them, while their rights change. The faults of files reach these files too.
-// The judge has no model of the refusals, so clients seldom aim at one.
+// People add custom emoji, use them and remove them, while their rights change. The faults of files reach these files
+// too. The judge has no model of the refusals, so clients seldom aim at one.
 
 const doEmoji plan.OpKind = "emoji"
 
@@ -37,7 +37,9 @@ func addEmojiOps(p *plan.Plan, r *plan.Roll) {
 // drawEmojiName is mostly free. One name is that of the reactions which imports bring.
 func drawEmojiName(m *chatmodel.Model, r *plan.Roll) string {
 	name := pick(r, strings.Trim(chatmodel.CustomEmoji, ":"), "e1", "+1-ish", "é")
-	isTaken := slices.ContainsFunc(m.CustomEmoji(chatmodel.Now), func(f *chatmodel.File) bool { return f.At(chatmodel.Now).Name == name })
+	isTaken := slices.ContainsFunc(m.CustomEmoji(chatmodel.Now), func(f *chatmodel.File) bool {
+		return f.At(chatmodel.Now).Name == name
+	})
 	if isTaken && r.UpTo(8) > 0 {
 		return fmt.Sprint("e", r.UpTo(1000))
 	}
@@ -89,7 +91,8 @@ func useEmoji(c *world.Client, r *plan.Roll, op plan.Op) {
 		changeEmojiRights(c, r, f)
 	}
 	c.Download(r, f.Key().ID)
-	c.AskAside(r, pick(r, replica.ListEmoji{}, replica.ListEmoji{After: name, Limit: 1}, replica.ListEmoji{Only: name + ",e1"}))
+	c.AskAside(r, pick(r, replica.ListEmoji{}, replica.ListEmoji{After: name, Limit: 1},
+		replica.ListEmoji{Only: name + ",e1"}))
 }
 
 // addEmoji now and then gives another name than that of the upload, or names a file that anybody has uploaded.
@@ -125,6 +128,7 @@ func changeEmojiRights(c *world.Client, r *plan.Roll, f *chatmodel.File) {
 	c.World.AskServer(r, pick[chat.Command](r,
 		chat.Set{Name: "add-emoji", Value: "admins"}, chat.Set{Name: "add-emoji", Value: "members"},
 		chat.Set{Name: "add-emoji", Value: "members"},
-		chat.SetRole{Name: world.AccountName(c.Account), Guest: r.UpTo(2) == 0}, chat.Set{Name: "file-quota", Value: pick(r, "20B", "off")},
+		chat.SetRole{Name: world.AccountName(c.Account), Guest: r.UpTo(2) == 0},
+		chat.Set{Name: "file-quota", Value: pick(r, "20B", "off")},
 		chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name}))
 }

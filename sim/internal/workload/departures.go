@@ -8,10 +8,12 @@ import (
 	"parley/sim/plan"
 )
 
-const doDepart plan.OpKind = "depart" // offboard whoever has a webhook or a bot's token, resume them, or take a webhook over
+// offboard whoever has a webhook or a bot's token, resume them, or take a webhook over
+const doDepart plan.OpKind = "depart"
 
 func departuresFeature() world.Feature {
-	return world.Feature{Name: "departures", Mix: addDepartures, Ops: []world.Operation{{Kind: doDepart, Do: atLevelTeams(depart)}}}
+	return world.Feature{Name: "departures", Mix: addDepartures,
+		Ops: []world.Operation{{Kind: doDepart, Do: atLevelTeams(depart)}}}
 }
 
 // addDepartures replaces a quarter of the posts.
@@ -34,8 +36,10 @@ func depart(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	a := p.Maker()
-	cmd := chat.Offboard{Name: a.Name, UID: a.UID, To: pick(r, world.AccountName(op.To), world.AccountName(c.Account), ""),
-		EndHooks: r.UpTo(4) == 0, ArchiveRooms: r.UpTo(4) == 0, KeepTokens: !m.KnowsHolders() || r.UpTo(4) == 0} // the judge knows no levels
+	cmd := chat.Offboard{Name: a.Name, UID: a.UID,
+		To: pick(r, world.AccountName(op.To), world.AccountName(c.Account), ""),
+		// the judge knows no levels
+		EndHooks: r.UpTo(4) == 0, ArchiveRooms: r.UpTo(4) == 0, KeepTokens: !m.KnowsHolders() || r.UpTo(4) == 0}
 	switch kind := r.UpTo(4); {
 	case kind == 0 && m.Level() >= chat.Safeguards && r.UpTo(3) == 0:
 		c.Send(chat.SetHookOption{ID: p.Account.UID, Option: chat.BotLegacyMentions, Value: uint64(r.UpTo(2))})

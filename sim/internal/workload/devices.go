@@ -23,9 +23,10 @@ const (
 
 func devicesFeature() world.Feature {
 	return world.Feature{
-		Name:  "devices",
-		Mix:   addDevices,
-		Marks: []plan.Mark{coverage.DevicesListed, coverage.DeviceEnded, coverage.ResetLinkUsed, coverage.ResetLinkRefused},
+		Name: "devices",
+		Mix:  addDevices,
+		Marks: []plan.Mark{coverage.DevicesListed, coverage.DeviceEnded, coverage.ResetLinkUsed,
+			coverage.ResetLinkRefused},
 		Ops: []world.Operation{
 			{Kind: doListAll, Do: listAll},
 			{Kind: doEndDevice, Do: atTeams(endDevice)},
@@ -72,7 +73,8 @@ func listAll(c *world.Client, r *plan.Roll, op plan.Op) {
 	if len(c.World.Plan.Older) > 0 { // a real client does not send these to an older server
 		return
 	}
-	queries := []replica.Query{replica.ListDevices{}, replica.ListDevices{Name: world.AccountName(op.To)}, replica.ListDevices{Name: world.AccountName(op.To)},
+	queries := []replica.Query{replica.ListDevices{}, replica.ListDevices{Name: world.AccountName(op.To)},
+		replica.ListDevices{Name: world.AccountName(op.To)},
 		replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListSettings{}}
 	c.ReadUnjudged(queries[r.UpTo(len(queries))], func(*replica.Reply) {})
 }
@@ -99,7 +101,8 @@ func endDevice(c *world.Client, r *plan.Roll, op plan.Op) {
 func drawCode(r *plan.Roll) chat.InviteHash { return chat.InviteHash{byte(1 + min(1, r.UpTo(4)))} }
 
 func makeResetLink(c *world.Client, r *plan.Roll, op plan.Op) {
-	cmd := chat.CreateReset{Name: world.AccountName(op.To), Hash: drawCode(r), LifeNs: int64(r.Between(10*time.Millisecond, 10*time.Second))}
+	cmd := chat.CreateReset{Name: world.AccountName(op.To), Hash: drawCode(r),
+		LifeNs: int64(r.Between(10*time.Millisecond, 10*time.Second))}
 	if isAdmin(c) && op.To != c.Account {
 		c.Send(cmd)
 	} else {
@@ -107,7 +110,8 @@ func makeResetLink(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// useReset tries a link that core takes for good, if there is one. The judge has no model of the refusal, so other tries stay rare.
+// useReset tries a link that core takes for good, if there is one. The judge has no model of the refusal, so other
+// tries stay rare.
 func useReset(c *world.Client, r *plan.Roll, op plan.Op) {
 	if c.Account != c.Number {
 		return

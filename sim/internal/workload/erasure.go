@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// People remove and report messages, and administrators and operators delete rooms, erase accounts and set retentions. Package world has
-// the purges and the faults.
+// People remove and report messages, and administrators and operators delete rooms, erase accounts and set retentions.
+// Package world has the purges and the faults.
 
 const (
 	doModerate   plan.OpKind = "moderate"    // report a message, remove one, or dismiss a report
@@ -35,14 +35,15 @@ func erasureFeature() world.Feature {
 	}
 }
 
-// addErasure replaces a quarter of the ops, in two fifths of the plans that have rooms. A third of these erase nothing by age, so that
-// more is left for the other ways. A fifth end with a crowd.
+// addErasure replaces a quarter of the ops, in two fifths of the plans that have rooms. A third of these erase nothing
+// by age, so that more is left for the other ways. A fifth end with a crowd.
 func addErasure(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || !r.Ppm(400_000) {
 		return
 	}
 	p.Knobs.PurgeAfter = plan.Span(pick(r, 200*time.Millisecond, 200*time.Millisecond, time.Second, 3*time.Second))
-	kinds := []plan.OpKind{doModerate, doModerate, doModerate, doErase, doErase, doErasedRead, doErasedRead, plan.DoEdit, plan.DoSearch}
+	kinds := []plan.OpKind{doModerate, doModerate, doModerate, doErase, doErase, doErasedRead, doErasedRead,
+		plan.DoEdit, plan.DoSearch}
 	if r.UpTo(3) > 0 {
 		kinds = append(kinds, doRetention, doRetention)
 	}
@@ -56,7 +57,8 @@ func addErasure(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// afterEdits is atLevelTeams, but half of the time that it waits it edits: the upgrade has to erase what these edits replace.
+// afterEdits is atLevelTeams, but half of the time that it waits it edits: the upgrade has to erase what
+// these edits replace.
 func afterEdits(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		if model(c).Level() < chat.Teams && r.UpTo(2) == 0 {
@@ -86,7 +88,8 @@ func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 		in = chat.Where{ID: msg.Conversation}
 		seq = msg.Seq
 		c.AskAside(r, replica.ListReports{})
-		c.Send(pick[chat.Command](c.Roll("verdict", msg.Index), chat.RemoveMessage{In: in, Seq: seq}, chat.DismissReport{In: in, Seq: seq}))
+		c.Send(pick[chat.Command](c.Roll("verdict", msg.Index), chat.RemoveMessage{In: in, Seq: seq},
+			chat.DismissReport{In: in, Seq: seq}))
 	case kind < 5:
 		for seq = v.Last(); seq > 1 && v.Messages[seq-1].Author == c.UID(); {
 			seq--
@@ -119,19 +122,22 @@ func erase(c *world.Client, r *plan.Roll, _ plan.Op) {
 	case kind == 0:
 		c.Send(chat.DeleteAccount{Erase: true})
 	case kind == 1, kind < 6 && !a.Lives() && !a.Erased(chatmodel.Now):
-		previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: a.Name, Deleted: !a.Lives()}, chat.EraseUser{Name: a.Name, UID: a.UID})
+		previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: a.Name, Deleted: !a.Lives()},
+			chat.EraseUser{Name: a.Name, UID: a.UID})
 	default:
 		v := someConversation(c, r, false)
 		if v.IsGeneral() && r.UpTo(4) > 0 {
 			c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: drawRoomName(r)}})
 			return
 		}
-		previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: v.Name}, chat.DeleteRoom{Room: v.ID, Name: v.Name})
+		previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: v.Name},
+			chat.DeleteRoom{Room: v.ID, Name: v.Name})
 	}
 }
 
 func setRetention(c *world.Client, r *plan.Roll, _ plan.Op) {
-	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Pins: true, Seconds: pick[int64](r, 0, 1, 1, 2, 2, 4, 3600)}
+	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Pins: true,
+		Seconds: pick[int64](r, 0, 1, 1, 2, 2, 4, 3600)}
 	switch v, kind := someConversation(c, r, false), r.UpTo(8); {
 	case kind == 0:
 		c.World.AskServer(r, chat.Set{Name: "take-back", Value: pick(r, "always", "always", "day")})
@@ -148,7 +154,8 @@ func readErased(c *world.Client, r *plan.Roll, _ plan.Op) {
 	past := r.UpTo(2) * r.UpTo(1+len(c.World.Checks.Log))
 	c.AskAside(r, replica.ListErased{After: raft.Index(past)})
 	if isAdmin(c) {
-		c.AskAside(r, pick[replica.Query](r, replica.ListReports{}, replica.ListActions{Before: uint64(past), Limit: pick(r, 0, 2)}, replica.ListAllRooms{}))
+		c.AskAside(r, pick[replica.Query](r, replica.ListReports{},
+			replica.ListActions{Before: uint64(past), Limit: pick(r, 0, 2)}, replica.ListAllRooms{}))
 	}
 	if c.Placed {
 		c.EndSecondFeed()

@@ -32,15 +32,18 @@ func addFiles(p *plan.Plan, r *plan.Roll) {
 	}
 	for i := range p.Ops {
 		if r.UpTo(3) == 0 && p.Ops[i].Kind != doCrowd {
-			p.Ops[i].Kind = pick(r, world.DoUpload, world.DoUpload, world.DoUpload, world.DoFileRead, world.DoFileRead, world.DoUnshare)
+			p.Ops[i].Kind = pick(r, world.DoUpload, world.DoUpload, world.DoUpload, world.DoFileRead,
+				world.DoFileRead, world.DoUnshare)
 		}
 	}
 }
 
-// drawUpload is now and then empty, or has the same bytes as other files. Its name is unique, unless identifiers collide.
+// drawUpload is now and then empty, or has the same bytes as other files. Its name is unique, unless
+// identifiers collide.
 func drawUpload(c *world.Client, r *plan.Roll, op plan.Op, i int) world.Upload {
 	name := fmt.Sprintf("f%d.%d.%d", c.Number, op.ID, i)
-	u := world.Upload{Name: pick(r, "", "", "../", "@u0 `") + name, Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)], Type: "text/plain"}
+	u := world.Upload{Name: pick(r, "", "", "../", "@u0 `") + name,
+		Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)], Type: "text/plain"}
 	if w := c.World; w.Collides() {
 		u.Name = fmt.Sprint("f", byte(w.Identifier(r.Next())))
 		u.Bytes = fmt.Sprintf("%08x", uint32(w.Identifier(r.Next()))) + pick(r, "", "", "", " and more")
@@ -62,7 +65,8 @@ func upload(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(16) == 0 {
 		c.World.AskServer(r, chat.Set{Name: "max-file", Value: pick(r, "12B", "100MiB", "100MiB")})
 	} else if r.UpTo(12) == 0 {
-		c.World.AskServer(r, chat.Set{Name: pick(r, "file-quota", "file-quota-cluster"), Value: pick(r, "30B", "200B", "off", "off")})
+		c.World.AskServer(r,
+			chat.Set{Name: pick(r, "file-quota", "file-quota-cluster"), Value: pick(r, "30B", "200B", "off", "off")})
 	} else if r.UpTo(12) == 0 && c.World.Checks.Ledger.Chat.Level() >= chat.Upkeep {
 		c.World.AskServer(r, chat.Set{Name: "guest-daily-files", Value: pick(r, "15B", "60B", "off")})
 		c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account), Guest: true})
@@ -94,7 +98,8 @@ func sendOf(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.S
 		names = append(names, f.Name)
 	}
 	v, root := meetingPlace(c, r)
-	cmd := chat.Send{To: address(c, r, v), Body: chat.WithFiles(pick(r, "", text(c, r, op, 0)), names...), Files: chat.FileIDsOf(ids...)}
+	cmd := chat.Send{To: address(c, r, v), Body: chat.WithFiles(pick(r, "", text(c, r, op, 0)), names...),
+		Files: chat.FileIDsOf(ids...)}
 	if c.World.Collides() { // the names alone would not make the text unique
 		cmd.Body = chat.WithFiles(text(c, r, op, 0), names...)
 	}
@@ -114,7 +119,9 @@ func sendOf(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.S
 func someFile(c *world.Client, r *plan.Roll, fits func(*chatmodel.File) bool) *chatmodel.File {
 	list := model(c).Files()
 	if r.UpTo(6) > 0 {
-		list = slices.DeleteFunc(slices.Clone(list), func(f *chatmodel.File) bool { return f.State(chatmodel.Now) == 0 || !fits(f) })
+		list = slices.DeleteFunc(slices.Clone(list), func(f *chatmodel.File) bool {
+			return f.State(chatmodel.Now) == 0 || !fits(f)
+		})
 	}
 	if len(list) == 0 {
 		return nil
@@ -122,7 +129,8 @@ func someFile(c *world.Client, r *plan.Roll, fits func(*chatmodel.File) bool) *c
 	return list[len(list)-r.LogUpTo(len(list))]
 }
 
-// readFiles asks for a file and for what shows it, whoever may see them. A newcomer to a private room often tries an earlier file.
+// readFiles asks for a file and for what shows it, whoever may see them. A newcomer to a private room often tries an
+// earlier file.
 func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 	fits := func(f *chatmodel.File) bool {
 		if f.Message == nil || f.State(chatmodel.Now) == 0 {
@@ -147,7 +155,8 @@ func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	in := chat.Where{ID: f.Message.Conversation}
 	c.AskAside(r, replica.History{Conversation: in.ID, After: f.Message.Seq - 1, Limit: 2})
-	c.Read(replica.ListMessages{Kind: replica.Files, In: in, Limit: pick(r, 0, 1, 2), Before: pick(r, 0, 0, f.Message.Seq)})
+	c.Read(replica.ListMessages{Kind: replica.Files, In: in, Limit: pick(r, 0, 1, 2),
+		Before: pick(r, 0, 0, f.Message.Seq)})
 }
 
 // unshare mostly takes back or edits an own message with files. Otherwise it names any file, which is seldom allowed.
@@ -162,7 +171,8 @@ func unshare(c *world.Client, r *plan.Roll, op plan.Op) {
 	case msg != nil && kind < 5:
 		c.Send(chat.Unsend{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq})
 	case msg != nil && kind == 5:
-		c.Send(chat.Edit{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)})
+		c.Send(chat.Edit{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq,
+			Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)})
 	case kind < 4:
 		c.Send(pick[chat.Command](r, chat.DropFile{File: file.ID}, chat.SetPhoto{File: file.ID}, chat.SetPhoto{}))
 	default:

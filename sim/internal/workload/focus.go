@@ -19,7 +19,8 @@ func theRoom(c *world.Client) *chatmodel.Conversation {
 	return nil
 }
 
-// theMessage is the first of a conversation's last 32 to 64 messages that can have a thread. So people move on after a while.
+// theMessage is the first of a conversation's last 32 to 64 messages that can have a thread. So people
+// move on after a while.
 func theMessage(v *chatmodel.Conversation) uint64 {
 	for _, msg := range v.Messages[max(len(v.Messages)/32-1, 0)*32:] {
 		if !msg.Notice && msg.Placement == chat.InConversation {

@@ -14,9 +14,10 @@ import (
 // An operator imports made-up workspaces, and people meet them. Package world has the importer.
 
 const (
-	doImport     plan.OpKind = "import"      // begin one, unless the world has had enough; else as the next
-	doImportRead plan.OpKind = "import-read" // look at an imported conversation, finished or not, or get in the importer's way
-	doClaim      plan.OpKind = "claim"       // use an imported account for a while, or take its name first
+	doImport plan.OpKind = "import" // begin one, unless the world has had enough; else as the next
+	// look at an imported conversation, finished or not, or get in the importer's way
+	doImportRead plan.OpKind = "import-read"
+	doClaim      plan.OpKind = "claim" // use an imported account for a while, or take its name first
 )
 
 func importsFeature() world.Feature {
@@ -68,8 +69,8 @@ func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// drawWorkspace gives all sources and texts a letter of their own. If identifiers collide, two workspaces share people, a
-// conversation may have the source of a person, and all conversations have the same marks.
+// drawWorkspace gives all sources and texts a letter of their own. If identifiers collide, two workspaces share people,
+// a conversation may have the source of a person, and all conversations have the same marks.
 func drawWorkspace(w *world.World, r *plan.Roll, nth int) *chatmodel.Workspace {
 	d := workspaceDraft{r: r, nth: nth, collides: w.Collides()}
 	for n := range min(3, w.Plan.Clients) {
@@ -115,7 +116,8 @@ func (d *workspaceDraft) source(nth int) string {
 }
 
 func (d *workspaceDraft) addPerson(account int, role chat.ImportRole) {
-	d.People = append(d.People, chat.ImportAccount{Source: d.source((d.nth/2*10+account)*int(chat.AsLabel) + int(role)), Name: world.AccountName(account), Role: role,
+	d.People = append(d.People, chat.ImportAccount{Source: d.source((d.nth/2*10+account)*int(chat.AsLabel) + int(role)),
+		Name: world.AccountName(account), Role: role,
 		DisplayName: pick(d.r, "", "Zoë Müller"), Title: pick(d.r, "", "t")})
 }
 
@@ -133,7 +135,8 @@ func (d *workspaceDraft) some(n int) (places []chat.UID) {
 func (d *workspaceDraft) addChannel() {
 	r := d.r
 	ch := &chatmodel.Channel{}
-	ch.Begin = chat.BeginImport{Source: d.source(d.nth*mostChannels + len(d.Channels)), Name: pick(r, drawRoomName(r), drawNewName(r), chat.General), Private: r.UpTo(3) == 0}
+	ch.Begin = chat.BeginImport{Source: d.source(d.nth*mostChannels + len(d.Channels)),
+		Name: pick(r, drawRoomName(r), drawNewName(r), chat.General), Private: r.UpTo(3) == 0}
 	authors := append(d.some(d.talkers), chat.UID(len(d.People)), 0)
 	messages := r.UpTo(10)
 	switch kind := r.UpTo(6); kind {
@@ -148,7 +151,8 @@ func (d *workspaceDraft) addChannel() {
 		ch.Finish.Members = authors
 		messages++
 	default:
-		ch.Finish = chat.FinishImport{Name: ch.Begin.Name, Topic: pick(r, "", "a topic"), Archived: r.UpTo(6) == 0, Members: d.some(r.UpTo(6))}
+		ch.Finish = chat.FinishImport{Name: ch.Begin.Name, Topic: pick(r, "", "a topic"), Archived: r.UpTo(6) == 0,
+			Members: d.some(r.UpTo(6))}
 		ch.Finish.Owners = ch.Finish.Members[:r.UpTo(1+min(2, len(ch.Finish.Members)))]
 	}
 	for range messages {
@@ -183,7 +187,8 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 	r := d.r
 	seq := uint64(len(ch.Messages) + 1)
 	people := slices.DeleteFunc(slices.Clone(authors), func(place chat.UID) bool { return place == 0 })
-	x := chatmodel.Exported{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.unique(), Author: pick(r, authors...), Date: int64(1000 * d.serial)}}
+	x := chatmodel.Exported{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.unique(), Author: pick(r, authors...),
+		Date: int64(1000 * d.serial)}}
 	x.Body = "imported " + x.Mark + ";" + pick(r, "", "", " @u0", " @u1", " @channel")
 	x.Edited = r.UpTo(5) == 0
 	switch kind := r.UpTo(12); {
@@ -236,20 +241,26 @@ func meetImport(c *world.Client, r *plan.Roll, op plan.Op) {
 	in := chat.Where{ID: v.ID}
 	seq := busyMessage(r, v)
 	c.AskAside(r, replica.History{Conversation: v.ID})
-	c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, seq), threadQuery(c, r, v, seq), replica.ListConversations{Groups: true}, replica.ListRooms{},
-		replica.ListConversations{Only: in}, replica.ListMembers{Room: in}, replica.ListAllRooms{}, replica.ListAccounts{}, replica.ListPeople{},
+	c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, seq), threadQuery(c, r, v, seq),
+		replica.ListConversations{Groups: true}, replica.ListRooms{},
+		replica.ListConversations{Only: in}, replica.ListMembers{Room: in}, replica.ListAllRooms{},
+		replica.ListAccounts{}, replica.ListPeople{},
 		replica.Search{Words: fmt.Sprint("m", r.Next()), From: pick(r, "", "", "alerts", world.AccountName(op.To))}))
 	if v.Importing(chatmodel.Now) && c.World.Plan.HasErasure() && r.UpTo(4) == 0 {
-		c.World.AskServer(r, pick[chat.Command](r, chat.DeleteRoom{Room: v.ID, Name: v.Name}, chat.SetRetention{Room: v.ID, Seconds: 1}))
+		c.World.AskServer(r,
+			pick[chat.Command](r, chat.DeleteRoom{Room: v.ID, Name: v.Name}, chat.SetRetention{Room: v.ID, Seconds: 1}))
 		return
 	}
 	if c.World.Plan.HasErasure() && c.World.Checks.Level() >= chat.Upkeep && v.Last() > 0 && r.UpTo(3) == 0 {
 		ageImports(c, r, v)
 		return
 	}
-	c.Send(pick[chat.Command](r, chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[1], chatmodel.CustomEmoji), Remove: r.UpTo(3) == 0},
-		chat.Send{To: address(c, r, v), Body: text(c, r, op, 0), ReplyTo: seq, Placement: pick(r, chat.InThread, chat.InConversation)},
-		chat.Edit{In: in, Seq: seq, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)}, chat.Unsend{In: in, Seq: seq}, chat.Follow{In: in, Seq: seq},
+	c.Send(pick[chat.Command](r, chat.React{In: in, Seq: seq,
+		Emoji: pick(r, chatmodel.Emoji()[1], chatmodel.CustomEmoji), Remove: r.UpTo(3) == 0},
+		chat.Send{To: address(c, r, v), Body: text(c, r, op, 0), ReplyTo: seq,
+			Placement: pick(r, chat.InThread, chat.InConversation)},
+		chat.Edit{In: in, Seq: seq, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)}, chat.Unsend{In: in, Seq: seq},
+		chat.Follow{In: in, Seq: seq},
 		chat.MarkRead{In: in, Seq: r.Next() % (v.Last() + 1), Back: true}, chat.ChangeRoom{Op: chat.JoinRoom, Room: in},
 		chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: in}))
 }

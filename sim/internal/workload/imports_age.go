@@ -10,12 +10,13 @@ import (
 	"parley/sim/plan"
 )
 
-// ageImports makes some messages of an imported conversation an hour old by their dates, and sets that retention. Half of the time the
-// operator takes it back, while the leader may be looking for them.
+// ageImports makes some messages of an imported conversation an hour old by their dates, and sets that retention. Half
+// of the time the operator takes it back, while the leader may be looking for them.
 func ageImports(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) {
 	w := c.World
 	today := pick(r, v.Messages...).Date + time.Hour.Milliseconds()
-	previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 3600, DateMs: today}, chat.SetRetention{Cluster: true, Seconds: 3600})
+	previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 3600, DateMs: today},
+		chat.SetRetention{Cluster: true, Seconds: 3600})
 	w.AskServer(r, chat.AgeImports{DateMs: today})
 	if r.UpTo(2) == 0 {
 		w.After(r.Between(0, 30*time.Millisecond), "age-imports", uint64(c.Number), func() {

@@ -10,10 +10,11 @@ import (
 	"parley/sim/plan"
 )
 
-// jobsFeature ends worlds with commands and changes of settings in the middle of jobs: see crowd/jobs.go. It replaces the cluster, so no
-// epilogue may follow it in a plan.
+// jobsFeature ends worlds with commands and changes of settings in the middle of jobs: see crowd/jobs.go. It replaces
+// the cluster, so no epilogue may follow it in a plan.
 func jobsFeature() world.Feature {
-	spec := plan.FaultSpec{Kind: world.MeetJob, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {}, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: world.MeetJob, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {},
+		ByHand: true, Mixed: true}
 	return world.Feature{
 		Name:     "jobs",
 		Mix:      addJobs,
@@ -23,8 +24,8 @@ func jobsFeature() world.Feature {
 	}
 }
 
-// addJobs gives some jobs to most of the larger plans with three machines, and one to few of the lite ones. The first kind needs a new
-// cluster, so it comes first.
+// addJobs gives some jobs to most of the larger plans with three machines, and one to few of the lite ones. The first
+// kind needs a new cluster, so it comes first.
 func addJobs(p *plan.Plan, r *plan.Roll) {
 	chance := uint32(600_000)
 	n := 4
@@ -39,7 +40,8 @@ func addJobs(p *plan.Plan, r *plan.Roll) {
 	for len(kinds) < n {
 		if kind := r.UpTo(crowd.Jobs()); !slices.Contains(kinds, kind) && (kind > 0 || kinds == nil) {
 			kinds = append(kinds, kind)
-			p.Faults = append(p.Faults, plan.Fault{ID: 1<<28 + uint64(len(kinds)), Kind: world.MeetJob, Arg: uint64(kind)})
+			p.Faults = append(p.Faults,
+				plan.Fault{ID: 1<<28 + uint64(len(kinds)), Kind: world.MeetJob, Arg: uint64(kind)})
 		}
 	}
 }

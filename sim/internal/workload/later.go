@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// People and bots schedule messages and reminders, mostly for the next seconds. They come back to them, and lose the rights that
-// these need. Package world has the faults.
+// People and bots schedule messages and reminders, mostly for the next seconds. They come back to them, and lose the
+// rights that these need. Package world has the faults.
 
 func laterFeature() world.Feature {
 	return world.Feature{
@@ -37,13 +37,15 @@ func addLater(p *plan.Plan, r *plan.Roll) {
 	p.Newest = true
 	for i := range p.Ops {
 		if r.UpTo(3) == 0 && !isScarce(p.Ops[i]) {
-			p.Ops[i].Kind = pick(r, world.DoSchedule, world.DoSchedule, world.DoSchedule, world.DoRemind, world.DoRemind,
+			p.Ops[i].Kind = pick(r, world.DoSchedule, world.DoSchedule, world.DoSchedule,
+				world.DoRemind, world.DoRemind,
 				world.DoRevisit, world.DoRevisit, world.DoLoseRight)
 		}
 	}
 }
 
-// atLevelEveryday has an operation wait for its feature level. Now and then the command goes out too early, and must be refused.
+// atLevelEveryday has an operation wait for its feature level. Now and then the command goes out too
+// early, and must be refused.
 func atLevelEveryday(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		switch w := c.World; {
@@ -57,8 +59,8 @@ func atLevelEveryday(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Cl
 	}
 }
 
-// drawDue is mostly within the next seconds, and often at a full second, so that several items are due at once. The judge has no rule
-// for a time that is past, so few may be that when their command arrives.
+// drawDue is mostly within the next seconds, and often at a full second, so that several items are due at once. The
+// judge has no rule for a time that is past, so few may be that when their command arrives.
 func drawDue(c *world.Client, r *plan.Roll) int64 {
 	const day = 24 * time.Hour
 	now := max(c.World.Date(), c.World.Checks.MajorityDate())
@@ -99,7 +101,8 @@ func schedule(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind == 0:
 		scheduleAsBot(c, r, op)
 	case kind < 4 && c.World.HasFiles():
-		c.Upload(r, []world.Upload{drawUpload(c, r, op, 0), drawUpload(c, r, op, 1)}[:1+r.UpTo(2)], func(files []chat.File) {
+		c.Upload(r, []world.Upload{drawUpload(c, r, op, 0), drawUpload(c, r, op, 1)}[:1+
+			r.UpTo(2)], func(files []chat.File) {
 			if len(files) > 0 {
 				c.Send(scheduleOf(c, r, sendOf(c, r, op, files)))
 			}
@@ -151,7 +154,8 @@ func remind(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Send(cmd)
 }
 
-// someItem is mostly one of the newest that a writer still has, and now and then anybody's that may have gone. It may be nil.
+// someItem is mostly one of the newest that a writer still has, and now and then anybody's that may have
+// gone. It may be nil.
 func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.Item {
 	list := model(c).EverItems()
 	if r.UpTo(10) > 0 {
@@ -166,7 +170,8 @@ func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmod
 // drawRevision makes a command about an item. A new text keeps the item's first file, or none.
 func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.Item, text string) chat.Command {
 	t := it.At(chatmodel.Now)
-	change := chat.ChangeScheduled{ID: it.ID, Parts: pick(r, chat.ScheduledText, chat.ScheduledTime, chat.ScheduledText|chat.ScheduledTime)}
+	change := chat.ChangeScheduled{ID: it.ID,
+		Parts: pick(r, chat.ScheduledText, chat.ScheduledTime, chat.ScheduledText|chat.ScheduledTime)}
 	if change.Parts&chat.ScheduledTime != 0 {
 		change.Due = drawDue(c, r)
 		change.Repeat = pick(r, t.Repeat, t.Repeat, chat.Repeat{})
@@ -180,7 +185,8 @@ func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.Item, text string
 	}
 	switch kind := r.UpTo(8); {
 	case it.IsOwnReminder() && kind < 4:
-		return chat.ManageScheduled{ID: it.ID, Op: pick(r, chat.PutOffReminder, chat.PutOffReminder, chat.ReminderDone), Due: drawDue(c, r)}
+		return chat.ManageScheduled{ID: it.ID, Op: pick(r, chat.PutOffReminder, chat.PutOffReminder, chat.ReminderDone),
+			Due: drawDue(c, r)}
 	case kind%2 == 0:
 		return chat.ManageScheduled{ID: it.ID, Op: pick(r, chat.CancelScheduled, chat.SendScheduledNow)}
 	}
@@ -218,7 +224,8 @@ func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
 	case it == nil:
 		schedule(c, r, op)
 	case kind == 0:
-		w.AskServer(r, chat.Set{Name: pick(r, "max-scheduled", "cluster-scheduled"), Value: pick(r, "6", "1000", "1000")})
+		w.AskServer(r, chat.Set{Name: pick(r, "max-scheduled", "cluster-scheduled"),
+			Value: pick(r, "6", "1000", "1000")})
 	case kind == 1:
 		suspendBriefly(c, r, it.Writer)
 	case kind > 9 && model(c).Level() >= chat.Safeguards:
@@ -235,7 +242,8 @@ func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
 		w.AskServer(r, chat.DeleteRoom{Room: it.Room.ID, Name: it.Room.Name})
 	case member(c, it.Room) != nil && member(c, it.Room).Owner():
 		in := chat.Where{ID: it.Room.ID}
-		c.Send(pick[chat.Command](r, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in}, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
+		c.Send(pick[chat.Command](r, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in},
+			chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
 			chat.ConfigureRoom{Op: chat.RenameRoom, Room: in, Name: drawNewName(r)}))
 	case member(c, it.Room) != nil:
 		c.Send(chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: it.Room.ID}})
@@ -257,7 +265,8 @@ func holdItems(c *world.Client, r *plan.Roll, it *chatmodel.Item) {
 // suspendBriefly has an operator suspend or offboard an account, and resume it a moment later.
 func suspendBriefly(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
 	w := c.World
-	w.AskServer(r, pick[chat.Command](r, chat.Suspend{Name: a.Name}, chat.Offboard{Name: a.Name, UID: a.UID, KeepTokens: true}))
+	w.AskServer(r, pick[chat.Command](r, chat.Suspend{Name: a.Name},
+		chat.Offboard{Name: a.Name, UID: a.UID, KeepTokens: true}))
 	w.After(r.Between(300*time.Millisecond, 1500*time.Millisecond), "resume", uint64(c.Number), func() {
 		w.AskServer(r, chat.Resume{Name: a.Name})
 	})

@@ -44,19 +44,26 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 		}
 		return
 	}
-	// The judge takes the maker of each room and membership for known, and servers may not know those of an earlier level.
+	// The judge takes the maker of each room and membership for known, and servers may not know those of
+	// an earlier level.
 	known := k.Ledger.Model.KnowsMakers()
 	if len(k.Ledger.Settings) < 4 || r.UpTo(4) == 0 {
-		sets := []chat.Set{drawLimit(r, known), {Name: "send-rate", Value: []string{"0", "1000"}[min(1, r.UpTo(6))]}, drawLimit(r, known)}
+		sets := []chat.Set{drawLimit(r, known), {Name: "send-rate", Value: []string{"0", "1000"}[min(1, r.UpTo(6))]},
+			drawLimit(r, known)}
 		if r.UpTo(3) == 0 { // for a moment: the judge has no model of it
-			sets = append(sets, chat.Set{Name: "daily-bytes", Value: fmt.Sprint(130 * r.LogUpTo(16))}, drawLimit(r, known),
+			sets = append(sets, chat.Set{Name: "daily-bytes", Value: fmt.Sprint(130 * r.LogUpTo(16))},
+				drawLimit(r, known),
 				chat.Set{Name: "daily-bytes", Value: "100000"})
 		}
 		for i, set := range sets { // of commands that operators give at once, only one takes effect
-			c.World.After(time.Duration(i+1)*50*time.Millisecond, "limit", uint64(c.Number), func() { c.World.AskServer(r, set) })
+			c.World.After(time.Duration(i+1)*50*time.Millisecond, "limit", uint64(c.Number), func() {
+				c.World.AskServer(r, set)
+			})
 		}
 	}
-	made := slices.DeleteFunc(slices.Clone(k.Ledger.Model.Conversations()), func(v *chatmodel.Conversation) bool { return v.Creator == nil })
+	made := slices.DeleteFunc(slices.Clone(k.Ledger.Model.Conversations()), func(v *chatmodel.Conversation) bool {
+		return v.Creator == nil
+	})
 	whom := []string{world.AccountName(op.To), ""}[r.UpTo(2)]
 	if len(made) > 0 && r.UpTo(4) > 0 {
 		whom = made[r.UpTo(len(made))].Creator.Name
@@ -76,7 +83,8 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 // drawLimit leaves max-rooms alone unless every room's creator is known.
 func drawLimit(r *plan.Roll, known bool) chat.Set {
 	choices := [][]string{
-		{"max-rooms", "2", "4"}, {"max-rooms", "1"}, {"max-created", "3", "100"}, {"max-joined", "2", "4"}, {"max-joined", "3"}, {"max-added", "2", "5"},
+		{"max-rooms", "2", "4"}, {"max-rooms", "1"}, {"max-created", "3", "100"}, {"max-joined", "2", "4"},
+		{"max-joined", "3"}, {"max-added", "2", "5"},
 		{"max-added-person", "1"}, {"max-added-room", "1"}, {"max-members", "2", "1000"}, {"cluster-rooms", "8", "100"},
 		{"cluster-memberships", "16", "100"}, {"daily-bytes", "100000"},
 	}
@@ -95,7 +103,8 @@ func gather(c *world.Client, r *plan.Roll, op plan.Op) {
 		steps = append(steps, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: world.AccountName(op.To)})
 	}
 	if r.UpTo(2) == 0 {
-		steps = append(steps, chat.ChangeRoom{Op: []chat.RoomOp{chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom}[r.UpTo(3)], Room: in})
+		steps = append(steps,
+			chat.ChangeRoom{Op: []chat.RoomOp{chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom}[r.UpTo(3)], Room: in})
 	}
 	for _, cmd := range steps[:min(len(steps), c.World.Plan.Knobs.Window)] {
 		c.Send(cmd)

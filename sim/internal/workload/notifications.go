@@ -12,11 +12,12 @@ import (
 	"parley/sim/plan"
 )
 
-// People subscribe, choose what notifies them, and write to each other. They aim at the messages that wait to be notified, which they
-// take from the ledger. Package world has the push services.
+// People subscribe, choose what notifies them, and write to each other. They aim at the messages that wait to be
+// notified, which they take from the ledger. Package world has the push services.
 
 const (
-	doDismiss       plan.OpKind = "dismiss"        // read, block, mute or leave what waits for one's own account, or log out
+	// read, block, mute or leave what waits for one's own account, or log out
+	doDismiss       plan.OpKind = "dismiss"
 	doRetract       plan.OpKind = "retract"        // edit or take back what waits for somebody, or lock that person out
 	doNotifySetting plan.OpKind = "notify-setting" // a level, a pause, quiet hours or hidden text; and ask for a test
 	doPushSetting   plan.OpKind = "push-setting"   // as an operator or an administrator
@@ -37,14 +38,15 @@ func notificationsFeature() world.Feature {
 	}
 }
 
-// addNotifications replaces half of the ops, in a fifth of the plans. A device must live for seconds to be notified, so most ops that end
-// one go, and people take more time. A plan with one client gets a second.
+// addNotifications replaces half of the ops, in a fifth of the plans. A device must live for seconds to be notified, so
+// most ops that end one go, and people take more time. A plan with one client gets a second.
 func addNotifications(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(5) != 0 {
 		return
 	}
 	p.Newest = len(p.Older) == 0
-	ending := []plan.OpKind{plan.DoLogout, plan.DoQuit, plan.DoDelete, plan.DoTakeover, plan.DoSquat, plan.DoMistype, plan.DoJoin}
+	ending := []plan.OpKind{plan.DoLogout, plan.DoQuit, plan.DoDelete, plan.DoTakeover, plan.DoSquat,
+		plan.DoMistype, plan.DoJoin}
 	for i := range p.Ops {
 		op := &p.Ops[i]
 		if op.Kind == doCrowd {
@@ -56,8 +58,10 @@ func addNotifications(p *plan.Plan, r *plan.Roll) {
 		}
 		op.Rest += op.Rest / 2
 		if r.UpTo(2) == 0 || (slices.Contains(ending, op.Kind) && r.UpTo(3) > 0) {
-			op.Kind = pick(r, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoRoom,
-				plan.DoSubscribe, doDismiss, doDismiss, doRetract, doRetract, doNotifySetting, doNotifySetting, doPushSetting)
+			op.Kind = pick(r, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert,
+				plan.DoAlert, plan.DoRoom,
+				plan.DoSubscribe, doDismiss, doDismiss, doRetract, doRetract, doNotifySetting,
+				doNotifySetting, doPushSetting)
 		}
 	}
 	p.Clients = max(p.Clients, 2)
@@ -68,7 +72,8 @@ func subscription(c *world.Client) *chatmodel.Subscription {
 	return model(c).Device(chat.DeviceID(id)).Subscription(chatmodel.Now)
 }
 
-// subscribed has a device without a subscription get one instead. In most worlds an operator shortens the delay meanwhile.
+// subscribed has a device without a subscription get one instead. In most worlds an operator shortens the
+// delay meanwhile.
 func subscribed(do action) action {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		m := model(c)
@@ -104,7 +109,8 @@ func drawSubscription(c *world.Client, r *plan.Roll, op plan.Op) chat.Subscribe 
 // pooledSubscription has an endpoint and keys that other devices may have, together or apart.
 func pooledSubscription(w *world.World, r *plan.Roll) chat.Subscribe {
 	draw := func() chat.Subscribe {
-		return w.Subscription(pick(r, world.PushHosts()[0], world.PushHosts()[4]), fmt.Sprint("s", byte(w.Identifier(r.Next()))))
+		return w.Subscription(pick(r, world.PushHosts()[0], world.PushHosts()[4]),
+			fmt.Sprint("s", byte(w.Identifier(r.Next()))))
 	}
 	cmd := draw()
 	cmd.Endpoint = draw().Endpoint
@@ -122,7 +128,8 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 	case 2: // somebody else has signed in with that browser
 		cmd = pick(r, model(c).Subscriptions()...).Subscribe
 	case 3, 4:
-		cmd.Endpoint = pick(r, "https://unknown.example.com/s", "https://fcm.googleapis.com.example.com/s", "https://192.168.0.1/s", "https://push.apple.com/s",
+		cmd.Endpoint = pick(r, "https://unknown.example.com/s", "https://fcm.googleapis.com.example.com/s",
+			"https://192.168.0.1/s", "https://push.apple.com/s",
 			"http://fcm.googleapis.com/s", "https://fcm.googleapis.com@example.com/s", "https://fcm.googleapis.com", "")
 	case 5:
 		*pick(r, &cmd.PublicKey, &cmd.Auth, &cmd.ServerKey, &cmd.Page) = pick(r, "", "wrong")
@@ -131,14 +138,16 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.AskAside(r, replica.ShowNotify{})
 }
 
-// alert writes to somebody who has a subscription: directly, in a group, or in a room or a thread, where it may mention them.
+// alert writes to somebody who has a subscription: directly, in a group, or in a room or a thread, where
+// it may mention them.
 func alert(c *world.Client, r *plan.Roll, op plan.Op) {
 	to := pick(r, model(c).Subscriptions()...).Device.Account
 	if to == account(c) {
 		to = pick(r, model(c).Subscriptions()...).Device.Account
 	}
 	v, root := meetingPlace(c, r)
-	cmd := chat.Send{To: address(c, r, v), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID) + pick(r, "", " @"+to.Name, " @"+to.Name, " @channel", " @here")}
+	cmd := chat.Send{To: address(c, r, v),
+		Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID) + pick(r, "", " @"+to.Name, " @"+to.Name, " @channel", " @here")}
 	switch kind := r.UpTo(8); {
 	case kind < 3 && account(c) != nil && account(c).Blocks(to, chatmodel.Now):
 		c.Send(chat.Unblock{Name: to.Name})
@@ -155,7 +164,10 @@ func alert(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func dismiss(c *world.Client, r *plan.Roll, op plan.Op) {
-	waiting := slices.DeleteFunc(subscription(c).Device.Account.WaitingAlerts(), func(a *chatmodel.Alert) bool { return a.Author == 0 }) // see conversations
+	// see conversations
+	waiting := slices.DeleteFunc(subscription(c).Device.Account.WaitingAlerts(), func(a *chatmodel.Alert) bool {
+		return a.Author == 0
+	})
 	if len(waiting) == 0 {
 		alert(c, r, op)
 		return
@@ -172,17 +184,21 @@ func dismiss(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind < 6 && !a.Member.In.IsDirect() && !a.Member.In.IsGroup() && !a.Member.In.IsGeneral():
 		c.Send(chat.ChangeRoom{Op: chat.LeaveRoom, Room: in})
 	case kind < 10 && a.Placement != chat.InConversation:
-		c.Send(pick[chat.Command](r, chat.MarkThread{In: in, Root: a.ReplyTo, Seq: a.Seq}, chat.Follow{In: in, Seq: a.ReplyTo, Stop: true}))
+		c.Send(pick[chat.Command](r, chat.MarkThread{In: in, Root: a.ReplyTo, Seq: a.Seq},
+			chat.Follow{In: in, Seq: a.ReplyTo, Stop: true}))
 	default:
 		c.Send(chat.MarkRead{In: in, Seq: a.Seq})
 	}
 }
 
-// retract is for an own message that waits for somebody. Seldom that person's device is taken over, or an operator acts against the account.
+// retract is for an own message that waits for somebody. Seldom that person's device is taken over, or an operator acts
+// against the account.
 func retract(c *world.Client, r *plan.Roll, op plan.Op) {
 	var own []*chatmodel.Alert
 	for _, sub := range model(c).Subscriptions() {
-		own = append(own, slices.DeleteFunc(sub.Device.Account.WaitingAlerts(), func(a *chatmodel.Alert) bool { return a.Author != c.UID() })...)
+		own = append(own, slices.DeleteFunc(sub.Device.Account.WaitingAlerts(), func(a *chatmodel.Alert) bool {
+			return a.Author != c.UID()
+		})...)
 	}
 	if len(own) == 0 {
 		alert(c, r, op)
@@ -206,7 +222,8 @@ func retract(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind < 12:
 		c.Send(chat.Unsend{In: in, Seq: a.Seq})
 	default:
-		c.Send(chat.Edit{In: in, Seq: a.Seq, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID) + pick(r, "", " @"+reader.Name)})
+		c.Send(chat.Edit{In: in, Seq: a.Seq,
+			Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID) + pick(r, "", " @"+reader.Name)})
 	}
 }
 
@@ -214,21 +231,25 @@ func changeNotifySetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 	switch kind := r.UpTo(16); {
 	case kind < 5:
 		v, _ := meetingPlace(c, r)
-		c.Send(chat.SetNotifyLevel{In: where(c, r, v), Level: pick(r, chat.NotifyDefault, chat.NotifyEverything, chat.NotifyEverything, chat.NotifyLevel(r.UpTo(5)))})
+		c.Send(chat.SetNotifyLevel{In: where(c, r, v), Level: pick(r, chat.NotifyDefault, chat.NotifyEverything,
+			chat.NotifyEverything, chat.NotifyLevel(r.UpTo(5)))})
 	case kind == 5:
-		c.Send(pick(r, chat.SetNotify{Parts: 8}, chat.SetNotify{Parts: chat.NotifyQuiet, Settings: chat.NotifySettings{QuietTo: 24 * 60}}))
+		c.Send(pick(r, chat.SetNotify{Parts: 8},
+			chat.SetNotify{Parts: chat.NotifyQuiet, Settings: chat.NotifySettings{QuietTo: 24 * 60}}))
 	case kind < 8:
 		c.Send(chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet})
 	default:
-		c.Send(chat.SetNotify{Parts: pick(r, chat.NotifyPause, chat.NotifyQuiet, chat.NotifyText, chat.NotifyParts(r.UpTo(8))), Settings: drawNotifySettings(c.World, r)})
+		c.Send(chat.SetNotify{Parts: pick(r, chat.NotifyPause, chat.NotifyQuiet, chat.NotifyText,
+			chat.NotifyParts(r.UpTo(8))), Settings: drawNotifySettings(c.World, r)})
 	}
 	c.AskAside(r, pick[replica.Query](r, replica.ShowNotify{}, replica.ShowNotify{}, replica.TryNotify{}))
 }
 
-// drawNotifySettings has a pause that mostly ends within seconds, and quiet hours that begin or end with the present minute. The offset
-// is wrong for a zone that servers know, so that it shows which of the two they go by.
+// drawNotifySettings has a pause that mostly ends within seconds, and quiet hours that begin or end with the present
+// minute. The offset is wrong for a zone that servers know, so that it shows which of the two they go by.
 func drawNotifySettings(w *world.World, r *plan.Roll) chat.NotifySettings {
-	n := chat.NotifySettings{Zone: pick(r, "UTC", "Asia/Kathmandu", "America/New_York", "Atlantis/Capital"), OffsetMin: 90, HideText: r.UpTo(2) == 0}
+	n := chat.NotifySettings{Zone: pick(r, "UTC", "Asia/Kathmandu", "America/New_York", "Atlantis/Capital"),
+		OffsetMin: 90, HideText: r.UpTo(2) == 0}
 	n.PausedUntil = w.Date() + int64(r.UpTo(4000))
 	if r.UpTo(8) == 0 {
 		n.PausedUntil = chat.PausedForEver
@@ -250,7 +271,8 @@ func drawNotifySettings(w *world.World, r *plan.Roll) chat.NotifySettings {
 func changePushSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 	choice := pick(r, []string{"push", "on", "on", "off", "maybe"}, []string{"push-delay", "1s", "1s", "2s", "0s"},
 		[]string{"push-hosts", world.AddedPushHosts, "push.example.org", "none"})
-	if set := (chat.Set{Name: choice[0], Value: pick(r, choice[1:]...)}); isAdmin(c) && (set.Name == "push-delay" || r.UpTo(4) == 0) {
+	if set := (chat.Set{Name: choice[0], Value: pick(r, choice[1:]...)}); isAdmin(c) &&
+		(set.Name == "push-delay" || r.UpTo(4) == 0) {
 		c.Send(set)
 	} else {
 		c.World.AskServer(r, set)

@@ -8,7 +8,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Clients set the options of rooms, their choices, quiet days, and the setting edit. Other operations then meet these rules.
+// Clients set the options of rooms, their choices, quiet days, and the setting edit. Other operations
+// then meet these rules.
 
 const doOption plan.OpKind = "option"
 

@@ -48,7 +48,8 @@ func drawGroup(c *world.Client, r *plan.Roll, op plan.Op) string {
 func talkInGroup(c *world.Client, r *plan.Roll, op plan.Op) {
 	in := chat.Where{Name: drawGroup(c, r, op)}
 	if r.UpTo(3) == 0 {
-		c.Read(pick[replica.Query](r, replica.History{With: in.Name, Limit: c.World.Plan.Knobs.Page}, replica.ListConversations{Only: in},
+		c.Read(pick[replica.Query](r, replica.History{With: in.Name, Limit: c.World.Plan.Knobs.Page},
+			replica.ListConversations{Only: in},
 			replica.ListMembers{Room: in}, replica.ListConversations{Groups: true}))
 		return
 	}
@@ -61,7 +62,8 @@ func showPresence(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, _ := meetingPlace(c, r)
 	c.AskAside(r, replica.Typing{In: whereOrOld(c, r, v)})
 	c.AskAside(r, replica.ListPeople{Only: pick(r, "", "", drawGroup(c, r, op)), Limit: r.UpTo(4)})
-	c.Send(chat.SetProfile{Parts: chat.ProfileParts(1 + r.UpTo(7)), DisplayName: pick(r, "", "Zoë Müller", "李"), Title: fmt.Sprint("t", op.ID), Status: pick(r, "", "🎉 away")})
+	c.Send(chat.SetProfile{Parts: chat.ProfileParts(1 + r.UpTo(7)), DisplayName: pick(r, "", "Zoë Müller", "李"),
+		Title: fmt.Sprint("t", op.ID), Status: pick(r, "", "🎉 away")})
 }
 
 func beGuest(c *world.Client, r *plan.Roll, op plan.Op) {
@@ -86,7 +88,8 @@ func beGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// hostGuest adds a guest to a room that the person does not manage, and removes it again. It says false if there is no such pair.
+// hostGuest adds a guest to a room that the person does not manage, and removes it again. It says false
+// if there is no such pair.
 func hostGuest(c *world.Client, r *plan.Roll) bool {
 	for _, v := range conversations(c) {
 		isLiveRoom := !v.IsDirect() && !v.IsGroup() && v.Active(chatmodel.Now)
@@ -104,27 +107,33 @@ func hostGuest(c *world.Client, r *plan.Roll) bool {
 	return false
 }
 
-// probeAsGuest asks about any conversation and anybody. Then the guest leaves #general, tries what it may not do, or is made a member again.
+// probeAsGuest asks about any conversation and anybody. Then the guest leaves #general, tries what it may not do, or is
+// made a member again.
 func probeAsGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 	v := pick(r, conversations(c)...)
 	other := world.AccountName(op.To)
 	in := chat.Where{Name: address(c, r, v)}
 	for range 3 {
-		c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, busyMessage(r, v)), replica.ListRooms{}, replica.ListPeople{}, replica.List{},
+		c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, busyMessage(r, v)), replica.ListRooms{},
+			replica.ListPeople{}, replica.List{},
 			replica.ListMembers{Room: in}, replica.History{With: other}, replica.Whoami{}, replica.Typing{In: in}))
 	}
-	c.AskAside(r, replica.Search{Words: fmt.Sprint("m", r.Next()), In: pick(r, "", "", in.Name), From: pick(r, "", "", other),
+	c.AskAside(r, replica.Search{Words: fmt.Sprint("m", r.Next()), In: pick(r, "", "", in.Name),
+		From:  pick(r, "", "", other),
 		Since: pick[int64](r, 0, timing.WallClockStart+2000), Until: pick[int64](r, 0, 0, timing.WallClockStart+6000)})
 	general, _ := model(c).Find(account(c), chat.Where{Name: chat.General}, chatmodel.Now)
 	switch kind := r.UpTo(6); {
 	case kind == 0:
 		c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account)})
 	case kind == 1:
-		c.Read(pick[replica.Query](r, replica.History{With: in.Name, Limit: 4}, replica.ListMembers{Room: in}, replica.List{Limit: 100}))
+		c.Read(pick[replica.Query](r, replica.History{With: in.Name, Limit: 4}, replica.ListMembers{Room: in},
+			replica.List{Limit: 100}))
 	case general != nil:
 		c.Send(chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: general.ID}})
 	default:
-		c.Send(pick[chat.Command](r, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: drawRoomName(r)}}, chat.Send{To: other, Body: text(c, r, op, 0)},
-			chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: drawRoomName(r)}}, chat.Send{To: in.Name, Body: text(c, r, op, 0)}))
+		c.Send(pick[chat.Command](r, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: drawRoomName(r)}},
+			chat.Send{To: other, Body: text(c, r, op, 0)},
+			chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: drawRoomName(r)}},
+			chat.Send{To: in.Name, Body: text(c, r, op, 0)}))
 	}
 }

@@ -89,7 +89,8 @@ func createHook(c *world.Client, r *plan.Roll, op plan.Op) {
 			return
 		}
 	}
-	c.Send(chat.CreateHook{Room: in, Name: pick(r, "alerts", "alerts", "webhook", world.AccountName(op.To)), Hash: drawToken(c, r)})
+	c.Send(chat.CreateHook{Room: in, Name: pick(r, "alerts", "alerts", "webhook", world.AccountName(op.To)),
+		Hash: drawToken(c, r)})
 }
 
 func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
@@ -106,7 +107,8 @@ func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.Visit(number, false, true)
 		return
 	case kind == 4:
-		cmd = pick[chat.Command](r, cmd, chat.Suspend{Name: name}, chat.Resume{Name: name}, chat.CreateReset{Name: name, Hash: drawCode(r), LifeNs: 1},
+		cmd = pick[chat.Command](r, cmd, chat.Suspend{Name: name}, chat.Resume{Name: name},
+			chat.CreateReset{Name: name, Hash: drawCode(r), LifeNs: 1},
 			chat.SetBotToken{Name: world.AccountName(op.To), Hash: drawToken(c, r)})
 	default:
 		cmd = chat.SetBotToken{Name: name, Hash: pick(r, drawToken(c, r), drawToken(c, r), chat.InviteHash{})}
@@ -133,8 +135,10 @@ func post(c *world.Client, r *plan.Roll, op plan.Op) {
 		postWithinWindow(c, c.Roll("repeat window", op.ID), op)
 	}
 	for i := range r.LogUpTo(3) {
-		q := replica.Post{Hash: tokens[len(tokens)-r.LogUpTo(len(tokens))], To: pick(r, someConversation(c, r, false).Name, world.AccountName(op.To)),
-			Body: fmt.Sprintf("p%d.%d.%d;", c.Number, op.ID, i) + pick(r, "", "", " @"+world.AccountName(op.To), " @here")}
+		q := replica.Post{Hash: tokens[len(tokens)-r.LogUpTo(len(tokens))],
+			To: pick(r, someConversation(c, r, false).Name, world.AccountName(op.To)),
+			Body: fmt.Sprintf("p%d.%d.%d;", c.Number, op.ID, i) + pick(r, "", "",
+				" @"+world.AccountName(op.To), " @here")}
 		if r.UpTo(32) == 0 {
 			q.Body = pick(r, "", "\x00")
 		}
@@ -161,7 +165,8 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 			body := fmt.Sprintf("p%d.%d.%d.%d;", c.Number, op.ID, bot.UID, i)
 			recent := v.Last() + uint64(r.UpTo(2))
 			c.Post(r, replica.Post{Hash: token, AttachmentsLine: uint64(i), Command: pick[chat.Command](r,
-				chat.Send{To: v.Name, Body: body}, chat.Send{To: v.Name, Body: body, ReplyTo: seq, Placement: chat.InThread},
+				chat.Send{To: v.Name, Body: body},
+				chat.Send{To: v.Name, Body: body, ReplyTo: seq, Placement: chat.InThread},
 				chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[:5]...), Remove: r.UpTo(3) == 0},
 				chat.Edit{In: in, Seq: recent, Body: "e" + body}, chat.Unsend{In: in, Seq: recent})}, true)
 		}
@@ -176,7 +181,8 @@ func manageByToken(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chat
 	c.Post(r, replica.Post{Hash: token, Command: pick[chat.Command](r,
 		chat.Pin{In: in, Seq: seq, Remove: r.UpTo(3) == 0},
 		chat.ChangeRoom{Op: chat.CreateRoom, Room: own, Private: r.UpTo(2) == 0},
-		chat.ChangeRoom{Op: chat.InviteMember, Room: pick(r, in, own), User: world.AccountName(r.UpTo(c.World.Plan.Clients))},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: pick(r, in, own),
+			User: world.AccountName(r.UpTo(c.World.Plan.Clients))},
 		chat.ChangeRoom{Op: pick(r, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom), Room: pick(r, in, own)})}, true)
 	if n := len(v.Messages); n > 0 && !c.World.Collides() && !c.World.Recalls() { // as in readByToken
 		c.AskByToken(r, token, v.Messages[n-r.LogUpTo(n)].AttachmentsQuery())
@@ -196,11 +202,13 @@ func postWithinWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 	sum := r.Next()
 	for i := range 3 { // the texts differ, so that checkers can tell which is stored
 		send := chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.w%d;", c.Number, op.ID, i)}
-		c.PostAsItIs(r, replica.Post{Hash: token, Key: chat.DerivedKey(sum, r.Next(), int64(1+r.UpTo(3))*1000), Command: send})
+		c.PostAsItIs(r, replica.Post{Hash: token, Key: chat.DerivedKey(sum, r.Next(), int64(1+r.UpTo(3))*1000),
+			Command: send})
 	}
 }
 
-// noteDeliveries has servers note the open envelopes of each bot's device. Two notes are under way at once, as those of two sockets are.
+// noteDeliveries has servers note the open envelopes of each bot's device. Two notes are under way at once, as those of
+// two sockets are.
 func noteDeliveries(c *world.Client, r *plan.Roll) {
 	if c.World.Checks.Level() < chat.Everyday {
 		return
@@ -212,15 +220,17 @@ func noteDeliveries(c *world.Client, r *plan.Roll) {
 	}
 }
 
-// readByToken reads with the newest tokens, which may be revoked or a webhook's. It leaves out the worlds in which a token can go to
-// another bot during a read, because real tokens are random.
+// readByToken reads with the newest tokens, which may be revoked or a webhook's. It leaves out the worlds in which a
+// token can go to another bot during a read, because real tokens are random.
 func readByToken(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
 	if c.World.Collides() || c.World.Recalls() {
 		return
 	}
 	v, root := meetingPlace(c, r)
 	for _, token := range tokens[max(0, len(tokens)-3):] {
-		c.AskByToken(r, token, pick[replica.Query](r, replica.History{Conversation: v.ID, Latest: true}, replica.History{Conversation: v.ID, Root: root},
-			replica.History{Conversation: someConversation(c, r, false).ID}, replica.ListMembers{Room: chat.Where{ID: v.ID}}, replica.ListConversations{}))
+		c.AskByToken(r, token, pick[replica.Query](r, replica.History{Conversation: v.ID, Latest: true},
+			replica.History{Conversation: v.ID, Root: root},
+			replica.History{Conversation: someConversation(c, r, false).ID},
+			replica.ListMembers{Room: chat.Where{ID: v.ID}}, replica.ListConversations{}))
 	}
 }

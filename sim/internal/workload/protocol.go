@@ -5,7 +5,8 @@ import (
 	"parley/sim/plan"
 )
 
-// protocolFeature is what a correct client rarely or never does with its connections, and a network, a proxy or an old process may.
+// protocolFeature is what a correct client rarely or never does with its connections, and a network, a
+// proxy or an old process may.
 func protocolFeature() world.Feature {
 	return world.Feature{
 		Name: "protocol",

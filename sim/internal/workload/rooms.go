@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// What people do in the worlds that have rooms. Mostly they know which rooms they are in and what they have said: they take it
-// from the ledger. Now and then they try what they may not do.
+// What people do in the worlds that have rooms. Mostly they know which rooms they are in and what they have said: they
+// take it from the ledger. Now and then they try what they may not do.
 
 func roomsFeature() world.Feature {
 	return world.Feature{
@@ -48,9 +48,12 @@ func addRooms(p *plan.Plan, r *plan.Roll) {
 	addLimits(p, r)
 }
 
-// conversations leaves out the room in which servers write to administrators: the judge does not know what is said there.
+// conversations leaves out the room in which servers write to administrators: the judge does not know
+// what is said there.
 func conversations(c *world.Client) []*chatmodel.Conversation {
-	return slices.DeleteFunc(slices.Clone(model(c).Conversations()), func(v *chatmodel.Conversation) bool { return v.Name == chat.WarningRoom })
+	return slices.DeleteFunc(slices.Clone(model(c).Conversations()), func(v *chatmodel.Conversation) bool {
+		return v.Name == chat.WarningRoom
+	})
 }
 
 // account is that of the client's device, or nil.
@@ -64,8 +67,8 @@ func drawRoomName(r *plan.Roll) string {
 	return []string{"#a", "#A", "#b", "#c", "#d", chat.General}[r.UpTo(6)]
 }
 
-// someConversation is mostly one of the person's live rooms, or direct conversations if these are wanted. Before the cluster has
-// any, it is made up.
+// someConversation is mostly one of the person's live rooms, or direct conversations if these are wanted. Before the
+// cluster has any, it is made up.
 func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Conversation {
 	if !direct && c.World.Focused(crowd.OneRoom, r) {
 		if v := theRoom(c); v != nil && (member(c, v) != nil || r.UpTo(4) == 0) {
@@ -114,7 +117,8 @@ func sendToRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 
 func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	ops := []chat.RoomOp{chat.CreateRoom, chat.CreateRoom, chat.JoinRoom, chat.JoinRoom, chat.LeaveRoom,
-		chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.RemoveMember, chat.RemoveMember,
+		chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.InviteMember,
+		chat.RemoveMember, chat.RemoveMember,
 		chat.SetMemberRole, chat.SetTopic, chat.ArchiveRoom}
 	v := someConversation(c, r, false)
 	cmd := chat.ChangeRoom{Op: ops[r.UpTo(len(ops))], Room: where(c, r, v)}
@@ -172,7 +176,8 @@ func edit(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	for i := range 1 + r.UpTo(min(3, c.World.Plan.Knobs.Window)) {
-		body := fmt.Sprintf("e%d.%d.%d", c.Number, op.ID, i) + []string{"", "", " @" + world.AccountName(op.To)}[r.UpTo(3)]
+		body := fmt.Sprintf("e%d.%d.%d", c.Number, op.ID, i) +
+			[]string{"", "", " @" + world.AccountName(op.To)}[r.UpTo(3)]
 		var cmd chat.Command = chat.Edit{In: where(c, r, v), Seq: seq, Body: body}
 		if r.UpTo(3) == 0 {
 			cmd = chat.Unsend{In: where(c, r, v), Seq: seq}
@@ -224,7 +229,8 @@ func everyRoom(c *world.Client) (list []replica.Query) {
 	}
 	for _, v := range conversations(c) {
 		if !v.IsDirect() && v.WasMember(account(c)) {
-			list = append(list, replica.History{Conversation: v.ID, Limit: 500}, replica.ListConversations{Only: chat.Where{ID: v.ID}})
+			list = append(list, replica.History{Conversation: v.ID, Limit: 500},
+				replica.ListConversations{Only: chat.Where{ID: v.ID}})
 		}
 	}
 	if len(list) > 0 {
@@ -233,8 +239,9 @@ func everyRoom(c *world.Client) (list []replica.Query) {
 	return list
 }
 
-// aroundLeave takes the next step of a story that chance would rarely tell while faults strike: a text changes behind a block or after
-// a member has left, and the reader goes through the feed again. It says false if the operation is still to be done.
+// aroundLeave takes the next step of a story that chance would rarely tell while faults strike: a text changes behind a
+// block or after a member has left, and the reader goes through the feed again. It says false if the operation is still
+// to be done.
 func aroundLeave(c *world.Client, r *plan.Roll, op plan.Op) bool {
 	me := account(c)
 	if me == nil || r.UpTo(2) == 0 {
@@ -249,7 +256,8 @@ func aroundLeave(c *world.Client, r *plan.Roll, op plan.Op) bool {
 			switch {
 			case said.Notice || author == nil:
 			case author == me && len(said.Edits) == 0 && hasLostReader(c, v, said):
-				c.Send(chat.Edit{In: chat.Where{ID: v.ID}, Seq: said.Seq, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)})
+				c.Send(chat.Edit{In: chat.Where{ID: v.ID}, Seq: said.Seq,
+					Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)})
 				return true
 			case len(said.Edits) > 0 && hasLost(me, author, v, said) && c.Placed:
 				c.EndSecondFeed()
@@ -273,7 +281,9 @@ func hasLost(reader, author *chatmodel.Account, v *chatmodel.Conversation, said 
 }
 
 func hasLostReader(c *world.Client, v *chatmodel.Conversation, said *chatmodel.Message) bool {
-	return slices.ContainsFunc(c.World.Checks.Ledger.Model.Accounts(), func(a *chatmodel.Account) bool { return hasLost(a, account(c), v, said) })
+	return slices.ContainsFunc(c.World.Checks.Ledger.Model.Accounts(), func(a *chatmodel.Account) bool {
+		return hasLost(a, account(c), v, said)
+	})
 }
 
 // markBeforeOwn has somebody mark a conversation as unread before own messages that are not kept, if there is one.
@@ -283,7 +293,9 @@ func markBeforeOwn(c *world.Client, r *plan.Roll) bool {
 		if m == nil || m.CountsOlder() {
 			continue
 		}
-		first := uint64(1 + slices.IndexFunc(v.Messages, func(said *chatmodel.Message) bool { return said.Author == c.UID() }))
+		first := uint64(1 + slices.IndexFunc(v.Messages, func(said *chatmodel.Message) bool {
+			return said.Author == c.UID()
+		}))
 		if first >= v.FirstFor(m.Account, chatmodel.Now) && !m.KeepsOwn(first) {
 			c.Send(chat.MarkRead{In: chat.Where{ID: v.ID}, Seq: r.Next() % first, Back: true})
 			return true

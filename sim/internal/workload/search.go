@@ -22,5 +22,6 @@ func searchFeature() world.Feature {
 
 func search(c *world.Client, r *plan.Roll, _ plan.Op) {
 	id, token := c.Device()
-	c.World.Servers[r.UpTo(len(c.World.Servers))].Call(replica.Call{ID: r.Next(), Device: id, Token: token, Query: replica.Search{Words: fmt.Sprint("m", r.Next())}})
+	c.World.Servers[r.UpTo(len(c.World.Servers))].Call(replica.Call{ID: r.Next(), Device: id, Token: token,
+		Query: replica.Search{Words: fmt.Sprint("m", r.Next())}})
 }

@@ -18,16 +18,20 @@ func sessionsFeature() world.Feature {
 			{Kind: plan.DoLogout, Do: func(c *world.Client, _ *plan.Roll, _ plan.Op) { c.Send(chat.Logout{}) }},
 			{Kind: plan.DoQuit, Do: quit},
 			{Kind: plan.DoDelete, Do: deleteAccount},
-			{Kind: plan.DoTakeover, Do: func(c *world.Client, _ *plan.Roll, op plan.Op) { c.Visit(op.To, false, true) }},
+			{Kind: plan.DoTakeover, Do: func(c *world.Client, _ *plan.Roll, op plan.Op) {
+				c.Visit(op.To, false, true)
+			}},
 			{Kind: plan.DoSquat, Do: squat},
-			{Kind: plan.DoPasswd, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Send(chat.Passwd{CloseOthers: r.UpTo(3) == 0}) }},
+			{Kind: plan.DoPasswd, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) {
+				c.Send(chat.Passwd{CloseOthers: r.UpTo(3) == 0})
+			}},
 			{Kind: plan.DoMistype, Do: mistype},
 		},
 	}
 }
 
-// quit sends messages and logs out without waiting for their answers. Half of the time the connections break while these are
-// under way, so that it has to ask a closed device for them.
+// quit sends messages and logs out without waiting for their answers. Half of the time the connections break while
+// these are under way, so that it has to ask a closed device for them.
 func quit(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.World.Mark(coverage.QuitEarly, c.Name)
 	sendSome(c, r, op)

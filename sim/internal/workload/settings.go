@@ -51,7 +51,8 @@ func manage(c *world.Client, r *plan.Roll, op plan.Op) {
 	whom := world.AccountName(op.To)
 	uid, _ := c.World.Checks.Ledger.Chat.Lookup(whom)
 	choices := []chat.Command{
-		chat.Suspend{Name: whom}, chat.Resume{Name: whom}, chat.DeleteUser{Name: whom, UID: uid, Date: timing.WallClockStart},
+		chat.Suspend{Name: whom}, chat.Resume{Name: whom},
+		chat.DeleteUser{Name: whom, UID: uid, Date: timing.WallClockStart},
 		chat.SetPassword{Name: whom, Hash: fmt.Sprint(check.OperatorSalt, op.ID)},
 	}
 	cmd := choices[r.UpTo(len(choices))]

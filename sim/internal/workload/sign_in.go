@@ -11,7 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Clients link their accounts or add second factors. From then on each of their sign-ins needs a proof: see usualProof in package world.
+// Clients link their accounts or add second factors. From then on each of their sign-ins needs a proof: see usualProof
+// in package world.
 
 const doSecure plan.OpKind = "secure" // change the ways into an account, or sign in on a new device
 
@@ -19,16 +20,21 @@ func signInFeature() world.Feature {
 	return world.Feature{
 		Name: "sign-in",
 		Mix:  addSignIns,
-		Ops:  []world.Operation{{Kind: doSecure, Do: secure}, {Kind: world.DoSignInCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
-		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return countOps(w, world.DoSignInCrowd) > 0 && len(w.JobsDue()) == 0 },
+		Ops: []world.Operation{{Kind: doSecure, Do: secure},
+			{Kind: world.DoSignInCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
+		Epilogue: &world.Epilogue{Due: func(w *world.World) bool {
+			return countOps(w, world.DoSignInCrowd) > 0 && len(w.JobsDue()) == 0
+		},
 			Run: func(w *world.World) { w.RunSignIns(crowdCommands * countOps(w, world.DoSignInCrowd)) }},
 	}
 }
 
-// addSignIns replaces a third of the ops in a ninth of the plans, and gives these a crowd in place of their jobs. It leaves out plans
-// in which days pass, because the judge has no rule for sessions that end by age.
+// addSignIns replaces a third of the ops in a ninth of the plans, and gives these a crowd in place of their jobs. It
+// leaves out plans in which days pass, because the judge has no rule for sessions that end by age.
 func addSignIns(p *plan.Plan, r *plan.Roll) {
-	if r.UpTo(6) != 0 || len(p.Older) > 0 || slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.DaysPass }) {
+	if r.UpTo(6) != 0 || len(p.Older) > 0 || slices.ContainsFunc(p.Faults, func(f plan.Fault) bool {
+		return f.Kind == plan.DaysPass
+	}) {
 		return
 	}
 	p.Newest = true
@@ -60,7 +66,8 @@ func secure(c *world.Client, r *plan.Roll, op plan.Op) {
 	case m.Ways(a)[0] == chat.ByPassword && kind < 10, kind == 0:
 		afterProof(c, pick[chat.Command](r, chat.AddFactor{}, chat.LinkProvider{}), signInAgain)
 	case kind == 1 && isAdmin(c) && op.To != c.Account:
-		afterProof(c, pick[chat.Command](r, chat.Unlink{Name: world.AccountName(op.To)}, chat.ResetFactors{Name: world.AccountName(op.To)}), func() {})
+		afterProof(c, pick[chat.Command](r, chat.Unlink{Name: world.AccountName(op.To)},
+			chat.ResetFactors{Name: world.AccountName(op.To)}), func() {})
 	case kind == 1:
 		w.AskServer(r, pick[chat.Command](r, chat.Unlink{Name: a.Name}, chat.ResetFactors{Name: a.Name}))
 	case kind < 4 && m.Subject(a) != "":

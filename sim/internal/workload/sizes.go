@@ -29,10 +29,12 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	limit := func(most int) int { return r.UpTo(3) / 2 * (1 + r.UpTo(most)) }
 	z := chat.Sizes{
 		KeptPosts: tiny(4), KeptNumbers: tiny(6), KeptRuns: tiny(3), KeptStretches: tiny(4), KeptEndings: tiny(2),
-		NotedAuthors: tiny(8), Alerts: pick(r, 0, 3, 5), AlertsInPlace: pick(r, 0, 3, 4), RoomQueue: 2 * limit(6), ManyMentioned: tiny(3),
+		NotedAuthors: tiny(8), Alerts: pick(r, 0, 3, 5), AlertsInPlace: pick(r, 0, 3, 4), RoomQueue: 2 * limit(6),
+		ManyMentioned: tiny(3),
 		ShownReactors: tiny(2), ShownRepliers: tiny(2), ShownOwners: tiny(2),
 		TrimmedBlocks: tiny(2), SweptMessages: 2 * tiny(8), SweptRows: 2 * tiny(8), Counted: 2 * limit(6),
-		OldNames: limit(2), Choices: limit(2), Passkeys: limit(2), Invites: limit(3), RoomHooks: limit(2), OwnHooks: limit(4),
+		OldNames: limit(2), Choices: limit(2), Passkeys: limit(2), Invites: limit(3), RoomHooks: limit(2),
+		OwnHooks:   limit(4),
 		OwnReports: limit(2), Reports: limit(3), Warnings: limit(1), WaitingFiles: limit(4),
 	}
 	z.KeptMentions = z.KeptNumbers * (1 + r.UpTo(2))

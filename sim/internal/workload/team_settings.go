@@ -13,10 +13,12 @@ import (
 const doTeamSetting plan.OpKind = "team-setting"
 
 func teamSettingsFeature() world.Feature {
-	return world.Feature{Name: "team-settings", Mix: addTeamSettings, Ops: []world.Operation{{Kind: doTeamSetting, Do: changeTeamSetting}}}
+	return world.Feature{Name: "team-settings", Mix: addTeamSettings,
+		Ops: []world.Operation{{Kind: doTeamSetting, Do: changeTeamSetting}}}
 }
 
-// addTeamSettings takes half of the plans that change other settings. The version before cannot open a store that begins with these.
+// addTeamSettings takes half of the plans that change other settings. The version before cannot open a store that
+// begins with these.
 func addTeamSettings(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(2) == 0 {
 		return
@@ -37,7 +39,8 @@ func changeTeamSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 		}
 		return
 	}
-	choices := [][]string{{"min-password", "0", "12", "128", "129"}, {"backup-every", "off", "90s", "6h", "366d"}, {"backup-keep", "1", "30", "0"}}
+	choices := [][]string{{"min-password", "0", "12", "128", "129"}, {"backup-every", "off", "90s", "6h", "366d"},
+		{"backup-keep", "1", "30", "0"}}
 	choices = append(choices, []string{"backup-recipient", "age1" + strings.Repeat("q", 58), "off", "age1"})
 	choice := choices[r.UpTo(len(choices))]
 	set := chat.Set{Name: choice[0], Value: choice[1+r.UpTo(len(choice)-1)]}

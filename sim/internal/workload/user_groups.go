@@ -11,7 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Clients change user groups and mention them. They edit, answer and read those messages after the members have changed.
+// Clients change user groups and mention them. They edit, answer and read those messages after the
+// members have changed.
 
 const (
 	doUserGroup    plan.OpKind = "user-group"
@@ -41,14 +42,18 @@ func addUserGroups(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// withUserGroup gives an operation one of the groups. Until there is one, it asks for the feature level, and then for a group.
-func withUserGroup(do func(*world.Client, *plan.Roll, plan.Op, *chatmodel.UserGroup)) func(*world.Client, *plan.Roll, plan.Op) {
+// withUserGroup gives an operation one of the groups. Until there is one, it asks for the feature level,
+// and then for a group.
+func withUserGroup(
+	do func(*world.Client, *plan.Roll, plan.Op, *chatmodel.UserGroup),
+) func(*world.Client, *plan.Roll, plan.Op) {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		switch groups := model(c).UserGroups(chatmodel.Now); {
 		case model(c).Level() < chat.Everyday:
 			askUpgrade(c.World, r)
 		case len(groups) == 0:
-			c.World.AskServer(r, chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: drawGroupName(r), People: drawPeople(c, r)})
+			c.World.AskServer(r,
+				chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: drawGroupName(r), People: drawPeople(c, r)})
 		default:
 			do(c, r, op, pick(r, groups...))
 		}
@@ -79,9 +84,11 @@ func changeUserGroup(c *world.Client, r *plan.Roll, _ plan.Op, g *chatmodel.User
 		cmd.Op = chat.SetUserGroupManagers
 		cmd.MembersManage = r.UpTo(2) == 0
 	case kind == 7:
-		cmd = chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: drawGroupName(r), Description: "on duty", People: cmd.People}
+		cmd = chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: drawGroupName(r), Description: "on duty",
+			People: cmd.People}
 	case kind == 8:
-		cmd = chat.ChangeUserGroup{Op: pick(r, chat.RenameUserGroup, chat.DeleteUserGroup), Name: g.Name(), NewName: drawGroupName(r)}
+		cmd = chat.ChangeUserGroup{Op: pick(r, chat.RenameUserGroup, chat.DeleteUserGroup), Name: g.Name(),
+			NewName: drawGroupName(r)}
 	}
 	if cmd.Op < chat.AddToUserGroup {
 		mayGive = isAdmin(c)
@@ -94,15 +101,19 @@ func changeUserGroup(c *world.Client, r *plan.Roll, _ plan.Op, g *chatmodel.User
 	c.AskAside(r, replica.ListUserGroups{})
 }
 
-// mentionUserGroup writes a group's name: in a new message, in an edit of one that has such a name, or in a reply to it.
+// mentionUserGroup writes a group's name: in a new message, in an edit of one that has such a name, or in
+// a reply to it.
 func mentionUserGroup(c *world.Client, r *plan.Roll, op plan.Op, g *chatmodel.UserGroup) {
 	v, _ := meetingPlace(c, r)
 	cmd := chat.Send{To: address(c, r, v), Body: text(c, r, op, 0) + " @" + g.Name()}
-	calls := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool { return !msg.NamesUserGroup() })
+	calls := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool {
+		return !msg.NamesUserGroup()
+	})
 	own := slices.DeleteFunc(slices.Clone(calls), func(msg *chatmodel.Message) bool { return msg.Author != c.UID() })
 	switch kind := r.UpTo(4); {
 	case kind < 2 && len(own) > 0:
-		c.Send(chat.Edit{In: whereOrOld(c, r, v), Seq: pick(r, own...).Seq, Body: pick(r, cmd.Body, cmd.Body, cmd.Body, text(c, r, op, 0))})
+		c.Send(chat.Edit{In: whereOrOld(c, r, v), Seq: pick(r, own...).Seq,
+			Body: pick(r, cmd.Body, cmd.Body, cmd.Body, text(c, r, op, 0))})
 	case kind == 2 && len(calls) > 0:
 		cmd.ReplyTo = pick(r, calls...).Seq
 		cmd.Placement = chat.InThread

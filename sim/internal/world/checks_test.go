@@ -32,7 +32,8 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.Checks.ExportFailed(&w.leader().Server, errors.New("the rows have another digest"))
 		}},
 		{"what is installed is no snapshot", "snapshots", "no snapshot", func(w *World) {
-			w.Checks.SaveFailed(&w.leader().Server, &replica.Save{Install: new(replica.Snapshot)}, errors.New("its trailer does not match"))
+			w.Checks.SaveFailed(&w.leader().Server, &replica.Save{Install: new(replica.Snapshot)},
+				errors.New("its trailer does not match"))
 		}},
 		{"a machine breaks down, and what it committed has gone back", "order", "n1 goes back", func(w *World) {
 			w.acting = w.Servers[0]
@@ -42,7 +43,8 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"a disk reports saved what it has not", "durable-ack", "acknowledges entry", func(w *World) {
 			f := follower(w)
-			w.runUntil(time.Second, func() bool { return f.Status.Durable == f.Status.Applied }) // so that no rows are due
+			// so that no rows are due
+			w.runUntil(time.Second, func() bool { return f.Status.Durable == f.Status.Applied })
 			f.Disk.Lies = true
 		}},
 		{"a store is opened without a sync", "durable-ack", "; its disk", func(w *World) {
@@ -89,7 +91,9 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"a replica's parts disagree", "invariant", "compacted to", func(w *World) {
 			s := follower(w)
-			w.runUntil(time.Minute, func() bool { return min(s.Status.Applied, s.Status.Raft.Saved) > s.Status.Durable })
+			w.runUntil(time.Minute, func() bool {
+				return min(s.Status.Applied, s.Status.Raft.Saved) > s.Status.Durable
+			})
 			s.Machine.Raft().Step(0, raft.Compact{To: s.Status.Applied}, &raft.Output{})
 			w.without = []string{"digest", "replay"} // the replicas are not level
 			w.Checks.Settled()
@@ -135,7 +139,8 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			spoil(w, func(e *lin.Event) bool { return e.E == lin.OK && e.Seq == 2 }, func(e *lin.Event) { e.Seq = 1 })
 		}},
 		{"a push shows another body", "history", "", func(w *World) {
-			spoil(w, func(e *lin.Event) bool { return e.E == lin.Push && e.Body != "" }, func(e *lin.Event) { e.Body += "?" })
+			spoil(w, func(e *lin.Event) bool { return e.E == lin.Push && e.Body != "" },
+				func(e *lin.Event) { e.Body += "?" })
 		}},
 	} {
 		t.Run(bug.name, func(t *testing.T) {

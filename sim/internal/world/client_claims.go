@@ -48,8 +48,8 @@ const (
 	falseSub = secondFrom - 1 // the subscription that must never be granted
 )
 
-// overacknowledge confirms events and messages that do not exist yet. Of those that are on their way to the client a server
-// cannot know better; so if there are such, the client tells the truth.
+// overacknowledge confirms events and messages that do not exist yet. Of those that are on their way to the client a
+// server cannot know better; so if there are such, the client tells the truth.
 func (c *Client) overacknowledge(by uint64) {
 	if c.feed.sub == 0 {
 		return

@@ -17,8 +17,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The production machine of package watch runs a client's feed. Here are its shell, a reader that stores and acknowledges what it
-// is given, and the checks of both.
+// The production machine of package watch runs a client's feed. Here are its shell, a reader that stores and
+// acknowledges what it is given, and the checks of both.
 
 // mainFeed is the name of that feed in the machine.
 const mainFeed = 1
@@ -42,7 +42,8 @@ type feedState struct {
 // newWatcher makes the machine for a new life.
 func (c *Client) newWatcher() {
 	follows := c.follows() || (c.mayFollow() && c.World.Plan.Expects(clientStall))
-	cfg := watch.Config{Servers: len(c.World.Servers), FollowRestore: follows, Session: func() *session.Client { return c.machine }}
+	cfg := watch.Config{Servers: len(c.World.Servers), FollowRestore: follows,
+		Session: func() *session.Client { return c.machine }}
 	cfg.Backwards = c.Number%2 == 1 && c.World.Plan.Knobs.DrainEvery != 0 // plans from before drains keep their order
 	if c.seen.Epoch == c.box.Pos.Epoch {
 		cfg.LastFed = c.feedAnchor
@@ -68,7 +69,8 @@ func (c *Client) startFeed() {
 		if f.watching = c.member; !f.watching {
 			return
 		}
-		from := watch.From{Cursor: !c.Placed, After: c.cursor, Epoch: c.seen.Epoch, Rooms: c.knowsRooms(), Reads: c.knowsRooms()}
+		from := watch.From{Cursor: !c.Placed, After: c.cursor, Epoch: c.seen.Epoch, Rooms: c.knowsRooms(),
+			Reads: c.knowsRooms()}
 		if c.feedAnchor != c.watcher.LastFed() || r.UpTo(2) == 0 { // some readers leave the anchor to the client
 			from.Anchor = c.feedAnchor
 		}
@@ -81,7 +83,8 @@ func (c *Client) startFeed() {
 	})
 }
 
-// stepFeed steps the machine and does what it asks for. A world has no server of an older epoch, so none is passed over.
+// stepFeed steps the machine and does what it asks for. A world has no server of an older epoch, so none
+// is passed over.
 func (c *Client) stepFeed(in watch.Input) {
 	f := &c.feed
 	life := c.life
@@ -120,7 +123,8 @@ func (t *stream) detach(sub uint64) {
 	t.toServer(func() replica.Input { return replica.Detach{Conn: t.id, Sub: sub} })
 }
 
-// sendAttach also stands in for the probes of the Go client, which mostly find a silent server before the machine's time is up.
+// sendAttach also stands in for the probes of the Go client, which mostly find a silent server before the
+// machine's time is up.
 func (c *Client) sendAttach(in replica.Attach) {
 	f := &c.feed
 	t := c.stream(int(in.Conn))
@@ -170,7 +174,9 @@ func (c *Client) MoveFeed() {
 
 func (c *Client) attached(t *stream, a replica.Attached) {
 	if a.Sub == falseSub {
-		c.World.fail("claims", "n%d attaches c%d, which claims a cursor or a position that does not exist, or a device without its token", t.server.ID, c.Number)
+		c.World.fail("claims",
+			"n%d attaches c%d, which claims a cursor or a position that does not exist, or a device without its token",
+			t.server.ID, c.Number)
 	}
 	c.secondAttached(t, a)
 	c.stepFeed(watch.Attached(a))
@@ -296,8 +302,8 @@ func takeNew(r *feed.Reader, n uint64) error {
 	return err
 }
 
-// feedHasGap allows one case: while this device was fenced another one read on, and what that had read was dropped. The person then
-// logs in on a new device.
+// feedHasGap allows one case: while this device was fenced another one read on, and what that had read was dropped. The
+// person then logs in on a new device.
 func (c *Client) feedHasGap(gap *feed.Gap) {
 	c.endFeed("gap")
 	switch {
@@ -382,8 +388,8 @@ func (c *Client) EndSecondFeed() {
 	}
 }
 
-// BeginSecondFeed reads the feed a second time, at the server of that place and behind an event. It begins at the client's cursor at
-// the latest, because a server takes what a feed skips for acknowledged.
+// BeginSecondFeed reads the feed a second time, at the server of that place and behind an event. It begins at the
+// client's cursor at the latest, because a server takes what a feed skips for acknowledged.
 func (c *Client) BeginSecondFeed(place int, after uint64) {
 	after = min(after, c.cursor)
 	c.seconds++
@@ -402,7 +408,8 @@ func (c *Client) secondAttached(t *stream, a replica.Attached) {
 		return
 	}
 	if a.After < s.reader.Cursor {
-		c.World.fail("feed", "c%d asked for events after %d and was attached after %d", c.Number, s.reader.Cursor, a.After)
+		c.World.fail("feed", "c%d asked for events after %d and was attached after %d",
+			c.Number, s.reader.Cursor, a.After)
 	}
 	if a.After < c.cursor {
 		c.World.Mark(coverage.FeedRewound, c.Name)

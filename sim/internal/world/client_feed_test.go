@@ -4,7 +4,8 @@ package world
 
 import "testing"
 
-// A second feed that began further on would acknowledge events that the client has not read, and that the history does not have.
+// A second feed that began further on would acknowledge events that the client has not read, and that the
+// history does not have.
 func TestSecondFeedBeginsAtTheCursorAtTheLatest(t *testing.T) {
 	c := underWay(t, 7, nil).Clients[0]
 	c.BeginSecondFeed(0, c.cursor+5)

@@ -7,8 +7,9 @@ import (
 	"parley/sim/internal/timing"
 )
 
-// greedy is a connection on which somebody asks for far more than he takes: nothing. It belongs to a device that also talks
-// as it should, and what it asks is not in the history, since nobody waits for it. Others must be answered all the same.
+// greedy is a connection on which somebody asks for far more than he takes: nothing. It belongs to a device that also
+// talks as it should, and what it asks is not in the history, since nobody waits for it. Others must be answered all
+// the same.
 type greedy struct {
 	w     *World
 	who   *Client

@@ -58,8 +58,8 @@ func (c *crowdCluster) Recalls() bool { return c.w.Recalls() }
 // recalls leaves out the probe of the liveness phase, which has to get on.
 func (c *Client) recalls() bool { return c.World.Recalls() && c.Number < c.World.Plan.Clients }
 
-// keep leaves out what opens or closes the client's own device, which only its script may do, and plain direct messages, which
-// would crowd out all else.
+// keep leaves out what opens or closes the client's own device, which only its script may do, and plain direct
+// messages, which would crowd out all else.
 func (p *people) keep(by *Client, cmd chat.Command) {
 	send, isSend := cmd.(chat.Send)
 	isDirect := isSend && !chat.IsRoom(send.To)

@@ -67,8 +67,8 @@ func (c *Client) numbered(e *pending, dseq uint64) {
 	}
 }
 
-// renumbered gives a command the number of its answer. Where another that says the same stands under that number, lineOf
-// took them for each other: one that goes ahead gets the number of one that was never sent.
+// renumbered gives a command the number of its answer. Where another that says the same stands under that number,
+// lineOf took them for each other: one that goes ahead gets the number of one that was never sent.
 func (c *Client) renumbered(e *pending, dseq uint64) {
 	if twin := c.errand(dseq, e.bytes); twin != nil && twin != e {
 		c.numbered(twin, e.dseq)
@@ -82,7 +82,9 @@ func (c *Client) Submit(cmd chat.Command, ahead bool, after func(r *replica.Repl
 }
 
 // submitWithin does not wait for ever, if there is a limit.
-func (c *Client) submitWithin(limit time.Duration, cmd chat.Command, ahead bool, after func(r *replica.Reply, code string)) *pending {
+func (c *Client) submitWithin(
+	limit time.Duration, cmd chat.Command, ahead bool, after func(r *replica.Reply, code string),
+) *pending {
 	c.lastID++
 	id := c.lastID
 	secret := c.World.Plan.Password && check.NeedsSecret(cmd)
@@ -154,7 +156,8 @@ func (c *Client) done(o *session.Outcome) {
 
 // repeated is the answer to a command that was answered in an earlier life, before the outbox knew.
 func (c *Client) repeated(o *session.Outcome) {
-	if was := c.World.Checks.Ledger.Devices[c.dev.id].Decided(o.DSeq); o.Reply.Code == string(session.Voided) && was != nil &&
+	if was := c.World.Checks.Ledger.Devices[c.dev.id].Decided(o.DSeq); o.Reply.Code == string(session.Voided) &&
+		was != nil &&
 		was.Fingerprint != chat.Fingerprint(o.Command) {
 		return
 	}
@@ -301,7 +304,8 @@ func (c *Client) Hurry(r *plan.Roll, op plan.Op) {
 	patience := time.Duration(r.LogUpTo(1500)) * time.Millisecond
 	burn := r.UpTo(3) > 0
 	var e *pending
-	e = c.submitWithin(patience, chat.Send{To: AccountName(op.To), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)}, false,
+	e = c.submitWithin(patience,
+		chat.Send{To: AccountName(op.To), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)}, false,
 		func(reply *replica.Reply, code string) {
 			switch {
 			case e.dseq == 0 || !slices.Contains(c.ops, e), // it is decided …
@@ -318,7 +322,8 @@ func (c *Client) Hurry(r *plan.Roll, op plan.Op) {
 // void asks for the number of a command.
 func (c *Client) void(e *pending) {
 	c.lastID++
-	c.open[c.lastID] = &pending{burns: true, op: c.World.history.begin(c.proc(), lin.Event{Op: lin.OpVoid, Dev: describe.Device(c.dev.id), Dseq: e.dseq})}
+	c.open[c.lastID] = &pending{burns: true,
+		op: c.World.history.begin(c.proc(), lin.Event{Op: lin.OpVoid, Dev: describe.Device(c.dev.id), Dseq: e.dseq})}
 	c.take(session.Void{ID: c.lastID, DSeq: e.dseq, Withdraw: true})
 }
 
@@ -413,7 +418,8 @@ func (c *Client) Repeat(r *plan.Roll) {
 			if wait > time.Second {
 				c.World.Mark(coverage.RepeatedLate, c.Name)
 			}
-			c.World.say(tape.Client(c.Number), "repeats no. %d to n%d: %s", in.DSeq, place+1, describe.Command(want.cmd))
+			c.World.say(tape.Client(c.Number), "repeats no. %d to n%d: %s",
+				in.DSeq, place+1, describe.Command(want.cmd))
 			c.aside(place, in)
 		}
 	})
@@ -427,7 +433,8 @@ func (c *Client) Double(r *plan.Roll) {
 		if _, send := cmd.(chat.Send); err != nil || !send {
 			continue
 		}
-		in := replica.Call{Device: c.dev.id, Token: c.dev.token, DSeq: l.DSeq, Through: c.box.Through, Pos: replica.Pos{Epoch: c.box.Pos.Epoch}, Command: cmd}
+		in := replica.Call{Device: c.dev.id, Token: c.dev.token, DSeq: l.DSeq, Through: c.box.Through,
+			Pos: replica.Pos{Epoch: c.box.Pos.Epoch}, Command: cmd}
 		c.World.Mark(coverage.Doubled, c.Name)
 		c.aside(r.UpTo(len(c.World.Servers)), in)
 	}
@@ -439,9 +446,11 @@ func (c *Client) Peek(r *plan.Roll) {
 	c.aside(r.UpTo(len(c.World.Servers)), in)
 }
 
-// AskAside sends a query to some server, as a stale read or not. Nobody waits for the answer, and the judge does not see it.
+// AskAside sends a query to some server, as a stale read or not. Nobody waits for the answer, and the
+// judge does not see it.
 func (c *Client) AskAside(r *plan.Roll, q replica.Query) {
-	c.aside(r.UpTo(len(c.World.Servers)), replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: r.UpTo(2) == 0, Query: q})
+	c.aside(r.UpTo(len(c.World.Servers)),
+		replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: r.UpTo(2) == 0, Query: q})
 }
 
 // aside puts a call on a stream that the machine knows nothing of.

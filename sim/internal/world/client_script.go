@@ -241,8 +241,10 @@ func (c *Client) enter() {
 		c.newDevice()
 	}
 	label := fmt.Sprintf("c%d.%d", c.Number, c.dev.count)
-	var cmd chat.Command = chat.Login{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label, Takeover: c.takeover}
-	if in := (chat.SignIn{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label, Takeover: c.takeover}); c.World.model().NeedsNoPassword(in) {
+	var cmd chat.Command = chat.Login{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label,
+		Takeover: c.takeover}
+	if in := (chat.SignIn{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label,
+		Takeover: c.takeover}); c.World.model().NeedsNoPassword(in) {
 		cmd = in
 	}
 	if c.signup && !c.relogin {
@@ -307,8 +309,10 @@ func (c *Client) entered(code string) {
 	case string(chat.Fenced): // what the machine held back while it was stopped
 		c.relogin = was
 		c.takeover = true
-	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse), string(chat.NoSuchReset):
-	case string(chat.BadProof), string(chat.ProofSpent), string(chat.ProviderAway), string(chat.NotAdmitted), string(chat.CompanySignIn),
+	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse),
+		string(chat.NoSuchReset):
+	case string(chat.BadProof), string(chat.ProofSpent), string(chat.ProviderAway), string(chat.NotAdmitted),
+		string(chat.CompanySignIn),
 		string(chat.CodeNeeded), string(chat.BadCode), string(chat.CodeUsed): // the next try has a new proof
 	default:
 		c.World.fail("client", "c%d: login answered with %q", c.Number, code)
@@ -348,7 +352,8 @@ func (c *Client) concluded(cmd chat.Command) {
 // AccountName is the name of the account of that number.
 func AccountName(account int) string { return fmt.Sprintf("u%d", account) }
 
-// shutOut has a person try their own account a little later. Each try costs a part of the script: nobody may ever resume it.
+// shutOut has a person try their own account a little later. Each try costs a part of the script: nobody
+// may ever resume it.
 func (c *Client) shutOut() {
 	if c.Number >= c.World.Plan.Clients { // the probe of the liveness phase has to get in
 		for i, s := range c.World.core() {

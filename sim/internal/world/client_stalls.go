@@ -11,9 +11,9 @@ import (
 	"parley/sim/plan"
 )
 
-// clientStall stops the program above a client's machines, while these run on. What it has decided meanwhile, it does when the stall
-// ends: commands, reads, acknowledgements, and the next steps of uploads and posts. With an odd Arg operators stall too.
-// The reader of such a client also stalls across a restore or a rollback.
+// clientStall stops the program above a client's machines, while these run on. What it has decided meanwhile, it does
+// when the stall ends: commands, reads, acknowledgements, and the next steps of uploads and posts. With an odd Arg
+// operators stall too. The reader of such a client also stalls across a restore or a rollback.
 const clientStall plan.FaultKind = "client-stall"
 
 const (
@@ -98,12 +98,14 @@ func (c *Client) acknowledgeAfter(d time.Duration) {
 	}
 	c.Later(d, "late-ack", func() {
 		outdated := c.Placed && c.seen.Epoch != epoch
-		if c.feed.starts != starts && !(outdated && knowsEpoch) { // only its epoch keeps it from counting for another feed
+		// only its epoch keeps it from counting for another feed
+		if c.feed.starts != starts && !(outdated && knowsEpoch) {
 			return
 		}
 		c.World.Mark(lateAck, c.Name)
 		c.World.MarkIf(outdated, ackOfOldFeed, c.Name)
-		c.World.say(tape.Client(c.Number), "ends a stall, and tells its feed that it has stored event %d of epoch %d", ack.N, epoch)
+		c.World.say(tape.Client(c.Number), "ends a stall, and tells its feed that it has stored event %d of epoch %d",
+			ack.N, epoch)
 		c.feed.outdatedAck = outdated && knowsEpoch
 		c.stepFeed(ack)
 		c.feed.outdatedAck = false

@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// scheduleSends puts the plan's timed sends and reads into the queue. They stand outside the scripts and draw no random values,
-// so adding one changes nothing before its time.
+// scheduleSends puts the plan's timed sends and reads into the queue. They stand outside the scripts and draw no random
+// values, so adding one changes nothing before its time.
 func (w *World) scheduleSends() {
 	for _, op := range w.Plan.Ops {
 		switch {
@@ -28,7 +28,8 @@ func (w *World) scheduleSends() {
 func (c *Client) sendTimed(op plan.Op) {
 	why := c.whyNotSend()
 	if why == "" {
-		c.finished = false                                                            // the world must wait for the answer
+		// the world must wait for the answer
+		c.finished = false
 		c.Submit(chat.Send{To: AccountName(op.To), Body: op.Text}, false, c.Answered) // no stall holds it back
 		return
 	}
@@ -59,8 +60,9 @@ func (c *Client) noteSkipped(op plan.Op, why string) {
 	}
 	c.World.skipped[op.ID] = why
 	if o := c.World.outliner; o != nil {
-		o.Skipped = append(o.Skipped, tape.SkippedSend{Step: c.World.tape.Here(), ID: op.ID, By: tape.Client(c.Number), Why: why,
-			IsRead: op.Text == ""})
+		o.Skipped = append(o.Skipped,
+			tape.SkippedSend{Step: c.World.tape.Here(), ID: op.ID, By: tape.Client(c.Number), Why: why,
+				IsRead: op.Text == ""})
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 // ExactCrashes is the feature of crashes at exact points, which no seed draws.
 func ExactCrashes() Feature {
 	return Feature{Name: "exact crashes", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.Die, Aim: aServerWith(int(plan.RemainsKinds)), ByHand: true}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.Die, Aim: aServerWith(int(plan.RemainsKinds)),
+			ByHand: true}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up {
 				s.abandon(plan.Remains(f.Arg % uint64(plan.RemainsKinds)))
 				w.kill(s, time.Duration(f.For))

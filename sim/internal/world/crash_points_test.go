@@ -17,7 +17,9 @@ func TestRemainsAreWhatTheyAreCalled(t *testing.T) {
 			continue
 		}
 		for r := range plan.RemainsKinds {
-			p.Faults = []plan.Fault{{ID: 1, At: at.At, For: plan.Span(time.Hour), Kind: plan.Die, On: at.On, Arg: uint64(r)}}
+			p.Faults = []plan.Fault{
+				{ID: 1, At: at.At, For: plan.Span(time.Hour), Kind: plan.Die, On: at.On, Arg: uint64(r)},
+			}
 			w := start(p)
 			s := w.serverOf(plan.Fault{On: at.On})
 			w.run(time.Duration(at.At) - 1)
@@ -26,9 +28,11 @@ func TestRemainsAreWhatTheyAreCalled(t *testing.T) {
 			d := s.Disk
 			there := d.Seq > before
 			want := r == plan.AllThere || r == plan.OnlyVisible
-			remainsFit := there == want && d.Torn == (r == plan.HalfThere) && (d.Unsynced != nil) == (r == plan.OnlyVisible)
+			remainsFit := there == want && d.Torn == (r == plan.HalfThere) &&
+				(d.Unsynced != nil) == (r == plan.OnlyVisible)
 			if s.Up || d.InFlight != nil || !remainsFit {
-				t.Fatalf("%+v, %v: up %t, save there %t, torn %t, not synced %t", at, r, s.Up, there, d.Torn, d.Unsynced != nil)
+				t.Fatalf("%+v, %v: up %t, save there %t, torn %t, not synced %t",
+					at, r, s.Up, there, d.Torn, d.Unsynced != nil)
 			}
 			if err := d.Reopen(); err != nil || d.Torn || d.Unsynced != nil {
 				t.Fatalf("%+v, %v: opened with %v, torn %t, not synced %t", at, r, err, d.Torn, d.Unsynced != nil)

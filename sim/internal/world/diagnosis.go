@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// When progress is late, the last one to notice is a client. The cause is with the servers, so a failure says of each what it
-// can do and what keeps it from that.
+// When progress is late, the last one to notice is a client. The cause is with the servers, so a failure says of each
+// what it can do and what keeps it from that.
 
 // diagnosis returns a line for each member, each with a line break before it.
 func (w *World) diagnosis() (text string) {
@@ -34,7 +34,8 @@ func (w *World) ability(s *Server) string {
 	case s == lead:
 		text = w.leading(s)
 	case lead != nil && st.Raft.Role.Leader == lead.ID:
-		text = fmt.Sprintf("follows n%d, and has applied %d of %d committed entries", lead.ID, st.Applied, len(w.Checks.Log))
+		text = fmt.Sprintf("follows n%d, and has applied %d of %d committed entries",
+			lead.ID, st.Applied, len(w.Checks.Log))
 	case lead != nil:
 		text = fmt.Sprintf("does not follow n%d: it is a %v in term %d", lead.ID, st.Raft.Role.Kind, st.Raft.Role.Term)
 	case !s.InForce().Votes(s.ID):
@@ -57,7 +58,8 @@ func (w *World) silenced(s *Server) string {
 	case s.Paused:
 		return "it is paused"
 	case s.Status.Mending != "":
-		return fmt.Sprintf("it waits until its damaged log is repaired. It has applied %d entries, and %s. It says: %s", s.Disk.Applied, w.donors(s), s.Status.Mending)
+		return fmt.Sprintf("it waits until its damaged log is repaired. It has applied %d entries, and %s. It says: %s",
+			s.Disk.Applied, w.donors(s), s.Status.Mending)
 	}
 	return ""
 }
@@ -132,9 +134,11 @@ func (w *World) chances(s *Server) string {
 	role := s.Status.Raft.Role
 	switch {
 	case backers.Decides(c):
-		return fmt.Sprintf("should be able to win with the votes of %v, among %v, and yet stays a %v in term %d", backers.IDs(), c, role.Kind, role.Term)
+		return fmt.Sprintf("should be able to win with the votes of %v, among %v, and yet stays a %v in term %d",
+			backers.IDs(), c, role.Kind, role.Term)
 	case newer != nil:
-		return fmt.Sprintf("can vote, but cannot win: the logs of %v are newer, and only %v could vote for it", newer, backers.IDs())
+		return fmt.Sprintf("can vote, but cannot win: the logs of %v are newer, and only %v could vote for it",
+			newer, backers.IDs())
 	}
 	return fmt.Sprintf("can vote, but cannot win: only %v could vote for it, among %v", backers.IDs(), c)
 }

@@ -2,7 +2,8 @@ package world
 
 import "parley/sim/plan"
 
-// The purposes of a world's draws. Traces depend on these numbers. A new purpose needs none: see World.Roll and Client.Roll.
+// The purposes of a world's draws. Traces depend on these numbers. A new purpose needs none: see
+// World.Roll and Client.Roll.
 const (
 	tiePurpose    plan.Purpose = 1
 	linkPurpose   plan.Purpose = 3

@@ -20,7 +20,8 @@ func (w *World) dump() string {
 		for _, l := range c.box.Lines {
 			fmt.Fprintf(&b, "   outbox %d: %s\n", l.DSeq, describe.Encoded(l.Command))
 		}
-		fmt.Fprintf(&b, "   feed at %d, attached %t, account u%d, device %s\n", c.cursor, c.feed.sub != 0, c.Account, describe.ShortDevice(c.dev.id))
+		fmt.Fprintf(&b, "   feed at %d, attached %t, account u%d, device %s\n",
+			c.cursor, c.feed.sub != 0, c.Account, describe.ShortDevice(c.dev.id))
 	}
 	return b.String()
 }
@@ -35,7 +36,8 @@ func (s *Server) dump(b *strings.Builder) {
 		state = "up"
 	}
 	fmt.Fprintf(b, "n%d %s, life %d\n", s.ID, state, s.Life)
-	fmt.Fprintf(b, "   disk   term %d, vote %v, commit %d, log %d…%d, applied %d, save %d\n", d.Hard.Term, d.Hard.Vote, d.Hard.Commit,
+	fmt.Fprintf(b, "   disk   term %d, vote %v, commit %d, log %d…%d, applied %d, save %d\n",
+		d.Hard.Term, d.Hard.Vote, d.Hard.Commit,
 		d.Compact.Index+1, d.Last(), d.Applied, d.Seq)
 	if d.InFlight != nil {
 		fmt.Fprintf(b, "   save %d is in flight: %s\n", d.InFlight.Seq, describe.Save(d.InFlight))
@@ -45,7 +47,8 @@ func (s *Server) dump(b *strings.Builder) {
 	}
 	st := s.Machine.Status()
 	r := &st.Raft
-	fmt.Fprintf(b, "   memory %v, vote %v, commit %d, log %d…%d (saved %d), applied %d, feeds %d\n", r.Role, r.Vote, r.Commit,
+	fmt.Fprintf(b, "   memory %v, vote %v, commit %d, log %d…%d (saved %d), applied %d, feeds %d\n",
+		r.Role, r.Vote, r.Commit,
 		r.Compact.Index+1, r.Last.Index, r.Saved, st.Applied, st.Feeds)
 	for _, p := range r.Progress {
 		fmt.Fprintf(b, "   %v has %d, gets %d next, snapshot %t\n", p.Peer, p.Match, p.Next, p.Snapshot)

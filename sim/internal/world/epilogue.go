@@ -8,8 +8,8 @@ import (
 	"parley/sim/plan"
 )
 
-// epilogue is what a world goes through when its clients are done: a restore, a rollback, and then the epilogues of features.
-// All checkers go on. The judge and Porcupine get further histories: see history_epilogue.go.
+// epilogue is what a world goes through when its clients are done: a restore, a rollback, and then the epilogues of
+// features. All checkers go on. The judge and Porcupine get further histories: see history_epilogue.go.
 func (w *World) epilogue() {
 	var due []*Epilogue
 	for _, f := range w.features {
@@ -53,7 +53,8 @@ func (w *World) announce(format string, args ...any) {
 
 // canFailOver says that the cluster is whole, could go on without its leader, and has a device to give commands.
 func (w *World) canFailOver() bool {
-	return w.failure == nil && len(w.Checks.Members().Voters) >= 3 && !slices.ContainsFunc(w.Servers, w.atlas.damaged) && len(w.Checks.Ledger.Open(0)) > 0
+	return w.failure == nil && len(w.Checks.Members().Voters) >= 3 &&
+		!slices.ContainsFunc(w.Servers, w.atlas.damaged) && len(w.Checks.Ledger.Open(0)) > 0
 }
 
 // succeeded says that another leads, and has committed an entry.

@@ -34,8 +34,8 @@ func Aging() Feature {
 	}
 }
 
-// leap moves the clock of a server on. A command comes before the next tick, so that an entry has the new time even if the
-// leader then misses its followers and steps down.
+// leap moves the clock of a server on. A command comes before the next tick, so that an entry has the new time even if
+// the leader then misses its followers and steps down.
 func (s *Server) leap(by time.Duration) {
 	if open := s.w.Checks.Ledger.Open(0); s.Up && !s.Paused && len(open) > 0 && by > 0 {
 		s.w.say(tape.Node(s.ID), "sees %d hours pass", by/time.Hour)
@@ -47,14 +47,15 @@ func (s *Server) leap(by time.Duration) {
 	}
 }
 
-// growOld lets days and weeks pass. Each time a replica restarts, every device asks for its last answer again, and every other
-// one that is open gives a new command.
+// growOld lets days and weeks pass. Each time a replica restarts, every device asks for its last answer again, and
+// every other one that is open gives a new command.
 func (w *World) growOld() {
 	k := w.Checks
 	r := w.dice.Roll(clockPurpose, plan.HashText("old"))
 	w.restartAll() // no feed is reported any more
 	deserted := raft.Index(len(k.Log))
-	for _, by := range []time.Duration{check.AnswersKept - w.aged - time.Hour, r.Between(2*time.Hour, check.AnswersKept), 10 * check.AnswersKept, 3 * check.AnswersKept} {
+	for _, by := range []time.Duration{check.AnswersKept - w.aged - time.Hour,
+		r.Between(2*time.Hour, check.AnswersKept), 10 * check.AnswersKept, 3 * check.AnswersKept} {
 		if !w.calm() {
 			return
 		}
@@ -69,7 +70,8 @@ func (w *World) growOld() {
 		lead := w.leader()
 		for i, d := range k.Ledger.All {
 			if last := uint64(len(d.Decisions)); lead.Up {
-				lead.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: last + bit(d.Closed == 0 && i%2 == 0), Through: last - 1,
+				lead.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: last + bit(d.Closed == 0 && i%2 == 0),
+					Through: last - 1,
 					Command: chat.Void{}, Origin: describe.Device(d.ID)})
 			}
 		}

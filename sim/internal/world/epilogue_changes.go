@@ -14,17 +14,21 @@ import (
 	"parley/sim/plan"
 )
 
-// TimedChanges is the feature that ends a world with a few changes of members, on a plain network and while somebody writes.
-// Nothing else goes wrong, so the checker "liveness" can demand what each may cost:
+// TimedChanges is the feature that ends a world with a few changes of members, on a plain network and while somebody
+// writes. Nothing else goes wrong, so the checker "liveness" can demand what each may cost:
 //
 //   - one election if the leader goes or is to hand over, and none otherwise;
 //   - no write waits for a timer, and neither does the joint state;
 //   - it ends within changeTime.
 func TimedChanges() Feature {
 	return Feature{
-		Name:     "timed changes",
-		Faults:   []FaultType{{plan.FaultSpec{Kind: plan.TimedChanges, Changes: true, Once: true, Chance: 350_000, Aim: nobody}, func(*World, plan.Fault) {}}},
-		Epilogue: &Epilogue{Due: func(w *World) bool { return w.stats.Faults[plan.TimedChanges] > 0 }, Run: (*World).timeChanges},
+		Name: "timed changes",
+		Faults: []FaultType{
+			{plan.FaultSpec{Kind: plan.TimedChanges, Changes: true, Once: true, Chance: 350_000, Aim: nobody},
+				func(*World, plan.Fault) {}},
+		},
+		Epilogue: &Epilogue{Due: func(w *World) bool { return w.stats.Faults[plan.TimedChanges] > 0 },
+			Run: (*World).timeChanges},
 	}
 }
 
@@ -36,12 +40,13 @@ const (
 
 	// A write may find the leader probing a voter, and a configuration ahead of it.
 	changePause = 3*plainCommit + lookEvery
-	// The successor is brought level and told to stand. It saves its vote, gets the others', probes, and commits an entry.
+	// The successor is brought level and told to stand. It saves its vote, gets the others', probes, and
+	// commits an entry.
 	handOverPause = plainCommit + time.Millisecond + plainSave + 3*plainCommit + lookEvery
 
-	// An operator's command may find another change under way, and is asked once more to see that it is in force. A change has up to
-	// four commands. A newcomer hears a heartbeat, may have to ask twice for its snapshot, and announces twice that it is ready.
-	// A removed server dials within a second, and hears that it is out.
+	// An operator's command may find another change under way, and is asked once more to see that it is in force. A
+	// change has up to four commands. A newcomer hears a heartbeat, may have to ask twice for its snapshot, and
+	// announces twice that it is ready. A removed server dials within a second, and hears that it is out.
 	changeTime = 4*4*askChangeEvery + timing.Heartbeat + time.Second + 2*announceEvery + time.Second
 
 	announceEvery = 250 * time.Millisecond
@@ -117,7 +122,9 @@ func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
 		f.For = plan.Span(2 * timing.ElectionBase)
 		w.timeChange(fmt.Sprintf("n%d moves", s.ID), 0, func() { w.moveServer(f) })
 	case kind == 5 && s != lead:
-		w.timeChange(fmt.Sprintf("n%d is to lead", s.ID), 1, func() { w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}, nil) })
+		w.timeChange(fmt.Sprintf("n%d is to lead", s.ID), 1, func() {
+			w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}, nil)
+		})
 	case len(voters) > 1:
 		gone := check.GroupOf(s.ID)
 		if len(voters) > 2 {
@@ -152,24 +159,30 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 		over = why == ""
 		switch {
 		case int(newest-term) > elections:
-			w.fail("liveness", "elections in a change of members: %d, where %d are needed\n%s, and n%d led term %d", newest-term, elections, what, lead.ID, term)
+			w.fail("liveness", "elections in a change of members: %d, where %d are needed\n%s, and n%d led term %d",
+				newest-term, elections, what, lead.ID, term)
 		case took > pause:
-			w.fail("liveness", "pause in a change of members: a write waits for more than %v, on a network where a commit takes %v\n%s, and n%d led",
+			w.fail("liveness",
+				"pause in a change of members: a write waits for more than %v, on a network where a commit takes %v\n%s, and n%d led",
 				pause, plainCommit, what, lead.ID)
 		case w.now-began > changeTime:
-			w.fail("liveness", "slow change of members: it takes more than %v, and nothing is wrong\n%s: %s", changeTime, what, why)
+			w.fail("liveness", "slow change of members: it takes more than %v, and nothing is wrong\n%s: %s",
+				changeTime, what, why)
 		}
 		w.stats.ChangeHeat = max(w.stats.ChangeHeat, int(100*took/pause), int(100*(w.now-began)/changeTime))
 	}
 	for i := configs; i+1 < len(k.Configs); i++ {
-		if joint := k.CommittedAt[k.Configs[i+1].Index-1] - k.CommittedAt[k.Configs[i].Index-1]; k.Configs[i].Joint() && joint > pause {
-			w.fail("liveness", "long joint state: it lasts %v after its commit, and a hand-over and a commit take %v at most\n%s, and n%d led", joint, pause, what, lead.ID)
+		if joint := k.CommittedAt[k.Configs[i+1].Index-1] - k.CommittedAt[k.Configs[i].Index-1]; k.Configs[i].Joint() &&
+			joint > pause {
+			w.fail("liveness",
+				"long joint state: it lasts %v after its commit, and a hand-over and a commit take %v at most\n%s, and n%d led",
+				joint, pause, what, lead.ID)
 		}
 	}
 }
 
-// timeWrite gives the leader a command of one of the devices, again whenever it is refused, and says how long it took until one
-// was committed. It gives up after a limit.
+// timeWrite gives the leader a command of one of the devices, again whenever it is refused, and says how long it took
+// until one was committed. It gives up after a limit.
 func (w *World) timeWrite(writers []*check.Device, limit time.Duration) time.Duration {
 	k := w.Checks
 	began := w.now
@@ -179,7 +192,8 @@ func (w *World) timeWrite(writers []*check.Device, limit time.Duration) time.Dur
 		if i := slices.IndexFunc(k.Log[before:], isVoid); i >= 0 {
 			return k.CommittedAt[before+i] - began
 		}
-		if lead := w.leader(); lead != nil && (asked != lead || !slices.ContainsFunc(k.Calls[lead.ID], func(c *check.OpenCall) bool { return c.Command != nil })) {
+		if lead := w.leader(); lead != nil && (asked != lead ||
+			!slices.ContainsFunc(k.Calls[lead.ID], func(c *check.OpenCall) bool { return c.Command != nil })) {
 			asked = lead
 			lead.void(writers[w.calls%uint64(len(writers))], farAhead+w.calls)
 		}

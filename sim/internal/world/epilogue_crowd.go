@@ -18,7 +18,8 @@ import (
 
 const crowdConn = 2 * farAhead
 
-// crowdCluster is a world as package crowd sees it. Only a majority of the voters runs, which is cheaper. The others come back by turns.
+// crowdCluster is a world as package crowd sees it. Only a majority of the voters runs, which is cheaper. The others
+// come back by turns.
 type crowdCluster struct {
 	w         *World
 	r         *plan.Roll
@@ -31,9 +32,11 @@ type crowdCluster struct {
 func (w *World) RunCrowd(commands int) {
 	w.withCrowd("a crowd tries the rules of the chat", func() {
 		crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
-			crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(), All: w.Plan.AllRules,
+			crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(),
+				All:   w.Plan.AllRules,
 				Later: HasLater(&w.Plan)})
-		if w.Plan.HasErasure() && w.failure == nil { // a server with rows from a snapshot deletes no files until enough others confirm these
+		// a server with rows from a snapshot deletes no files until enough others confirm these
+		if w.Plan.HasErasure() && w.failure == nil {
 			for _, s := range w.standing() {
 				s.start()
 			}
@@ -104,7 +107,8 @@ func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []
 	for i, o := range orders {
 		w.calls++
 		in := &calls[i]
-		*in = replica.Call{Conn: crowdConn, ID: w.calls, Date: s.date(), Device: session.DeviceID(o.Device), Token: c.token(o.Device),
+		*in = replica.Call{Conn: crowdConn, ID: w.calls, Date: s.date(), Device: session.DeviceID(o.Device),
+			Token: c.token(o.Device),
 			Query: o.Query, Stale: o.Query != nil && o.Device != chat.DeviceID{}, Invite: o.Invite}
 		if o.Bot != (chat.InviteHash{}) {
 			in.Bot = true
@@ -253,7 +257,9 @@ func (c *crowdCluster) CatchUp(erase func()) {
 	for goal, first := raft.Index(len(w.Checks.Log)), s.Status.Applied; !c.Over() && s.Up && s.Status.Applied < goal; {
 		goal = raft.Index(len(w.Checks.Log))
 		if w.now > end {
-			w.fail("erasure", "n%d does not catch up in a minute while erasures go on: it has come from entry %d to %d of %d", s.ID, first, s.Status.Applied, goal)
+			w.fail("erasure",
+				"n%d does not catch up in a minute while erasures go on: it has come from entry %d to %d of %d",
+				s.ID, first, s.Status.Applied, goal)
 		}
 		erase()
 		c.slowReads = true

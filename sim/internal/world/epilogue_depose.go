@@ -15,7 +15,8 @@ func DeposedLeaders() Feature {
 	return Feature{
 		Name: "deposed leaders",
 		Faults: []FaultType{
-			{plan.FaultSpec{Kind: plan.Depose, Chance: 250_000, Shortest: 500 * time.Millisecond, Aim: at(coverage.CommandProposed, 20)}, func(w *World, f plan.Fault) {
+			{plan.FaultSpec{Kind: plan.Depose, Chance: 250_000, Shortest: 500 * time.Millisecond,
+				Aim: at(coverage.CommandProposed, 20)}, func(w *World, f plan.Fault) {
 				w.sever(f, func(_, to raft.ID) bool { return to == w.serverOf(f).ID })
 			}},
 		},
@@ -26,9 +27,9 @@ func DeposedLeaders() Feature {
 	}
 }
 
-// depose leaves a leader with commands that its successor commits, and with more that nobody else gets. It learns which are
-// which from a snapshot or, in one world of three, from a log that stays shorter than its own was. The checkers "answers" and
-// "latency" see what it tells the callers.
+// depose leaves a leader with commands that its successor commits, and with more that nobody else gets. It learns which
+// are which from a snapshot or, in one world of three, from a log that stays shorter than its own was. The checkers
+// "answers" and "latency" see what it tells the callers.
 func (w *World) depose() {
 	if !w.canFailOver() {
 		return
@@ -62,7 +63,9 @@ func (w *World) depose() {
 		w.runUntil(5*time.Second, func() bool { return lead.Status.Raft.Compact.Index > end })
 	}
 	w.pardon()
-	if !w.runUntil(time.Minute, func() bool { return len(w.Checks.Calls[old.ID]) == 0 || !old.Up }) && len(w.Checks.Calls[old.ID]) > 0 {
-		w.fail("answers", "n%d has been back with its peers for a minute, and has not answered %v", old.ID, w.Checks.Calls[old.ID][0])
+	if !w.runUntil(time.Minute, func() bool { return len(w.Checks.Calls[old.ID]) == 0 || !old.Up }) &&
+		len(w.Checks.Calls[old.ID]) > 0 {
+		w.fail("answers", "n%d has been back with its peers for a minute, and has not answered %v",
+			old.ID, w.Checks.Calls[old.ID][0])
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"parley/sim/plan"
 )
 
-// How soon a leader is found. The limits of liveness allow for the worst luck, and so let pass a cluster that always takes
-// three times as long. So a world ends with failovers under conditions that are the same in all worlds. One that is slow
-// proves nothing; a fleet compares many with what is usual.
+// How soon a leader is found. The limits of liveness allow for the worst luck, and so let pass a cluster that always
+// takes three times as long. So a world ends with failovers under conditions that are the same in all worlds. One that
+// is slow proves nothing; a fleet compares many with what is usual.
 
 // TimedFailovers is the feature that measures how soon a leader is found.
 func TimedFailovers() Feature {
@@ -37,8 +37,8 @@ func (w *World) timeFailovers() {
 	w.Plan.Network.Streams = true
 	w.restartAll() // nobody remembers who was slow
 
-	// An election takes at most 13 packets and saves of a millisecond, and a hint 5 ms. The first in rank stands within one
-	// stagger, the second within another.
+	// An election takes at most 13 packets and saves of a millisecond, and a hint 5 ms. The first in rank stands within
+	// one stagger, the second within another.
 	const election = 20 * time.Millisecond
 	w.timeFailover("crash", 2*stagger+election, (*Server).crash)
 	w.timeFailover("hand-over", election, func(s *Server) { s.take(replica.Resign{}) })
@@ -50,7 +50,8 @@ func (w *World) timeFailovers() {
 	w.takeOver()
 }
 
-// takeOver starts all servers at about the same time. Then the leader dies while it writes, and one follower is a little behind.
+// takeOver starts all servers at about the same time. Then the leader dies while it writes, and one follower is a
+// little behind.
 func (w *World) takeOver() {
 	if !w.calm() {
 		return

@@ -18,8 +18,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The last epilogue: a crowd interferes with the jobs of a cluster (crowd/jobs.go). The cluster is a new and small one, so it has all
-// features whatever the plan has, and costs little. epilogue_stages.go holds the stages back.
+// The last epilogue: a crowd interferes with the jobs of a cluster (crowd/jobs.go). The cluster is a new and small one,
+// so it has all features whatever the plan has, and costs little. epilogue_stages.go holds the stages back.
 
 // MeetJob has a job of the kind Arg follow the world.
 const MeetJob plan.FaultKind = "meet-job"
@@ -75,10 +75,12 @@ func (w *World) RunJobs(work func(*JobCluster)) {
 	}
 }
 
-// planOfJobs mostly has a log that is cut at once, and snapshots of many pieces. Its operations and faults only turn their features on.
+// planOfJobs mostly has a log that is cut at once, and snapshots of many pieces. Its operations and faults only turn
+// their features on.
 func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 	p := plan.Plan{Seed: old.Seed, Voters: min(3, old.Machines()), Clients: 4, Multi: true, Password: true,
-		Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []plan.Op{{Kind: DoUpload}, {Kind: plan.DoAlert}}, Faults: []plan.Fault{{Kind: plan.ReplaceServer}}}
+		Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []plan.Op{{Kind: DoUpload}, {Kind: plan.DoAlert}},
+		Faults: []plan.Fault{{Kind: plan.ReplaceServer}}}
 	p.Spares = min(1, old.Machines()-p.Voters)
 	p.Network.Streams = true
 	p.Knobs.KeepEntries = []int{1, 1, 1, 64}[r.UpTo(4)]
@@ -136,7 +138,8 @@ func (c *JobCluster) Roll() *plan.Roll { return c.r }
 
 // Caller returns a client without a script that calls as a device, which may be zero.
 func (c *JobCluster) Caller(id chat.DeviceID) *Client {
-	return &Client{World: c.w, Number: firstImporter - 1, Name: "caller", up: true, user: user{finished: true}, dev: identity{id: [16]byte(id), token: c.token(id)}}
+	return &Client{World: c.w, Number: firstImporter - 1, Name: "caller", up: true, user: user{finished: true},
+		dev: identity{id: [16]byte(id), token: c.token(id)}}
 }
 
 // Propose waits until the leader has appended an entry, or has answered.
@@ -146,11 +149,14 @@ func (c *JobCluster) Propose(orders []crowd.Order, server int, queries []crowd.O
 		calls := c.w.calls
 		c.give(c.running(server), queries)
 		c.give(lead, orders)
-		c.w.runUntil(timing.Heartbeat, func() bool { return lead.Status.Raft.Last.Index > last || !c.owes(lead, calls) })
+		c.w.runUntil(timing.Heartbeat, func() bool {
+			return lead.Status.Raft.Last.Index > last || !c.owes(lead, calls)
+		})
 	}
 }
 
-// Commit also waits until the server of a stage has applied the commands. It soon gives up, because they may wait for that stage.
+// Commit also waits until the server of a stage has applied the commands. It soon gives up, because they
+// may wait for that stage.
 func (c *JobCluster) Commit(orders []crowd.Order, server int, queries []crowd.Order) {
 	w := c.w
 	calls := c.w.calls
@@ -163,13 +169,17 @@ func (c *JobCluster) Commit(orders []crowd.Order, server int, queries []crowd.Or
 
 // owes says that a server has not answered all calls of the crowd behind an id.
 func (c *JobCluster) owes(s *Server, after uint64) bool {
-	return slices.ContainsFunc(c.w.Checks.Calls[s.ID], func(open *check.OpenCall) bool { return open.Conn == crowdConn && open.ID > after })
+	return slices.ContainsFunc(c.w.Checks.Calls[s.ID], func(open *check.OpenCall) bool {
+		return open.Conn == crowdConn && open.ID > after
+	})
 }
 
 // Download often finds that a server has lost its copy, so that it has to wait for another.
 func (c *JobCluster) Download(by chat.DeviceID, id chat.FileID) {
 	key := c.w.model().File(id).Key()
-	if s := c.running(c.r.UpTo(12)); c.w.those(func(o *Server) bool { return o.Up && o.Files.Seen.HasGood(key) }).Size() > 1 {
+	if s := c.running(c.r.UpTo(12)); c.w.those(func(o *Server) bool {
+		return o.Up && o.Files.Seen.HasGood(key)
+	}).Size() > 1 {
 		s.ruin(key, c.r.UpTo(2) == 0)
 		s.complain(key)
 	}
@@ -211,7 +221,8 @@ func (c *JobCluster) LeaveBehind(meanwhile func()) {
 	s.start()
 }
 
-// countSnapshots demands that one is enough. The leader keeps the log behind a snapshot up to a number of bytes that no world reaches.
+// countSnapshots demands that one is enough. The leader keeps the log behind a snapshot up to a number of bytes that no
+// world reaches.
 func (c *JobCluster) countSnapshots() {
 	if s := c.behind; s != nil {
 		c.w.Checks.Looked("liveness")
@@ -219,7 +230,8 @@ func (c *JobCluster) countSnapshots() {
 		c.w.MarkIf(len(list) == 1, catchUpCounted, s.Name)
 		if len(list) > 1 {
 			c.w.fail("liveness", "a catch-up under load needs more than one snapshot: n%d has installed %d\n"+
-				"the first ends at %d, and the second at %d. Nothing has failed in between", s.ID, len(list), list[0].index, list[1].index)
+				"the first ends at %d, and the second at %d. Nothing has failed in between", s.ID, len(list),
+				list[0].index, list[1].index)
 		}
 	}
 }
@@ -261,7 +273,8 @@ func (c *JobCluster) Finish(load func()) {
 func (w *World) unfinishedJob(goal uint64) (checker, text string) {
 	for _, s := range w.standing() {
 		if s.Status.Applied < raft.Index(goal) {
-			return "liveness", fmt.Sprintf("a server does not catch up: n%d has applied %d of %d entries", s.ID, s.Status.Applied, goal)
+			return "liveness", fmt.Sprintf("a server does not catch up: n%d has applied %d of %d entries",
+				s.ID, s.Status.Applied, goal)
 		}
 	}
 	if _, running := w.Imports(); running {

@@ -61,8 +61,8 @@ func (c *crowdCluster) Turn(name string, left int) (int, bool) {
 
 func (c *crowdCluster) Story(drawn int) (int, bool) { return c.move("story", drawn) }
 
-// allowed returns the orders that the plan has not left out. Checks rely on the feature level that a crowd asks for, so without
-// that request a world could fail in the same way, and have no bug.
+// allowed returns the orders that the plan has not left out. Checks rely on the feature level that a crowd asks for, so
+// without that request a world could fail in the same way, and have no bug.
 func (c *crowdCluster) allowed(orders []crowd.Order) []crowd.Order {
 	isDrill := c.r == nil // it only borrows give: its orders are fixed, and are no moves
 	if isDrill || (len(c.w.moves.listed) == 0 && c.w.tape.Tape == nil) {

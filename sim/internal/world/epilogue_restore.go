@@ -21,7 +21,8 @@ const opsAfterRestore = 40
 // Restores is the feature of backups, and a new cluster that begins with one.
 func Restores() Feature {
 	return Feature{Name: "restores", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.BackupRestore, Aim: aServer, Chance: 200_000, Once: true}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.BackupRestore, Aim: aServer, Chance: 200_000,
+			Once: true}, func(w *World, f plan.Fault) {
 			d := w.serverOf(f).Disk
 			if d.Applied == 0 || slices.ContainsFunc(w.astray, d.Holds) {
 				return
@@ -61,7 +62,8 @@ func (w *World) restore() {
 	w.files.forgetHistory()
 	late := r.UpTo(len(w.Servers))
 	for i, s := range w.Servers {
-		*s = Server{w: w, Server: view.Server{ID: s.ID, Name: s.Name, Life: s.Life, Disk: w.restoredDisk(), Files: w.restoredFolder(s)}}
+		*s = Server{w: w, Server: view.Server{ID: s.ID, Name: s.Name, Life: s.Life, Disk: w.restoredDisk(),
+			Files: w.restoredFolder(s)}}
 		w.After(time.Duration(bit(i == late))*r.Between(0, time.Second), "birth", uint64(s.ID), s.start)
 	}
 	w.Checks.Restored(w.views[0])
@@ -95,7 +97,9 @@ func (w *World) restoredDisk() *disk.Disk {
 	d.Hard = begin.Hard
 	d.Compact = begin.Compact
 	d.Applied = begin.Applied
-	if err := replica.ReadSnapshot(w.backup.Of, w.backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil }); err != nil {
+	if err := replica.ReadSnapshot(
+		w.backup.Of, w.backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil },
+	); err != nil {
 		w.fail("restore", "the backup cannot be read: %v", err)
 	}
 	return d
@@ -139,15 +143,16 @@ func (c *Client) startOver() {
 	c.relogin = false
 }
 
-// Most devices go on after a restore, as core/session/epoch.go says. The others stop, as older programs do, and log in anew.
+// Most devices go on after a restore, as core/session/epoch.go says. The others stop, as older programs
+// do, and log in anew.
 
 // follows tells whether the client goes on with a restored cluster.
 func (c *Client) follows() bool { return (c.World.epoch > 1 || c.World.wentBack) && c.mayFollow() }
 
 func (c *Client) mayFollow() bool { return c.Number%4 != 1 }
 
-// unsettle puts the device's last message in the backup back into the outbox, as if the device had crashed before it saved the
-// answer. The checker "exactly-once" notices if it is sent under another number.
+// unsettle puts the device's last message in the backup back into the outbox, as if the device had crashed before it
+// saved the answer. The checker "exactly-once" notices if it is sent under another number.
 func (c *Client) unsettle() {
 	d := c.World.Checks.Ledger.Devices[c.dev.id]
 	for _, s := range c.settled {
@@ -177,7 +182,8 @@ func (c *Client) crossed() {
 func (c *Client) feedCrossed() {
 	c.World.Checks.Looked("restore")
 	if !c.follows() || !c.feed.asked.FromCursor {
-		c.World.fail("restore", "the feed of c%d goes on in the restored cluster, with its cursor %d of the old one", c.Number, c.cursor)
+		c.World.fail("restore", "the feed of c%d goes on in the restored cluster, with its cursor %d of the old one",
+			c.Number, c.cursor)
 	}
 	c.forgetCursor()
 }
@@ -195,11 +201,13 @@ func (c *Client) crossOutbox(s *session.Save) {
 		first = s.Add[0].DSeq
 	}
 	if d := k.Ledger.Devices[c.dev.id]; d.Decided(first) != nil || (first > 1 && d.Decided(first-1) == nil) {
-		c.World.fail("restore", "c%d goes on with number %d, which is not the first free one of device %s", c.Number, first, describe.Device(c.dev.id))
+		c.World.fail("restore", "c%d goes on with number %d, which is not the first free one of device %s",
+			c.Number, first, describe.Device(c.dev.id))
 	}
 	for _, l := range c.box.Lines {
 		if l.DSeq >= first && !slices.Contains(s.Settle, l.DSeq) {
-			c.World.fail("restore", "c%d keeps a line under number %d of the old epoch: a crash would have it sent twice", c.Number, l.DSeq)
+			c.World.fail("restore",
+				"c%d keeps a line under number %d of the old epoch: a crash would have it sent twice", c.Number, l.DSeq)
 		}
 	}
 	for _, e := range c.ops {

@@ -16,7 +16,8 @@ import (
 // Rollbacks is the feature of a whole cluster that is put back to older copies.
 func Rollbacks() Feature {
 	return Feature{Name: "rollbacks", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.ClusterRollback, Aim: idleOrBusy, Chance: 100_000, Once: true}, func(*World, plan.Fault) {}},
+		{plan.FaultSpec{Kind: plan.ClusterRollback, Aim: idleOrBusy, Chance: 100_000, Once: true},
+			func(*World, plan.Fault) {}},
 	}}
 }
 
@@ -36,7 +37,8 @@ type machineImage struct {
 }
 
 func (s *Server) snapshot() machineImage {
-	m := machineImage{disk: s.Disk.Copy(), boot: s.Disk.Boot, lives: slices.Clone(s.Disk.Lives), known: known{}, files: s.Files}
+	m := machineImage{disk: s.Disk.Copy(), boot: s.Disk.Boot, lives: slices.Clone(s.Disk.Lives),
+		known: known{}, files: s.Files}
 	for _, id := range slices.Sorted(maps.Keys(s.known)) {
 		k := *s.known[id]
 		k.refused = slices.Clone(k.refused)
@@ -65,7 +67,8 @@ func (w *World) rollBackAll() {
 	}
 	if !w.runUntil(time.Minute, stored) {
 		if !w.atlas.excused() {
-			w.fail("liveness", "a healed cluster has not stored its log at the newest level within a minute\n%s", w.lagging())
+			w.fail("liveness", "a healed cluster has not stored its log at the newest level within a minute\n%s",
+				w.lagging())
 		}
 		return
 	}
@@ -74,11 +77,15 @@ func (w *World) rollBackAll() {
 	for _, c := range w.Clients {
 		c.comeBack(r, 0)
 	}
-	busy := slices.ContainsFunc(w.Plan.Faults, func(f plan.Fault) bool { return f.Kind == plan.ClusterRollback && f.Arg == 1 })
+	busy := slices.ContainsFunc(w.Plan.Faults, func(f plan.Fault) bool {
+		return f.Kind == plan.ClusterRollback && f.Arg == 1
+	})
 	if busy {
 		w.run(w.now + r.Between(0, 500*time.Millisecond))
 		w.runUntil(time.Second, func() bool {
-			return slices.ContainsFunc(w.standing(), func(s *Server) bool { return int(s.Disk.Last()) > len(w.Checks.Log) })
+			return slices.ContainsFunc(w.standing(), func(s *Server) bool {
+				return int(s.Disk.Last()) > len(w.Checks.Log)
+			})
 		})
 	}
 	at := raft.Index(len(w.Checks.Log))
@@ -117,8 +124,9 @@ func (w *World) rollBackAll() {
 		}
 	}
 	for _, c := range w.Clients {
-		c.ofLostHistory = lostKnowledge{outbox: c.box.History.Anchor.Index > uint64(at), feed: c.Placed && c.seen.Index > uint64(at),
-			any: max(c.box.Pos.Index, c.feedAnchor.Index) > uint64(at)}
+		c.ofLostHistory = lostKnowledge{outbox: c.box.History.Anchor.Index > uint64(at),
+			feed: c.Placed && c.seen.Index > uint64(at),
+			any:  max(c.box.Pos.Index, c.feedAnchor.Index) > uint64(at)}
 		if c.keepsFeed() && c.watcher.Pos().Index > at {
 			c.ofLostHistory.any = true
 		}
@@ -139,7 +147,8 @@ type lostKnowledge struct {
 func (c *Client) toldOfRollback(s *Server, shown session.Anchor) {
 	c.World.Checks.Looked("restore")
 	if !c.ofLostHistory.any {
-		c.World.fail("restore", "n%d tells c%d that the cluster went back in time, and it has seen nothing that is lost", s.ID, c.Number)
+		c.World.fail("restore",
+			"n%d tells c%d that the cluster went back in time, and it has seen nothing that is lost", s.ID, c.Number)
 	}
 	c.World.Mark(coverage.NoticedRollback, c.Name)
 	c.World.MarkIf(s.Status.Applied >= raft.Index(shown.Index), coverage.RollbackWasPassed, c.Name)
@@ -159,17 +168,22 @@ func (c *Client) judgeReply(s *Server, r *replica.Reply) {
 	case r.Code == string(replica.WrongEpoch) && r.Pos.Epoch == sent.epoch:
 		c.toldOfRollback(s, anchor)
 	case c.ofLostHistory.outbox && anchor == c.box.History.Anchor && r.Check != 0 && !r.Replayed:
-		c.World.fail("restore", "n%d serves c%d, which has seen the lost entry %d, and does not tell it", s.ID, c.Number, anchor.Index)
+		c.World.fail("restore", "n%d serves c%d, which has seen the lost entry %d, and does not tell it",
+			s.ID, c.Number, anchor.Index)
 	}
 }
 
-// judgeGrant demands that a feed goes on only if nothing in the client's files would have it refused after a crash. Otherwise the
-// reader would begin again, and see events twice.
+// judgeGrant demands that a feed goes on only if nothing in the client's files would have it refused after a crash.
+// Otherwise the reader would begin again, and see events twice.
 func (c *Client) judgeGrant(s *Server, a *replica.Attached) {
 	switch saved := c.box.Pos; {
 	case c.ofLostHistory.feed:
-		c.World.fail("restore", "n%d lets the feed of c%d go on behind event %d, which is lost: it skips what has those numbers now", s.ID, c.Number, c.cursor)
+		c.World.fail("restore",
+			"n%d lets the feed of c%d go on behind event %d, which is lost: it skips what has those numbers now",
+			s.ID, c.Number, c.cursor)
 	case c.ofLostHistory.outbox && saved.Epoch == a.Pos.Epoch && saved.Index > uint64(len(c.World.Checks.Log)):
-		c.World.fail("restore", "the feed of c%d begins while its outbox has the lost position %d: a crash would have it repeat events", c.Number, saved.Index)
+		c.World.fail("restore",
+			"the feed of c%d begins while its outbox has the lost position %d: a crash would have it repeat events",
+			c.Number, saved.Index)
 	}
 }

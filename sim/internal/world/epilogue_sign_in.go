@@ -17,7 +17,8 @@ type signInCluster struct{ *crowdCluster }
 func (w *World) RunSignIns(commands int) {
 	w.withCrowd("a crowd tries all ways to sign in", func() {
 		crowd.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands,
-			crowd.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.crowdBeginsOld(), UnevenOutage: w.Plan.Expects(providerUneven)})
+			crowd.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.crowdBeginsOld(),
+				UnevenOutage: w.Plan.Expects(providerUneven)})
 	})
 }
 
@@ -52,7 +53,8 @@ func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
 	stage := c.r.UpTo(3)
 	last := lead.Status.Raft.Last.Index
 	w.runUntil(time.Second, func() bool {
-		return w.signIns.checked > checked || (len(calls) > 0 && (lead.Status.Raft.Last.Index > last || len(w.Checks.Calls[lead.ID]) == 0))
+		return w.signIns.checked > checked ||
+			(len(calls) > 0 && (lead.Status.Raft.Last.Index > last || len(w.Checks.Calls[lead.ID]) == 0))
 	})
 	if meanwhile != nil {
 		meanwhile()

@@ -13,8 +13,8 @@ import (
 	"parley/sim/plan"
 )
 
-// stages holds back one stage of a job at a time, as a slow disk, service or link would. A stage is something that a shell does for its
-// replica, or the answer to that.
+// stages holds back one stage of a job at a time, as a slow disk, service or link would. A stage is something that a
+// shell does for its replica, or the answer to that.
 type stages struct {
 	watched crowd.Work
 	held    *stage
@@ -37,7 +37,8 @@ func (c *JobCluster) watches(work crowd.Work) bool {
 	return c != nil && c.held == nil && c.watched&work != 0
 }
 
-// reach holds a stage back, or lets it go on. It prefers the kinds that have had few turns, so frequent ones do not crowd out the others.
+// reach holds a stage back, or lets it go on. It prefers the kinds that have had few turns, so frequent ones do not
+// crowd out the others.
 func (c *JobCluster) reach(s *Server, st stage) {
 	if c.r.UpTo(3+3*c.times[st.kind]) > 1 {
 		st.resume()
@@ -66,7 +67,8 @@ func (j *fileJob) atStage(part string, do func()) {
 		do()
 		return
 	}
-	st := stage{work: crowd.Copies, kind: fmt.Sprint(part, j.Kind), text: "the " + part + " of the job to " + describe.FileJob(&j.FileJob), resume: do}
+	st := stage{work: crowd.Copies, kind: fmt.Sprint(part, j.Kind),
+		text: "the " + part + " of the job to " + describe.FileJob(&j.FileJob), resume: do}
 	if j.Bucket != "" && (j.Kind != replica.PullFile || part != "end") { // by its end a pull has written the copy
 		st.fail = func() { j.end(replica.FileFailed, "the bucket does not answer") }
 	}

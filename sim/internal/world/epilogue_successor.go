@@ -8,9 +8,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Another cluster is made of this one's data, and meets its servers. Each scene knows how that came about, and so whether they must
-// stop for good or must not. Leaders, stores and what peers have seen of them are those of the world's replicas. The other cluster
-// is only its calls and its proof, without signatures.
+// Another cluster is made of this one's data, and meets its servers. Each scene knows how that came about, and so
+// whether they must stop for good or must not. Leaders, stores and what peers have seen of them are those of the
+// world's replicas. The other cluster is only its calls and its proof, without signatures.
 
 // Successor is the fault that has such scenes follow the world. Its Arg is the number of the first.
 const Successor plan.FaultKind = "successor"
@@ -21,12 +21,15 @@ const scenesPerWorld = 3
 func Successors() Feature {
 	is := func(f plan.Fault) bool { return f.Kind == Successor }
 	return Feature{
-		Name:   "successors",
-		Faults: []FaultType{{plan.FaultSpec{Kind: Successor, Aim: aServer, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}}},
-		Marks:  []plan.Mark{StoppedForGood, OutlivedDrill},
+		Name: "successors",
+		Faults: []FaultType{
+			{plan.FaultSpec{Kind: Successor, Aim: aServer, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}},
+		},
+		Marks: []plan.Mark{StoppedForGood, OutlivedDrill},
 		Mix: func(p *plan.Plan, r *plan.Roll) {
 			if r.UpTo(3) == 0 {
-				p.Faults = slices.Insert(p.Faults, 0, plan.Fault{ID: plan.HashText(string(Successor)) >> 16, Kind: Successor, On: "n1", Arg: r.Next() >> 48})
+				p.Faults = slices.Insert(p.Faults, 0, plan.Fault{ID: plan.HashText(string(Successor)) >> 16,
+					Kind: Successor, On: "n1", Arg: r.Next() >> 48})
 			}
 		},
 		Epilogue: &Epilogue{
@@ -269,7 +272,8 @@ func (sc *successorScene) checkBegin(o *oldServer) {
 func (sc *successorScene) checkEnd() {
 	w := sc.w
 	w.Checks.Looked("restore")
-	w.run(w.now + restartWithin + time.Second + sc.signer.answerDelay()) // so each has been called, and has had its poll
+	// so each has been called, and has had its poll
+	w.run(w.now + restartWithin + time.Second + sc.signer.answerDelay())
 	wrong := func(o *oldServer) bool { return o.machine != nil && (sc.replaced || !o.server.Up) }
 	const limit = 15 * time.Second
 	w.runUntil(limit, func() bool { return !slices.ContainsFunc(sc.servers, wrong) })

@@ -12,7 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// What a server's shell does for a purge, what goes wrong while things are erased, and the deadline by which they are gone.
+// What a server's shell does for a purge, what goes wrong while things are erased, and the deadline by
+// which they are gone.
 
 const (
 	purgesFail plan.FaultKind = "purges-fail" // on one server
@@ -31,7 +32,8 @@ func erasureFaultTypes() []FaultType {
 			s := w.serverOf(f)
 			s.purgesFrom = max(s.purgesFrom, w.now+time.Duration(f.For))
 		}},
-		{plan.FaultSpec{Kind: yearAhead, Aim: theLeader, Shortest: time.Second, Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: yearAhead, Aim: theLeader, Shortest: time.Second,
+			Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
 			const year = 365 * check.Day
 			s := w.serverOf(f)
 			s.wall.ahead += year
@@ -47,10 +49,12 @@ func ErasureFaults() Feature {
 		faults[i].Spec.ByHand = true
 		faults[i].Spec.Mixed = true
 	}
-	return Feature{Name: "erasure faults", Mix: addErasureFaults, Faults: faults, Marks: []plan.Mark{purgeBegun, purgeFailed, caughtUpWhileErasing}}
+	return Feature{Name: "erasure faults", Mix: addErasureFaults, Faults: faults,
+		Marks: []plan.Mark{purgeBegun, purgeFailed, caughtUpWhileErasing}}
 }
 
-// addErasureFaults also aims crashes at purges and sweeps. An erasure takes many commits in a row, so half of the plans lose most other faults.
+// addErasureFaults also aims crashes at purges and sweeps. An erasure takes many commits in a row, so half of the plans
+// lose most other faults.
 func addErasureFaults(p *plan.Plan, r *plan.Roll) {
 	if !p.HasErasure() {
 		return
@@ -63,8 +67,11 @@ func addErasureFaults(p *plan.Plan, r *plan.Roll) {
 		c.Faults = append(c.Faults, f.Spec)
 	}
 	c.AddFaults(p)
-	for _, m := range []plan.Mark{purgeBegun, coverage.RowsSwept, coverage.TextBlanked, coverage.MessagesExpired, coverage.AccountErased} {
-		f := plan.Fault{Kind: plan.CrashWhen, On: plan.TheLeader, For: plan.Span(r.Between(20*time.Millisecond, time.Second)), When: m, Nth: r.LogUpTo(8)}
+	for _, m := range []plan.Mark{
+		purgeBegun, coverage.RowsSwept, coverage.TextBlanked, coverage.MessagesExpired, coverage.AccountErased,
+	} {
+		f := plan.Fault{Kind: plan.CrashWhen, On: plan.TheLeader,
+			For: plan.Span(r.Between(20*time.Millisecond, time.Second)), When: m, Nth: r.LogUpTo(8)}
 		if m == purgeBegun {
 			f.On = plan.ThatOne
 		}
@@ -79,8 +86,11 @@ func addErasureFaults(p *plan.Plan, r *plan.Roll) {
 
 // dropMostFaults keeps a quarter of the faults, and all restores of a backup, rollbacks, new servers and passing days.
 func dropMostFaults(p *plan.Plan, r *plan.Roll) {
-	kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer, plan.AddServer, plan.DaysPass}
-	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !slices.Contains(kept, f.Kind) && r.UpTo(4) > 0 })
+	kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer,
+		plan.AddServer, plan.DaysPass}
+	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool {
+		return !slices.Contains(kept, f.Kind) && r.UpTo(4) > 0
+	})
 }
 
 // purges carries out the purge that a step asks for. It takes as long as some reads, beside everything else.
@@ -119,7 +129,8 @@ func (w *World) settleErasure() {
 		return
 	}
 	end := w.now + erasureLimit
-	for ; w.failure == nil && !w.atlas.excused() && w.Checks.Unerased(chatmodel.Now) != ""; w.run(w.now + 200*time.Millisecond) {
+	for ; w.failure == nil && !w.atlas.excused() &&
+		w.Checks.Unerased(chatmodel.Now) != ""; w.run(w.now + 200*time.Millisecond) {
 		if w.now > end {
 			w.fail("erasure", "%s\nthat is %v after all has healed", w.Checks.Unerased(chatmodel.Now), erasureLimit)
 		}

@@ -113,7 +113,8 @@ func (w *World) snapshotsInstalled(text string) (list []pastLine) {
 		return nil
 	}
 	for _, in := range s.installed[max(0, len(s.installed)-2):] {
-		list = append(list, pastLine{in.at, fmt.Sprintf("n%d installs the snapshot of entry %d, having applied %d", s.ID, in.index, in.had)})
+		list = append(list, pastLine{in.at, fmt.Sprintf("n%d installs the snapshot of entry %d, having applied %d",
+			s.ID, in.index, in.had)})
 	}
 	return list
 }
@@ -143,6 +144,7 @@ func (w *World) entryText(index uint64) string {
 		return fmt.Sprintf("%s, as number %d of device %s, which did not run here", describe.Command(req.Command),
 			req.DSeq, describe.Device(req.Device))
 	default:
-		return fmt.Sprintf("%s (number %d of device %s)", ran, req.DSeq, w.model().DeviceName(chat.DeviceID(req.Device)))
+		return fmt.Sprintf("%s (number %d of device %s)",
+			ran, req.DSeq, w.model().DeviceName(chat.DeviceID(req.Device)))
 	}
 }

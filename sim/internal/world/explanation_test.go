@@ -24,9 +24,12 @@ func TestDigestFailureNamesRowAndEntry(t *testing.T) {
 	s.Disk.Put(wrong, nil)
 	w.run(w.now + time.Second)
 	entry := wrong.Values[0].Int >> 16
-	wantInFailure(t, w, "digest", "the first row that differs is "+describe.Key(wrong), fmt.Sprintf("n%d has {body %q} on its disk", s.ID, wrong.Values[6].Str),
+	wantInFailure(t, w, "digest", "the first row that differs is "+describe.Key(wrong),
+		fmt.Sprintf("n%d has {body %q} on its disk", s.ID, wrong.Values[6].Str),
 		fmt.Sprintf("entry %d wrote it last", entry))
-	if !slices.ContainsFunc(w.failure.Entries, func(line string) bool { return strings.HasPrefix(line, fmt.Sprint(entry, " of term ")) }) {
+	if !slices.ContainsFunc(w.failure.Entries, func(line string) bool {
+		return strings.HasPrefix(line, fmt.Sprint(entry, " of term "))
+	}) {
 		t.Errorf("entry %d is not among %q", entry, w.failure.Entries)
 	}
 }
@@ -36,7 +39,8 @@ func TestDigestFailureTellsMemoryFromDisk(t *testing.T) {
 	t.Parallel()
 	w := underWay(t, 7, nil)
 	s := follower(w)
-	s.Machine.Chat().Apply(chat.Stamp{Index: 1 << 40}, chat.DeviceID{1}, chat.Signup{Name: "ghost"}, chat.Evidence{}, new(chat.Outcome))
+	s.Machine.Chat().Apply(chat.Stamp{Index: 1 << 40}, chat.DeviceID{1}, chat.Signup{Name: "ghost"},
+		chat.Evidence{}, new(chat.Outcome))
 	s.Machine.Chat().Flush(nil) // so that no save has it
 	w.recover()
 	wantInFailure(t, w, "digest", `"ghost"`, "in memory", "make no such row", "no disk has it wrong")
@@ -66,7 +70,8 @@ func TestStuckWorldSaysWhyAndEndsEarly(t *testing.T) {
 	w.exiles.cut[2][1] = true
 	began := w.now
 	w.recover()
-	wantInFailure(t, w, "liveness", "stuck after all healed: nobody leads", "n1 can vote, but cannot win: only [n1] could vote for it",
+	wantInFailure(t, w, "liveness", "stuck after all healed: nobody leads",
+		"n1 can vote, but cannot win: only [n1] could vote for it",
 		"n3 can neither vote nor lead: it has stopped for good (its machine is dead)")
 	if took := w.now - began; took > stillLimit+10*time.Second {
 		t.Errorf("it went on for %v", took)

@@ -8,7 +8,8 @@ import (
 )
 
 func clientMoments() []moment {
-	return []moment{{coverage.OutboxWriting, 40}, {coverage.OutboxUntold, 40}, {coverage.CommandSent, 40}, {coverage.AnswerUnsaved, 40}, {coverage.GivenUp, 1}, {coverage.EventUnacked, 20}}
+	return []moment{{coverage.OutboxWriting, 40}, {coverage.OutboxUntold, 40}, {coverage.CommandSent, 40},
+		{coverage.AnswerUnsaved, 40}, {coverage.GivenUp, 1}, {coverage.EventUnacked, 20}}
 }
 
 // ClientCrashes is the feature of crashes of clients between two steps.

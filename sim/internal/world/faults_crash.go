@@ -15,7 +15,8 @@ func Crashes() Feature {
 		{plan.FaultSpec{Kind: plan.Crash, Aim: someServer}, (*World).strikeCrash},
 		{plan.FaultSpec{Kind: plan.CrashLeader, Aim: theLeader}, (*World).strikeCrash},
 		{plan.FaultSpec{Kind: plan.CrashLoop, Aim: someServer, Shortest: 300 * time.Millisecond}, (*World).crashLoop},
-		{plan.FaultSpec{Kind: plan.KillWinners, Aim: nobody, Shortest: time.Second, Lasting: 1}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.KillWinners, Aim: nobody, Shortest: time.Second,
+			Lasting: 1}, func(w *World, f plan.Fault) {
 			w.hunts = append(w.hunts, hunt{f, w.now + time.Duration(f.For), w.dice.Roll(lifePurpose, 1<<58|f.ID)})
 		}},
 		{plan.FaultSpec{Kind: plan.Rolling, Aim: nobody, Shortest: 200 * time.Millisecond}, (*World).rolling},
@@ -26,14 +27,22 @@ func Crashes() Feature {
 				s.losePower()
 			}
 		}},
-		{plan.FaultSpec{Kind: plan.Pause, Aim: someServer}, func(w *World, f plan.Fault) { w.pause(w.serverOf(f), time.Duration(f.For)) }},
-		{plan.FaultSpec{Kind: plan.PauseLeader, Aim: theLeader, Shortest: 250 * time.Millisecond}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.Pause, Aim: someServer}, func(w *World, f plan.Fault) {
+			w.pause(w.serverOf(f), time.Duration(f.For))
+		}},
+		{plan.FaultSpec{Kind: plan.PauseLeader, Aim: theLeader,
+			Shortest: 250 * time.Millisecond}, func(w *World, f plan.Fault) {
 			w.pause(w.serverOf(f), time.Duration(f.For))
 		}},
 		// Long enough for a successor.
-		{plan.FaultSpec{Kind: plan.Suspend, Aim: theLeader, Shortest: 250 * time.Millisecond, Times: 2}, (*World).suspend},
-		{plan.FaultSpec{Kind: plan.Resign, Aim: someServer}, func(w *World, f plan.Fault) { w.stop(w.serverOf(f), time.Duration(f.For)) }},
-		{plan.FaultSpec{Kind: plan.ClientCrash, Aim: aClient}, func(w *World, f plan.Fault) { w.killClient(w.clientOf(f), time.Duration(f.For)) }},
+		{plan.FaultSpec{Kind: plan.Suspend, Aim: theLeader, Shortest: 250 * time.Millisecond, Times: 2},
+			(*World).suspend},
+		{plan.FaultSpec{Kind: plan.Resign, Aim: someServer}, func(w *World, f plan.Fault) {
+			w.stop(w.serverOf(f), time.Duration(f.For))
+		}},
+		{plan.FaultSpec{Kind: plan.ClientCrash, Aim: aClient}, func(w *World, f plan.Fault) {
+			w.killClient(w.clientOf(f), time.Duration(f.For))
+		}},
 	}}
 }
 

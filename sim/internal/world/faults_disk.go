@@ -18,7 +18,9 @@ func DiskFaults() Feature {
 			s.slow++
 			w.After(time.Duration(f.For), "relief", f.ID, func() { s.slow = max(0, s.slow-1) })
 		}},
-		{plan.FaultSpec{Kind: plan.Stall, Aim: aServerForLong}, func(w *World, f plan.Fault) { w.serverOf(f).stall(f) }},
+		{plan.FaultSpec{Kind: plan.Stall, Aim: aServerForLong}, func(w *World, f plan.Fault) {
+			w.serverOf(f).stall(f)
+		}},
 		{plan.FaultSpec{Kind: plan.TornSave, Aim: aServer}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			s.dangers.tear = append(s.dangers.tear, f)
@@ -29,12 +31,18 @@ func DiskFaults() Feature {
 			s.dangers.sync = append(s.dangers.sync, f)
 		}},
 		{plan.FaultSpec{Kind: plan.NoSpace, Aim: aServerWith(2 * softSpace)}, (*World).fill},
-		{plan.FaultSpec{Kind: plan.ReadError, Aim: aServerWith(256), Lasting: 1}, func(w *World, f plan.Fault) { w.failReads(w.serverOf(f), f) }},
-		{plan.FaultSpec{Kind: plan.BadExport, Aim: aServer}, func(w *World, f plan.Fault) { w.serverOf(f).Disk.Trouble.Spoiled = true }},
-		{plan.FaultSpec{Kind: plan.Rot, Aim: aServerWith(len(disk.Rots()) * 2), Chance: damageChance, Damage: true}, (*World).rot},
+		{plan.FaultSpec{Kind: plan.ReadError, Aim: aServerWith(256), Lasting: 1}, func(w *World, f plan.Fault) {
+			w.failReads(w.serverOf(f), f)
+		}},
+		{plan.FaultSpec{Kind: plan.BadExport, Aim: aServer}, func(w *World, f plan.Fault) {
+			w.serverOf(f).Disk.Trouble.Spoiled = true
+		}},
+		{plan.FaultSpec{Kind: plan.Rot, Aim: aServerWith(len(disk.Rots()) * 2), Chance: damageChance, Damage: true},
+			(*World).rot},
 		{plan.FaultSpec{Kind: plan.Wipe, Aim: aServer, Chance: damageChance, Damage: true}, (*World).wipe},
 		{plan.FaultSpec{Kind: plan.WrongRow, Aim: aServer, Chance: damageChance, Damage: true}, (*World).goAstray},
-		{plan.FaultSpec{Kind: plan.LostRow, Aim: aServer, Chance: damageChance, Damage: true}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.LostRow, Aim: aServer, Chance: damageChance,
+			Damage: true}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			if !w.mayDamage(s) {
 				return
@@ -42,28 +50,35 @@ func DiskFaults() Feature {
 			w.kill(s, time.Duration(f.For))
 			disk.LoseRow(s.Disk, w.dice.Roll(diskPurpose, 1<<63|f.ID))
 		}},
-		{plan.FaultSpec{Kind: plan.LostSuffix, Aim: aServer, ByHand: true}, func(w *World, f plan.Fault) { w.goBack(f, false) }},
-		{plan.FaultSpec{Kind: plan.OldImage, Aim: anyRollback, Longest: 5 * time.Second, Chance: damageChance, Damage: true},
+		{plan.FaultSpec{Kind: plan.LostSuffix, Aim: aServer, ByHand: true}, func(w *World, f plan.Fault) {
+			w.goBack(f, false)
+		}},
+		{plan.FaultSpec{Kind: plan.OldImage, Aim: anyRollback, Longest: 5 * time.Second,
+			Chance: damageChance, Damage: true},
 			func(w *World, f plan.Fault) { w.goBack(f, true) }},
-		{plan.FaultSpec{Kind: plan.Clone, Aim: aServer, Chance: damageChance, Damage: true}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.Clone, Aim: aServer, Chance: damageChance,
+			Damage: true}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); w.mayDamage(s) {
 				w.kill(s, time.Duration(f.For))
 				s.Disk.Foreign = w.Servers[int(s.ID)%len(w.Servers)].ID
 			}
 		}},
-		{plan.FaultSpec{Kind: plan.BadStart, Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.Arg = r.Next() }}, func(w *World, f plan.Fault) {
-			arg := f.Arg
-			for _, s := range w.Servers {
-				w.kill(s, 50*time.Millisecond)
-				if f.Arg = bits.RotateLeft64(arg, 8*int(s.ID)); f.Arg%4 != 0 {
-					w.failReads(s, f)
+		{plan.FaultSpec{Kind: plan.BadStart, Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.Arg = r.Next() }},
+			func(w *World, f plan.Fault) {
+				arg := f.Arg
+				for _, s := range w.Servers {
+					w.kill(s, 50*time.Millisecond)
+					if f.Arg = bits.RotateLeft64(arg, 8*int(s.ID)); f.Arg%4 != 0 {
+						w.failReads(s, f)
+					}
 				}
-			}
-		}},
+			}},
 		{plan.FaultSpec{Kind: plan.NoFiles, Aim: aServer}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			s.Disk.Trouble.NoFiles++
-			w.After(time.Duration(f.For), "relief", f.ID, func() { s.Disk.Trouble.NoFiles = max(0, s.Disk.Trouble.NoFiles-1) })
+			w.After(time.Duration(f.For), "relief", f.ID, func() {
+				s.Disk.Trouble.NoFiles = max(0, s.Disk.Trouble.NoFiles-1)
+			})
 			w.kill(s, 50*time.Millisecond)
 		}},
 	}}
@@ -131,6 +146,8 @@ func (w *World) mayDamage(s *Server) bool {
 // LyingDisks is the feature of the fault of canaries, which no seed draws.
 func LyingDisks() Feature {
 	return Feature{Name: "lying disks", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: aServer}, func(w *World, f plan.Fault) { w.serverOf(f).Disk.Lies = true }},
+		{plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: aServer}, func(w *World, f plan.Fault) {
+			w.serverOf(f).Disk.Lies = true
+		}},
 	}}
 }

@@ -21,18 +21,28 @@ func TestTroublesOfADisk(t *testing.T) {
 		on    func(*World) *Server
 		marks []plan.Mark
 	}{
-		{plan.Fault{Kind: plan.Stall, For: plan.Span(3 * time.Second)}, (*World).leader, []plan.Mark{coverage.StallOutlasted}},
-		{plan.Fault{Kind: plan.Stall, For: plan.Span(25 * time.Second)}, (*World).leader, []plan.Mark{coverage.StallOutlasted, coverage.SaveOverdue}},
-		{plan.Fault{Kind: plan.TornSave, For: plan.Span(200 * time.Millisecond)}, follower, []plan.Mark{coverage.TornDropped}},
+		{plan.Fault{Kind: plan.Stall, For: plan.Span(3 * time.Second)}, (*World).leader,
+			[]plan.Mark{coverage.StallOutlasted}},
+		{plan.Fault{Kind: plan.Stall, For: plan.Span(25 * time.Second)}, (*World).leader,
+			[]plan.Mark{coverage.StallOutlasted, coverage.SaveOverdue}},
+		{plan.Fault{Kind: plan.TornSave, For: plan.Span(200 * time.Millisecond)}, follower,
+			[]plan.Mark{coverage.TornDropped}},
 		{plan.Fault{Kind: plan.FsyncError, Arg: 0}, follower, []plan.Mark{coverage.SaveFailed}},
-		{plan.Fault{Kind: plan.FsyncError, Arg: 1}, follower, []plan.Mark{coverage.SaveFailed, coverage.VisibleNotDurable}},
+		{plan.Fault{Kind: plan.FsyncError, Arg: 1}, follower,
+			[]plan.Mark{coverage.SaveFailed, coverage.VisibleNotDurable}},
 		{plan.Fault{Kind: plan.FsyncError, Arg: 3}, follower, []plan.Mark{coverage.SaveFailed, coverage.VisibleLost}},
-		{plan.Fault{Kind: plan.FsyncError, Arg: 3}, (*World).leader, []plan.Mark{coverage.SaveFailed, coverage.VisibleLost}},
-		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(2 * time.Second)}, follower, []plan.Mark{coverage.SaveFailed, coverage.OutOfSpace, coverage.RefusedForSpace}},
-		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(2 * time.Second)}, (*World).leader, []plan.Mark{coverage.SaveFailed, coverage.OutOfSpace, coverage.RefusedForSpace}},
-		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(3 * time.Second), Arg: hardSpace - 1}, follower, []plan.Mark{coverage.EntriesDeclined}},
-		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(3 * time.Second), Arg: hardSpace - 1}, (*World).leader, []plan.Mark{coverage.FullHandOver, coverage.EntriesDeclined}},
-		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(3 * time.Second), Arg: softSpace}, (*World).leader, []plan.Mark{coverage.CommandRefusedForSpace}},
+		{plan.Fault{Kind: plan.FsyncError, Arg: 3}, (*World).leader,
+			[]plan.Mark{coverage.SaveFailed, coverage.VisibleLost}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(2 * time.Second)}, follower,
+			[]plan.Mark{coverage.SaveFailed, coverage.OutOfSpace, coverage.RefusedForSpace}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(2 * time.Second)}, (*World).leader,
+			[]plan.Mark{coverage.SaveFailed, coverage.OutOfSpace, coverage.RefusedForSpace}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(3 * time.Second), Arg: hardSpace - 1}, follower,
+			[]plan.Mark{coverage.EntriesDeclined}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(3 * time.Second), Arg: hardSpace - 1}, (*World).leader,
+			[]plan.Mark{coverage.FullHandOver, coverage.EntriesDeclined}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(3 * time.Second), Arg: softSpace}, (*World).leader,
+			[]plan.Mark{coverage.CommandRefusedForSpace}},
 	} {
 		w := underWay(t, 7, nil)
 		s := c.on(w)
@@ -68,7 +78,8 @@ func TestStalledServerComesBack(t *testing.T) {
 		w.strike(plan.Fault{ID: 1, Kind: plan.Stall, On: s.Name, For: plan.Span(25 * time.Second)})
 		w.run(w.now + 30*time.Second)
 		if w.stats.Marks[coverage.StallOver] != 1 || s.Life != life || s.Status.Raft.Role.Leader == 0 {
-			t.Errorf("%d voters: life %d after %d, with the leader %v; seen: %v", voters, s.Life, life, s.Status.Raft.Role.Leader, w.stats.Marks)
+			t.Errorf("%d voters: life %d after %d, with the leader %v; seen: %v",
+				voters, s.Life, life, s.Status.Raft.Role.Leader, w.stats.Marks)
 		}
 		w.recover()
 		if w.failure != nil {
@@ -96,8 +107,8 @@ func TestADiskThatCannotBeRead(t *testing.T) {
 	}
 }
 
-// While all replicas start their disks cannot be read, and SQLite calls some of that damage. Nothing is repaired for it,
-// whatever the stores are told: each waits until its disk answers, and then all that was there is there.
+// While all replicas start their disks cannot be read, and SQLite calls some of that damage. Nothing is repaired for
+// it, whatever the stores are told: each waits until its disk answers, and then all that was there is there.
 func TestADiskThatDoesNotAnswerIsNotDamaged(t *testing.T) {
 	for _, c := range []struct {
 		answers uint64
@@ -114,17 +125,19 @@ func TestADiskThatDoesNotAnswerIsNotDamaged(t *testing.T) {
 		w.run(w.now + 4*time.Second)
 		marks := w.stats.Marks
 		if marks[c.mark] < len(w.Servers) || (len(w.Checks.Log) != had && c.mark == coverage.RefusedUnreadable) {
-			t.Errorf("%x: refused %d times; %d entries are committed, before %d", c.answers, marks[c.mark], len(w.Checks.Log), had)
+			t.Errorf("%x: refused %d times; %d entries are committed, before %d",
+				c.answers, marks[c.mark], len(w.Checks.Log), had)
 		}
 		w.recover()
-		if marks = w.stats.Marks; w.failure != nil || marks[coverage.StartedDamaged]+marks[coverage.StartedWithHoles]+marks[coverage.HaltedForDamage] > 0 {
+		if marks = w.stats.Marks; w.failure != nil ||
+			marks[coverage.StartedDamaged]+marks[coverage.StartedWithHoles]+marks[coverage.HaltedForDamage] > 0 {
 			t.Errorf("%x: %v, marks %v", c.answers, w.failure, marks)
 		}
 	}
 }
 
-// A server that ends in order closes its store, and leaves what a crash would have left: after it was asked to stop, and after
-// a save that failed and may be visible without being durable.
+// A server that ends in order closes its store, and leaves what a crash would have left: after it was asked to stop,
+// and after a save that failed and may be visible without being durable.
 func TestAnOrderlyEndLeavesWhatACrashWould(t *testing.T) {
 	for _, asked := range []bool{true, false} {
 		w := underWay(t, 7, nil)
@@ -136,7 +149,8 @@ func TestAnOrderlyEndLeavesWhatACrashWould(t *testing.T) {
 			s.dangers.sync = []plan.Fault{{Kind: plan.FsyncError, Arg: 1}}
 		}
 		w.runUntil(5*time.Second, func() bool { return !s.Up })
-		if visible := s.Disk.Unsynced != nil; w.failure != nil || s.Up || visible == asked || new(w.statistics().Checks).Of("repair") == looked {
+		if visible := s.Disk.Unsynced != nil; w.failure != nil || s.Up || visible == asked ||
+			new(w.statistics().Checks).Of("repair") == looked {
 			t.Errorf("asked to stop: %t: %v; up: %t, visible and not durable: %t", asked, w.failure, s.Up, visible)
 		}
 	}
@@ -177,7 +191,8 @@ func TestRotIsFound(t *testing.T) {
 		for seed := range uint64(3) {
 			w := underWay(t, seed, nil)
 			s := follower(w)
-			w.strike(plan.Fault{ID: 40 + seed, Kind: plan.Rot, On: s.Name, Arg: uint64(2*i + 1), For: plan.Span(100 * time.Millisecond)})
+			w.strike(plan.Fault{ID: 40 + seed, Kind: plan.Rot, On: s.Name, Arg: uint64(2*i + 1),
+				For: plan.Span(100 * time.Millisecond)})
 			if n := len(s.Disk.Scars); (n != 1 && kind.Outcome != disk.Restored) || n == 0 {
 				t.Fatalf("%s, seed %d: %d scars", kind.Name, seed, n)
 			}
@@ -186,14 +201,17 @@ func TestRotIsFound(t *testing.T) {
 				t.Errorf("%s, seed %d: %v", kind.Name, seed, w.failure)
 			}
 			found := map[string]bool{
-				disk.Heals:     w.stats.Marks[coverage.StartedDamaged] == 1 && w.stats.Marks[coverage.QuarantineEnds] == 1,
+				disk.Heals: w.stats.Marks[coverage.StartedDamaged] == 1 &&
+					w.stats.Marks[coverage.QuarantineEnds] == 1,
 				disk.Refetched: w.stats.Marks[coverage.StartedWithHoles] == 1,
-				disk.Restored:  w.stats.Marks[coverage.StartedWithHoles] == 1 && w.stats.Marks[coverage.StartedDamaged] == 1,
+				disk.Restored: w.stats.Marks[coverage.StartedWithHoles] == 1 &&
+					w.stats.Marks[coverage.StartedDamaged] == 1,
 			}
 			mended, can := found[kind.Outcome]
 			switch {
 			case can && (!mended || len(s.Disk.Scars) > 0 || s.Halted != ""):
-				t.Errorf("%s, seed %d: it has %d scars and halts for %q; marks %v", kind.Name, seed, len(s.Disk.Scars), s.Halted, w.stats.Marks)
+				t.Errorf("%s, seed %d: it has %d scars and halts for %q; marks %v",
+					kind.Name, seed, len(s.Disk.Scars), s.Halted, w.stats.Marks)
 			case !can && (s.Halted == "" || s.Up || !strings.Contains(s.Halted, kind.Says)):
 				t.Errorf("%s, seed %d: it halts for %q, want %q; up: %t", kind.Name, seed, s.Halted, kind.Says, s.Up)
 			}
@@ -334,7 +352,8 @@ func TestALostSuffixIsNotSurvived(t *testing.T) {
 	cut(forgetful, other, -1)
 	w.run(w.now + 70*time.Millisecond)
 	if !forgetful.Up || forgetful.Halted != "" || forgetful.Disk.Last() >= had {
-		t.Fatalf("up: %t, halted: %q, its log ended with %d, now with %d", forgetful.Up, forgetful.Halted, had, forgetful.Disk.Last())
+		t.Fatalf("up: %t, halted: %q, its log ended with %d, now with %d",
+			forgetful.Up, forgetful.Halted, had, forgetful.Disk.Last())
 	}
 	w.run(w.now + 5*time.Second)
 	if w.failure == nil {
@@ -411,7 +430,8 @@ func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
 		if left := len(w.standing()); w.failure != nil || beyond != (left == 0) || (!beyond && left != 2) {
 			t.Errorf("beyond: %t: %d are left, %v", beyond, left, w.failure)
 		}
-		if beyond != (w.stats.Marks[coverage.BeyondExcused] > 0) || beyond == (w.stats.Marks[coverage.DamageForbidden] > 0) {
+		if beyond != (w.stats.Marks[coverage.BeyondExcused] > 0) ||
+			beyond == (w.stats.Marks[coverage.DamageForbidden] > 0) {
 			t.Errorf("beyond: %t: marks %v", beyond, w.stats.Marks)
 		}
 	}
@@ -430,7 +450,8 @@ func TestOnlyVoterUsesItsBallast(t *testing.T) {
 			w.run(w.now + 500*time.Millisecond)
 		}
 		if !s.Status.Full || s.released == 0 || s.Machine.Chat().OperatorSeq() == before {
-			t.Errorf("seed %d: full: %t, %d bytes released, at command %d", seed, s.Status.Full, s.released, s.Machine.Chat().OperatorSeq())
+			t.Errorf("seed %d: full: %t, %d bytes released, at command %d",
+				seed, s.Status.Full, s.released, s.Machine.Chat().OperatorSeq())
 		}
 		w.recover()
 		if w.failure != nil {
@@ -444,7 +465,8 @@ func TestFullMajorityKeepsItsBallast(t *testing.T) {
 	w := underWay(t, 1, func(p *plan.Plan) { p.Voters = 3 })
 	leader := w.leader()
 	for i, s := range w.Servers {
-		w.strike(plan.Fault{ID: uint64(1 + i), Kind: plan.NoSpace, On: s.Name, For: plan.Span(2 * time.Second), Arg: hardSpace - 1})
+		w.strike(plan.Fault{ID: uint64(1 + i), Kind: plan.NoSpace, On: s.Name, For: plan.Span(2 * time.Second),
+			Arg: hardSpace - 1})
 	}
 	w.run(w.now + time.Second)
 	leader.Call(replica.Call{ID: 1 << 40, Query: replica.Operate{Command: chat.SetRole{Name: "nobody"}}})

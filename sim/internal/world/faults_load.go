@@ -14,7 +14,8 @@ const loadEvery = 5 * time.Millisecond
 // StallsUnderLoad is the feature of a leader whose disk hangs while commands keep coming.
 func StallsUnderLoad() Feature {
 	return Feature{Name: "stalls under load", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.StallUnderLoad, Aim: at(coverage.CommandProposed, 4), Chance: 250_000, Once: true, Shortest: timing.HungDiskLimit + timing.ElectionBase, Longest: timing.HungDiskLimit + time.Second},
+		{plan.FaultSpec{Kind: plan.StallUnderLoad, Aim: at(coverage.CommandProposed, 4), Chance: 250_000, Once: true,
+			Shortest: timing.HungDiskLimit + timing.ElectionBase, Longest: timing.HungDiskLimit + time.Second},
 			func(w *World, f plan.Fault) {
 				s := w.serverOf(f)
 				s.stall(f)
@@ -23,8 +24,8 @@ func StallsUnderLoad() Feature {
 	}}
 }
 
-// load gives a server commands without a gap, as long as it leads and something holds. Each becomes an entry and changes
-// nothing, for its number is far ahead of its device's.
+// load gives a server commands without a gap, as long as it leads and something holds. Each becomes an entry and
+// changes nothing, for its number is far ahead of its device's.
 func (w *World) load(s *Server, while func() bool) {
 	open := w.Checks.Ledger.Open(0)
 	if !s.Up || s.Leads() == 0 || len(open) == 0 || !while() {

@@ -35,8 +35,12 @@ func NetworkFaults() Feature {
 			})
 		}},
 		{plan.FaultSpec{Kind: plan.Flap, Aim: aLink, Shortest: 200 * time.Millisecond}, (*World).flap},
-		{plan.FaultSpec{Kind: plan.Isolate, Aim: theLeader}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
-		{plan.FaultSpec{Kind: plan.IsolateNext, Aim: theNext}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
+		{plan.FaultSpec{Kind: plan.Isolate, Aim: theLeader}, func(w *World, f plan.Fault) {
+			w.isolate(w.serverOf(f), f)
+		}},
+		{plan.FaultSpec{Kind: plan.IsolateNext, Aim: theNext}, func(w *World, f plan.Fault) {
+			w.isolate(w.serverOf(f), f)
+		}},
 		{plan.FaultSpec{Kind: plan.Clog, Aim: someScope}, func(w *World, f plan.Fault) {
 			w.during(f, w.scope(f), func(l *link) { l.clogged++ }, w.unclog)
 		}},
@@ -45,7 +49,8 @@ func NetworkFaults() Feature {
 		{plan.FaultSpec{Kind: plan.DupBurst, Aim: someScope}, storm(func(wx *weather) *uint32 { return &wx.dup })},
 		{plan.FaultSpec{Kind: plan.LateBurst, Aim: someScope}, storm(func(wx *weather) *uint32 { return &wx.late })},
 		{plan.FaultSpec{Kind: plan.SlowBurst, Aim: someScope}, (*World).stretch},
-		{plan.FaultSpec{Kind: plan.LateAcks, Aim: theLeaderEarly, Shortest: time.Second, Longest: 4 * time.Second, Times: 2}, (*World).lateAcks},
+		{plan.FaultSpec{Kind: plan.LateAcks, Aim: theLeaderEarly, Shortest: time.Second, Longest: 4 * time.Second,
+			Times: 2}, (*World).lateAcks},
 		{plan.FaultSpec{Kind: plan.PeerReset, Aim: someScope}, (*World).resetPeers},
 
 		{plan.FaultSpec{Kind: plan.StreamReset, Aim: aClient}, func(w *World, f plan.Fault) { w.clientOf(f).HangUp() }},
@@ -223,7 +228,8 @@ func (w *World) swizzle(f plan.Fault) {
 		begin := r.Between(0, half)
 		part.For = plan.Span(r.Between(half, time.Duration(f.For)) - begin)
 		w.After(begin, "swizzle", f.ID, func() {
-			w.during(part, func(l *link) bool { return l.from == s.ID || l.to == s.ID }, func(l *link) { l.clogged++ }, w.unclog)
+			w.during(part, func(l *link) bool { return l.from == s.ID || l.to == s.ID },
+				func(l *link) { l.clogged++ }, w.unclog)
 		})
 	}
 }
@@ -232,7 +238,9 @@ func (w *World) swizzle(f plan.Fault) {
 func storm(which func(*weather) *uint32) func(*World, plan.Fault) {
 	return func(w *World, f plan.Fault) {
 		ppm := uint32(f.Arg >> 2 % 1_000_001)
-		w.during(f, w.scope(f), func(l *link) { *which(&l.weather) += ppm }, func(l *link) { *which(&l.weather) -= ppm })
+		w.during(f, w.scope(f), func(l *link) { *which(&l.weather) += ppm }, func(l *link) {
+			*which(&l.weather) -= ppm
+		})
 	}
 }
 
@@ -292,8 +300,8 @@ func aClientCut(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	}
 }
 
-// cutClient keeps a client from reaching the servers in the bits of Arg, n1 being the lowest. Without an Arg, it draws some
-// servers but not all.
+// cutClient keeps a client from reaching the servers in the bits of Arg, n1 being the lowest. Without an Arg, it draws
+// some servers but not all.
 func (w *World) cutClient(f plan.Fault) {
 	c := w.clientOf(f)
 	r := w.dice.Roll(linkPurpose, 1<<61|f.ID)

@@ -29,7 +29,8 @@ func Repairs() Feature {
 	}
 	return Feature{Name: "repairs", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.RotLog, Chance: 250_000, Aim: aLog}, (*World).rotLog},
-		{plan.FaultSpec{Kind: plan.ReadCondemned, Chance: 800_000, Once: true, Aim: inQuarantine}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.ReadCondemned, Chance: 800_000, Once: true,
+			Aim: inQuarantine}, func(w *World, f plan.Fault) {
 			for _, stale := range []bool{true, false} {
 				if s := w.serverOf(f); s.Up {
 					s.ask(replica.Call{Query: replica.Barrier{}, Stale: stale})
@@ -70,8 +71,8 @@ func (w *World) rotLog(f plan.Fault) {
 	})
 }
 
-// repairLimit is how long a repair may take to its end. A replica asks for a comparison every 30 s. The first may come before its
-// rows have reached the end of the log that it has set aside.
+// repairLimit is how long a repair may take to its end. A replica asks for a comparison every 30 s. The first may come
+// before its rows have reached the end of the log that it has set aside.
 const repairLimit = 75 * time.Second
 
 // finishRepairs waits for that end.
@@ -88,7 +89,8 @@ func (w *World) finishRepairs() {
 	w.mustConverge("the last repair")
 }
 
-// unrepaired says what is left to do. A copy may stay aside while a member has halted, or the log is shorter than it once was.
+// unrepaired says what is left to do. A copy may stay aside while a member has halted, or the log is
+// shorter than it once was.
 func (w *World) unrepaired() string {
 	k := w.Checks
 	standing := w.standing()

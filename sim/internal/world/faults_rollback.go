@@ -36,7 +36,8 @@ func mixRollback(p *plan.Plan, r *plan.Roll) {
 		for _, f := range p.Faults {
 			id = max(id, f.ID)
 		}
-		p.Faults = append(p.Faults, plan.Fault{ID: id + 1, Kind: kind, On: on, At: plan.Span(from), For: plan.Span(to - from)})
+		p.Faults = append(p.Faults,
+			plan.Fault{ID: id + 1, Kind: kind, On: on, At: plan.Span(from), For: plan.Span(to - from)})
 	}
 	end := time.Duration(p.Chaos) * 3 / 4
 	copied := r.Between(0, end)

@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// beforeRollback returns a run in which the victim is about to be rolled back by half a second. The third server has been
-// down for that time and restarts with the victim, so holder has the only other copy of the latest commits.
+// beforeRollback returns a run in which the victim is about to be rolled back by half a second. The third server has
+// been down for that time and restarts with the victim, so holder has the only other copy of the latest commits.
 func beforeRollback(t *testing.T, ofLeader bool) (w *World, holder *Server) {
 	t.Helper()
 	w = underWay(t, 7, func(p *plan.Plan) {

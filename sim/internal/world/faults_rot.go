@@ -24,8 +24,10 @@ func (w *World) scrubEvery() time.Duration {
 func TimedDamage() Feature {
 	return Feature{Name: "timed damage", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.RotRead, Aim: aServer, Times: 3, Chance: 250_000}, (*World).rotAndRead},
-		{plan.FaultSpec{Kind: plan.RotExport, Aim: at(coverage.SnapshotWritten, 2), Chance: 250_000}, func(w *World, f plan.Fault) { w.rotMeanwhile(f) }},
-		{plan.FaultSpec{Kind: plan.RotInstall, Aim: at(coverage.SnapshotInstalling, 2), Chance: 250_000}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.RotExport, Aim: at(coverage.SnapshotWritten, 2), Chance: 250_000},
+			func(w *World, f plan.Fault) { w.rotMeanwhile(f) }},
+		{plan.FaultSpec{Kind: plan.RotInstall, Aim: at(coverage.SnapshotInstalling, 2),
+			Chance: 250_000}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); w.rotMeanwhile(f) {
 				s.afterScrub(func() {
 					s.later(time.Duration(f.For)/10, "rot-restart", func() {
@@ -36,7 +38,8 @@ func TimedDamage() Feature {
 				})
 			}
 		}},
-		{plan.FaultSpec{Kind: plan.RotStage, Aim: at(coverage.SnapshotStaged, 4), Chance: 250_000, Longest: 200 * time.Millisecond}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.RotStage, Aim: at(coverage.SnapshotStaged, 4), Chance: 250_000,
+			Longest: 200 * time.Millisecond}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			w.kill(s, time.Duration(f.For))
 			if data := s.Disk.Staged.Data; len(data) > 0 {
@@ -115,8 +118,8 @@ func (w *World) rotRevision(s *Server, c *Client, id chat.ConversationID, r *pla
 	return false
 }
 
-// rotEditedRoot has a client write a message, edit a mention into it, and reply to it after the leader's row of the edit is damaged.
-// What the leader reads for a reply goes into the log, and so reaches all replicas.
+// rotEditedRoot has a client write a message, edit a mention into it, and reply to it after the leader's row of the
+// edit is damaged. What the leader reads for a reply goes into the log, and so reaches all replicas.
 func (w *World) rotEditedRoot(c *Client, f plan.Fault) {
 	var root chat.Result
 	body := func(step int) string { return fmt.Sprintf("rot%d.%d.%d;", c.Number, f.ID, step) }
@@ -130,7 +133,8 @@ func (w *World) rotEditedRoot(c *Client, f plan.Fault) {
 	}
 	edit := func() {
 		if root.Seq != 0 {
-			c.Send(chat.Edit{In: chat.Where{Name: chat.General}, Seq: root.Seq, Body: body(1) + " @" + AccountName((c.Account+1)%w.Plan.Clients)})
+			c.Send(chat.Edit{In: chat.Where{Name: chat.General}, Seq: root.Seq,
+				Body: body(1) + " @" + AccountName((c.Account+1)%w.Plan.Clients)})
 		}
 	}
 	reply := func() {
@@ -138,7 +142,8 @@ func (w *World) rotEditedRoot(c *Client, f plan.Fault) {
 		if s == nil || w.healed || root.Seq == 0 {
 			return
 		}
-		if rows, err := s.Disk.Scan(chat.EditRange(root.Conversation, root.Seq, root.Seq)); err == nil && len(rows) > 0 && w.mayDamage(s) {
+		if rows, err := s.Disk.Scan(chat.EditRange(root.Conversation, root.Seq, root.Seq)); err == nil &&
+			len(rows) > 0 && w.mayDamage(s) {
 			w.damageRow(s, rows[0], w.Roll("rot edit", f.ID))
 			c.Send(chat.Send{To: chat.General, Body: body(2), ReplyTo: root.Seq, Placement: chat.InThread})
 		}
@@ -165,7 +170,8 @@ func (w *World) rotActivity(s *Server, c *Client, r *plan.Roll) bool {
 		{chat.ActivityRanges(id, root.Seq, root.Seq)[0], thread},
 		{chat.ActivityRanges(id, root.Seq, root.Seq)[r.UpTo(2)], thread},
 		{chat.ReplyRange(id, root.Seq, 1, last), thread},
-		{chat.Window{To: last, Last: true}.RunRanges(id)[0], replica.History{Conversation: id, WithoutReplies: true, Latest: true}},
+		{chat.Window{To: last, Last: true}.RunRanges(id)[0],
+			replica.History{Conversation: id, WithoutReplies: true, Latest: true}},
 		{chat.PinList(chat.Summary{ID: id}), replica.ListMessages{Kind: replica.Pins, In: chat.Where{ID: id}}},
 		{chat.FollowedList(uid), replica.ListMessages{Kind: replica.FollowedThreads}},
 		{chat.MentionList(uid), replica.ListMessages{Kind: replica.Mentions}},

@@ -17,7 +17,8 @@ func SplitsInChanges() Feature {
 		f.Arg = uint64(r.UpTo(2))
 	}
 	return Feature{Name: "splits in changes", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.SplitInChange, Changes: true, Chance: 700_000, Shortest: timing.ElectionBase, Aim: aim}, (*World).splitAndRead},
+		{plan.FaultSpec{Kind: plan.SplitInChange, Changes: true, Chance: 700_000, Shortest: timing.ElectionBase,
+			Aim: aim}, (*World).splitAndRead},
 	}}
 }
 

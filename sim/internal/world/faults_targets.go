@@ -41,7 +41,9 @@ func (w *World) resolve(t plan.Target) (plan.Target, bool) {
 	case plan.TheFollower:
 		s = w.connectedFollower()
 	case plan.TheLongest:
-		s = w.best(func(s *Server) uint64 { return uint64(s.Status.Raft.Last.Term)<<40 | uint64(s.Status.Raft.Last.Index) })
+		s = w.best(func(s *Server) uint64 {
+			return uint64(s.Status.Raft.Last.Term)<<40 | uint64(s.Status.Raft.Last.Index)
+		})
 	case plan.TheSaver:
 		s = w.best(func(s *Server) uint64 {
 			if s.Disk.InFlight == nil {

@@ -16,8 +16,10 @@ type moment struct {
 }
 
 func moments() []moment {
-	return []moment{{coverage.ElectionWon, 6}, {coverage.LeaderUnsaved, 4}, {coverage.LeaderCommitted, 4}, {coverage.LeaderDeposed, 4}, {coverage.CampaignBegun, 6}, {coverage.VoteUnsaved, 8},
-		{coverage.VoteTold, 8}, {coverage.SaveUntold, 300}, {coverage.TransferBegun, 2}, {coverage.ReadWaiting, 60}, {coverage.SnapshotSending, 4}, {coverage.SnapshotHalf, 4},
+	return []moment{{coverage.ElectionWon, 6}, {coverage.LeaderUnsaved, 4}, {coverage.LeaderCommitted, 4},
+		{coverage.LeaderDeposed, 4}, {coverage.CampaignBegun, 6}, {coverage.VoteUnsaved, 8},
+		{coverage.VoteTold, 8}, {coverage.SaveUntold, 300}, {coverage.TransferBegun, 2}, {coverage.ReadWaiting, 60},
+		{coverage.SnapshotSending, 4}, {coverage.SnapshotHalf, 4},
 		{coverage.SnapshotInstalling, 4}}
 }
 
@@ -50,14 +52,19 @@ func at(m plan.Mark, n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 func TriggeredFaults() Feature {
 	return Feature{Name: "triggered faults", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.CrashWhen, Aim: aMoment, Times: 2}, (*World).strikeCrash},
-		{plan.FaultSpec{Kind: plan.PauseWhen, Aim: aMoment}, func(w *World, f plan.Fault) { w.pause(w.serverOf(f), time.Duration(f.For)) }},
-		{plan.FaultSpec{Kind: plan.IsolateWhen, Aim: aMoment}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
+		{plan.FaultSpec{Kind: plan.PauseWhen, Aim: aMoment}, func(w *World, f plan.Fault) {
+			w.pause(w.serverOf(f), time.Duration(f.For))
+		}},
+		{plan.FaultSpec{Kind: plan.IsolateWhen, Aim: aMoment}, func(w *World, f plan.Fault) {
+			w.isolate(w.serverOf(f), f)
+		}},
 		{plan.FaultSpec{Kind: plan.CrashMidway, Aim: someServer}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up {
 				s.midway = &f
 			}
 		}},
-		{plan.FaultSpec{Kind: plan.Orphan, Aim: anInstall, Shortest: 300 * time.Millisecond}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.Orphan, Aim: anInstall,
+			Shortest: 300 * time.Millisecond}, func(w *World, f plan.Fault) {
 			w.serverOf(f).stall(f)
 			if lead := w.leader(); lead != nil {
 				w.kill(lead, time.Duration(f.For))

@@ -34,8 +34,8 @@ func (w *World) goAstray(f plan.Fault) {
 	w.Mark(coverage.RowAstray, s.Name)
 }
 
-// digests is which digests were sent and heard. A snapshot may change a replica's rows after it has sent one. The others go by
-// that digest until they hear a newer one.
+// digests is which digests were sent and heard. A snapshot may change a replica's rows after it has sent one. The
+// others go by that digest until they hear a newer one.
 type digests struct {
 	sent  []sentDigest
 	heard [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Index // by whom, of whom: the newest
@@ -73,7 +73,8 @@ func (w *World) watchDigests(s *Server, in replica.Input) {
 // lastHeardDiffered says that by the newest digest that s has heard of o, they differ in a row.
 func (w *World) lastHeardDiffered(s, o *Server, r row.Row) bool {
 	return slices.ContainsFunc(w.digests.sent, func(d sentDigest) bool {
-		return d.by == o.ID && d.index == w.digests.heard[s.ID][o.ID] && d.holds != s.Disk.Holds(r) && slices.Equal(d.row.Values, r.Values)
+		return d.by == o.ID && d.index == w.digests.heard[s.ID][o.ID] && d.holds != s.Disk.Holds(r) &&
+			slices.Equal(d.row.Values, r.Values)
 	})
 }
 
@@ -105,9 +106,9 @@ func (w *World) lost() string {
 	return w.converged()
 }
 
-// outnumbered says that those who are not damaged could decide nothing, by the committed configuration or by one that is on its
-// way. That happens where a wrong row was handed on in snapshots: those who have it from others have no voice, and the fewer who
-// made their rows themselves refill them.
+// outnumbered says that those who are not damaged could decide nothing, by the committed configuration or by one that
+// is on its way. That happens where a wrong row was handed on in snapshots: those who have it from others have no
+// voice, and the fewer who made their rows themselves refill them.
 func (w *World) outnumbered() bool {
 	intact := w.those(func(s *Server) bool { return !w.atlas.damaged(s) })
 	committed := w.Checks.Members()

@@ -24,7 +24,8 @@ type Feature struct {
 	Epilogue   *Epilogue
 }
 
-// Operation is a kind of operation, and what a client does for it. The client goes on when all that Do submits is answered.
+// Operation is a kind of operation, and what a client does for it. The client goes on when all that Do
+// submits is answered.
 type Operation struct {
 	Kind plan.OpKind
 	Do   func(*Client, *plan.Roll, plan.Op)
@@ -87,7 +88,8 @@ func (w *World) install(features []Feature) {
 			case t[0] == 'c':
 				victim, _ = t.Place()
 			}
-			w.strikes[fault.Spec.Kind] = strike{fault.Strike, victim, fault.Spec.Damage || fault.Spec.Changes || fault.Spec.ByHand}
+			w.strikes[fault.Spec.Kind] = strike{fault.Strike, victim, fault.Spec.Damage || fault.Spec.Changes ||
+				fault.Spec.ByHand}
 		}
 	}
 }

@@ -14,8 +14,9 @@ import (
 	"parley/sim/plan"
 )
 
-// What the shell of a replica does with the bytes of files. Each job takes its time, and a crash may come between a write, its sync and
-// the answer. A world without uploads has none of this: its replicas are never told what their folders hold.
+// What the shell of a replica does with the bytes of files. Each job takes its time, and a crash may come between a
+// write, its sync and the answer. A world without uploads has none of this: its replicas are never told what their
+// folders hold.
 
 // The operations with files. Package workload has what clients do for them.
 const (
@@ -37,7 +38,8 @@ const (
 // fileGrace is short, so that worlds see it end.
 const fileGrace = 400 * time.Millisecond
 
-// fileWait is so short that stored files expire, and reservations during their upload; or it gives a reservation a second.
+// fileWait is so short that stored files expire, and reservations during their upload; or it gives a
+// reservation a second.
 func (w *World) fileWait() time.Duration {
 	return []time.Duration{5 * time.Second, 144 * time.Second}[w.Plan.Seed%2]
 }
@@ -183,7 +185,9 @@ func (j *fileJob) end(failure replica.FileFailure, why string) {
 }
 
 func (j *fileJob) answer(done replica.FileDone) {
-	j.s.later(j.r.Between(0, time.Millisecond), "file-done", func() { j.atStage("end", func() { j.s.transfers.jobs--; j.s.take(done) }) })
+	j.s.later(j.r.Between(0, time.Millisecond), "file-done", func() {
+		j.atStage("end", func() { j.s.transfers.jobs--; j.s.take(done) })
+	})
 }
 
 func (j *fileJob) begin() {
@@ -297,7 +301,9 @@ func (j *fileJob) fetched(source disk.Copies) func() {
 
 // timeOut ends a job whose request gets no answer.
 func (j *fileJob) timeOut(why string) {
-	j.s.later(j.r.Between(time.Millisecond, 2*timing.ElectionBase), "file-timeout", func() { j.end(replica.FileFailed, why) })
+	j.s.later(j.r.Between(time.Millisecond, 2*timing.ElectionBase), "file-timeout", func() {
+		j.end(replica.FileFailed, why)
+	})
 }
 
 // askPeer fetches a copy on a connection of its own, which meets the faults of the links both ways.
@@ -327,7 +333,8 @@ func (s *Server) complain(key chat.FileKey) {
 	s.later(0, "file-damaged", func() { s.take(replica.FileDamaged{Key: key}) })
 }
 
-// askBucket sends a request, which the bucket does even if the server has died meanwhile. do returns what follows from the answer.
+// askBucket sends a request, which the bucket does even if the server has died meanwhile. do returns what
+// follows from the answer.
 func (j *fileJob) askBucket(do func(*bucket) func()) {
 	s := j.s
 	w := j.s.w

@@ -11,8 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Uploads and downloads, as a client and the shell of a server do them together. One that gets no final answer starts again at another
-// server. The checkers hear all answers.
+// Uploads and downloads, as a client and the shell of a server do them together. One that gets no final answer starts
+// again at another server. The checkers hear all answers.
 
 const uploadMoved plan.Mark = "upload acknowledged after it has moved to another server"
 
@@ -60,10 +60,12 @@ func (s *Server) askAboutFiles(call replica.Call, then func(*replica.Reply)) rep
 }
 
 func (c *Client) newTransfer(r *plan.Roll) *transfer {
-	return &transfer{c: c, r: c.Roll("transfer", r.Next()), call: replica.Call{Device: c.dev.id, Token: c.dev.token, Origin: string(c.Name)}}
+	return &transfer{c: c, r: c.Roll("transfer", r.Next()),
+		call: replica.Call{Device: c.dev.id, Token: c.dev.token, Origin: string(c.Name)}}
 }
 
-// Upload uploads files side by side, and gives those that were stored to a function. Then the client goes on with its script.
+// Upload uploads files side by side, and gives those that were stored to a function. Then the client goes
+// on with its script.
 func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 	if !c.World.files.on {
 		return
@@ -75,7 +77,8 @@ func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 	for _, u := range list {
 		c.World.files.uploaded[disk.SumOf(u.Bytes)] = u.Bytes
 		t := c.newTransfer(r)
-		q := replica.Upload{Key: c.World.Identifier(r.Next()), Size: int64(len(u.Bytes)), Sum: disk.SumOf(u.Bytes), Name: u.Name, Type: u.Type, Width: u.Width, Height: u.Width}
+		q := replica.Upload{Key: c.World.Identifier(r.Next()), Size: int64(len(u.Bytes)), Sum: disk.SumOf(u.Bytes),
+			Name: u.Name, Type: u.Type, Width: u.Width, Height: u.Width}
 		t.persists = true
 		t.begin = func() { t.upload(q, u.Bytes) }
 		t.end = func(f *chat.File) {
@@ -181,7 +184,8 @@ func (t *transfer) move() {
 	})
 }
 
-// ask goes on with a function if the answer is Applied. Some people are impatient, and leave while the server still works for them.
+// ask goes on with a function if the answer is Applied. Some people are impatient, and leave while the server still
+// works for them.
 func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
 	c := t.c
 	s := t.s

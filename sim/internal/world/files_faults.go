@@ -14,15 +14,17 @@ import (
 	"parley/sim/plan"
 )
 
-// What goes wrong with files, and what operators do to them. Unlike damage to a store, damage to files has no limit: a file may lose all
-// its copies. The checkers know exactly which ones a fault has destroyed.
+// What goes wrong with files, and what operators do to them. Unlike damage to a store, damage to files has no limit: a
+// file may lose all its copies. The checkers know exactly which ones a fault has destroyed.
 
 const (
-	badCopies    plan.FaultKind = "bad-copies"    // some copies of a server rot or vanish
-	badFile      plan.FaultKind = "bad-file"      // all copies of one file do, or all but one
-	slowCopies   plan.FaultKind = "slow-copies"   // what a server fetches from a peer arrives only when the fault ends
-	filesAway    plan.FaultKind = "files-away"    // the disk of a server's files is not mounted; an odd Arg: those of all servers
-	copyReturns  plan.FaultKind = "copy-returns"  // an operator puts the copies that a server has lost back into its folder
+	badCopies  plan.FaultKind = "bad-copies"  // some copies of a server rot or vanish
+	badFile    plan.FaultKind = "bad-file"    // all copies of one file do, or all but one
+	slowCopies plan.FaultKind = "slow-copies" // what a server fetches from a peer arrives only when the fault ends
+	// the disk of a server's files is not mounted; an odd Arg: those of all servers
+	filesAway plan.FaultKind = "files-away"
+	// an operator puts the copies that a server has lost back into its folder
+	copyReturns  plan.FaultKind = "copy-returns"
 	declareLost  plan.FaultKind = "declare-lost"  // an operator declares some file lost, whether it is or not
 	setBucket    plan.FaultKind = "set-bucket"    // one of two, or none
 	bucketOutage plan.FaultKind = "bucket-outage" // an odd Arg: it does requests, and the answers are lost
@@ -36,7 +38,9 @@ const (
 
 func fileFaultTypes() []FaultType {
 	// Under the other faults a world may get few files, so most of these wait for some.
-	after := func(m plan.Mark, aim func(*plan.Roll, *plan.Plan, *plan.Fault)) func(*plan.Roll, *plan.Plan, *plan.Fault) {
+	after := func(
+		m plan.Mark, aim func(*plan.Roll, *plan.Plan, *plan.Fault),
+	) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 		return func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 			aim(r, p, f)
 			f.Arg = uint64(r.UpTo(12))
@@ -54,11 +58,13 @@ func fileFaultTypes() []FaultType {
 	return []FaultType{
 		{plan.FaultSpec{Kind: badCopies, Aim: after(coverage.FileSent, aServer), Times: 2}, (*World).ruinCopies},
 		{plan.FaultSpec{Kind: badFile, Aim: after(coverage.FileSent, nobody)}, (*World).ruinFile},
-		{plan.FaultSpec{Kind: slowCopies, Aim: aServer, Shortest: time.Second, Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: slowCopies, Aim: aServer, Shortest: time.Second,
+			Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			s.fetchesFrom = max(s.fetchesFrom, w.now+time.Duration(f.For))
 		}},
-		{plan.FaultSpec{Kind: filesAway, Aim: after(coverage.FileSent, aServer), Shortest: time.Second, Longest: 4 * time.Second}, (*World).unmountFiles},
+		{plan.FaultSpec{Kind: filesAway, Aim: after(coverage.FileSent, aServer), Shortest: time.Second,
+			Longest: 4 * time.Second}, (*World).unmountFiles},
 		{plan.FaultSpec{Kind: copyReturns, Aim: after(badCopyFound, aServer)}, (*World).returnCopies},
 		{plan.FaultSpec{Kind: declareLost, Aim: after(coverage.FileSent, nobody)}, func(w *World, f plan.Fault) {
 			if file := w.someStoredFile(f); file != nil {
@@ -87,19 +93,25 @@ func FileFaults() Feature {
 		faults[i].Spec.Mixed = true
 	}
 	drill := &Epilogue{Due: func(w *World) bool { return w.Plan.Expects(bucketUneven) }, Run: (*World).drillBucket}
-	return Feature{Name: "file faults", Mix: addFileFaults, Faults: faults, Marks: []plan.Mark{copyUnsynced, unsyncedCopyLost, badCopyFound,
-		badCopyReplaced, noRoomForCopy, bucketAsked, bucketAnswerLost, uploadMoved, fileGivenUp, bucketConfirmed}, Epilogue: drill}
+	return Feature{Name: "file faults", Mix: addFileFaults, Faults: faults,
+		Marks: []plan.Mark{copyUnsynced, unsyncedCopyLost, badCopyFound,
+			badCopyReplaced, noRoomForCopy, bucketAsked, bucketAnswerLost, uploadMoved, fileGivenUp, bucketConfirmed},
+		Epilogue: drill}
 }
 
-// addFileFaults also aims a power cut and a full disk at copies that are being made. Some plans restore a cluster with a bucket, and
-// some replace all their founders in turn. An upload takes several commits in a row, so half of the plans lose most other faults.
+// addFileFaults also aims a power cut and a full disk at copies that are being made. Some plans restore a cluster with
+// a bucket, and some replace all their founders in turn. An upload takes several commits in a row, so half of the plans
+// lose most other faults.
 func addFileFaults(p *plan.Plan, r *plan.Roll) {
 	if !hasFiles(p) {
 		return
 	}
 	if r.UpTo(2) == 0 {
-		kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer, plan.RemoveServer, plan.AddServer, plan.Rot, plan.LostRow, plan.WrongRow}
-		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !slices.Contains(kept, f.Kind) && r.UpTo(5) > 0 })
+		kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer, plan.RemoveServer,
+			plan.AddServer, plan.Rot, plan.LostRow, plan.WrongRow}
+		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool {
+			return !slices.Contains(kept, f.Kind) && r.UpTo(5) > 0
+		})
 	}
 	var c plan.Catalog
 	for _, f := range fileFaultTypes() {
@@ -107,10 +119,12 @@ func addFileFaults(p *plan.Plan, r *plan.Roll) {
 	}
 	c.AddFaults(p)
 	if r.UpTo(2) == 0 {
-		p.Faults = append(p.Faults, plan.Fault{Kind: plan.PowerCut, For: plan.Span(50 * time.Millisecond), When: copyUnsynced, Nth: r.LogUpTo(64)})
+		p.Faults = append(p.Faults, plan.Fault{Kind: plan.PowerCut, For: plan.Span(50 * time.Millisecond),
+			When: copyUnsynced, Nth: r.LogUpTo(64)})
 	}
 	if r.UpTo(3) == 0 {
-		p.Faults = append(p.Faults, plan.Fault{Kind: plan.NoSpace, On: "n1", For: plan.Span(time.Second), Arg: softSpace, When: copyUnsynced, Nth: r.LogUpTo(64)})
+		p.Faults = append(p.Faults, plan.Fault{Kind: plan.NoSpace, On: "n1", For: plan.Span(time.Second),
+			Arg: softSpace, When: copyUnsynced, Nth: r.LogUpTo(64)})
 	}
 	has := func(kind plan.FaultKind) bool {
 		return slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == kind })
@@ -122,7 +136,8 @@ func addFileFaults(p *plan.Plan, r *plan.Roll) {
 		p.Spares = p.Voters
 		for i := range plan.Span(p.Voters) {
 			on := plan.Target(fmt.Sprintf("n%d", i+1))
-			p.Faults = append(p.Faults, plan.Fault{Kind: plan.ReplaceServer, On: on, At: p.Chaos * (3 + 2*i) / 8, Arg: uint64(r.UpTo(3))})
+			p.Faults = append(p.Faults,
+				plan.Fault{Kind: plan.ReplaceServer, On: on, At: p.Chaos * (3 + 2*i) / 8, Arg: uint64(r.UpTo(3))})
 		}
 	}
 	for i := range p.Faults {
@@ -133,7 +148,9 @@ func addFileFaults(p *plan.Plan, r *plan.Roll) {
 func (w *World) model() *chatmodel.Model { return w.Checks.Ledger.Model }
 
 func (w *World) storedFiles() []*chatmodel.File {
-	return slices.DeleteFunc(slices.Clone(w.model().Files()), func(f *chatmodel.File) bool { return f.State(chatmodel.Now) != chat.FileStored })
+	return slices.DeleteFunc(slices.Clone(w.model().Files()), func(f *chatmodel.File) bool {
+		return f.State(chatmodel.Now) != chat.FileStored
+	})
 }
 
 // someStoredFile may be nil.
@@ -169,7 +186,8 @@ func (w *World) ruinCopies(f plan.Fault) {
 	}
 }
 
-// ruinFile spares the server with the id in Arg, if there is one. Half of the time an operator has all copies hashed at once.
+// ruinFile spares the server with the id in Arg, if there is one. Half of the time an operator has all
+// copies hashed at once.
 func (w *World) ruinFile(f plan.Fault) {
 	file := w.someStoredFile(f)
 	for _, s := range w.Servers {
@@ -217,7 +235,8 @@ func (w *World) returnCopies(f plan.Fault) {
 
 // chooseBucket repeats its command until it is in force, for ten seconds at most.
 func (w *World) chooseBucket(f plan.Fault) {
-	cmd := chat.SetBucket{URL: []string{"s3://a", "s3://a", "s3://b", ""}[f.Arg%4], Folder: fmt.Sprint("f", f.ID), Epoch: w.epoch}
+	cmd := chat.SetBucket{URL: []string{"s3://a", "s3://a", "s3://b", ""}[f.Arg%4],
+		Folder: fmt.Sprint("f", f.ID), Epoch: w.epoch}
 	until := w.now + 10*time.Second
 	var again func()
 	again = func() {
@@ -251,8 +270,8 @@ func (w *World) backUpFiles(f plan.Fault) {
 	}
 }
 
-// restoredFolder is what a founder begins with. The first one runs where the old server did, and still has its copies. They have ids that
-// the new cluster uses again.
+// restoredFolder is what a founder begins with. The first one runs where the old server did, and still has its copies.
+// They have ids that the new cluster uses again.
 func (w *World) restoredFolder(old *Server) (f disk.Folder) {
 	if old.ID == 1 {
 		f.Seen = old.Files.Seen
@@ -269,7 +288,8 @@ func (w *World) restoredFolder(old *Server) (f disk.Folder) {
 	return f
 }
 
-// forgetHistory is for a restore or a rollback. Buckets do not go back, so what the lost history has deleted there is destroyed.
+// forgetHistory is for a restore or a rollback. Buckets do not go back, so what the lost history has
+// deleted there is destroyed.
 func (f *worldFiles) forgetHistory() {
 	for _, b := range f.buckets {
 		b.Ruined = append(b.Ruined, b.deleted...)
@@ -277,7 +297,8 @@ func (f *worldFiles) forgetHistory() {
 	}
 }
 
-// confirmBucket is the operator who says that a restored cluster replaces the old one, or who brings its files to the disks.
+// confirmBucket is the operator who says that a restored cluster replaces the old one, or who brings its
+// files to the disks.
 func (w *World) confirmBucket() {
 	b := w.model().Bucket(chatmodel.Now)
 	if b.URL == "" || w.failure != nil || w.atlas.excused() {

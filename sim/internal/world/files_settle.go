@@ -14,16 +14,19 @@ import (
 	"parley/sim/plan"
 )
 
-// When all has healed, each file must come to be where it belongs, and nothing else may be left. This fails under the name "files".
+// When all has healed, each file must come to be where it belongs, and nothing else may be left. This fails under the
+// name "files".
 
 // filesLimit outlasts the longest pause between two tries, and two listings of the bucket.
 const filesLimit = 90 * time.Second
 
-// scrubbedCopies is how many copies a folder may have if the world is to wait for the scrubber. It hashes about one a second.
+// scrubbedCopies is how many copies a folder may have if the world is to wait for the scrubber. It hashes
+// about one a second.
 const scrubbedCopies = 8
 
-// askAgainAfter is no multiple of the second after which a leader looks for old reservations again. Those may last only milliseconds here, so
-// an upload that is repeated in step with the leader would lose its reservation every time (std seed 1150764012).
+// askAgainAfter is no multiple of the second after which a leader looks for old reservations again. Those may last only
+// milliseconds here, so an upload that is repeated in step with the leader would lose its reservation every time (std
+// seed 1150764012).
 const askAgainAfter = 1300 * time.Millisecond
 
 // repeating gives a function that calls do if it has not done so for askAgainAfter.
@@ -48,8 +51,8 @@ func (w *World) reachable(f *chatmodel.File) bool {
 		w.files.at(w.model().BucketOf(f, chatmodel.Now).Place()).Seen.HasGood(f.Key())
 }
 
-// giveUpFiles is the operator who declares lost what cannot be reached. If all members work and the file was never in a bucket, the
-// cluster must do that itself.
+// giveUpFiles is the operator who declares lost what cannot be reached. If all members work and the file was never in a
+// bucket, the cluster must do that itself.
 func (w *World) giveUpFiles() {
 	var ids []chat.FileID
 	for _, f := range w.storedFiles() {
@@ -78,7 +81,8 @@ func (w *World) settleFiles() {
 		}
 	}
 	giveUp := w.repeating(w.giveUpFiles)
-	for end := w.now + filesLimit; w.failure == nil && !w.atlas.excused() && w.misplaced() != ""; w.run(w.now + 200*time.Millisecond) {
+	for end := w.now + filesLimit; w.failure == nil && !w.atlas.excused() &&
+		w.misplaced() != ""; w.run(w.now + 200*time.Millisecond) {
 		giveUp()
 		if w.now > end {
 			w.fail("files", "%s\nthat is %v after all has healed", w.misplaced(), filesLimit)
@@ -88,7 +92,8 @@ func (w *World) settleFiles() {
 	w.mustConverge("the last upload")
 }
 
-// filesWork demands that healthy members serve some files and take an upload. That is also asked of them while a minority stays broken.
+// filesWork demands that healthy members serve some files and take an upload. That is also asked of them while a
+// minority stays broken.
 func (w *World) filesWork() {
 	if !w.files.on || w.Checks.Level() < chat.Teams || w.atlas.excused() {
 		return
@@ -108,8 +113,10 @@ func (w *World) filesWork() {
 	}
 	for range min(2, len(readable)) {
 		f := readable[r.UpTo(len(readable))]
-		w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token, Query: replica.OpenFile{ID: f.Key().ID}}, func(s *Server, a *replica.Reply) bool {
-			inCacheOnly := m.InBucket(f, chatmodel.Now, w.epoch) && !w.files.at(m.Bucket(chatmodel.Now).Place()).Seen.HasGood(f.Key())
+		w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token,
+			Query: replica.OpenFile{ID: f.Key().ID}}, func(s *Server, a *replica.Reply) bool {
+			inCacheOnly := m.InBucket(f, chatmodel.Now, w.epoch) &&
+				!w.files.at(m.Bucket(chatmodel.Now).Place()).Seen.HasGood(f.Key())
 			served := a.Class == session.Applied && s.serves(f.Key())
 			return served || refused(a) || inCacheOnly || !w.reachable(f)
 		})
@@ -117,14 +124,16 @@ func (w *World) filesWork() {
 	const bytes = "a probe"
 	q := replica.Upload{Key: r.Next(), Temp: r.Next(), Size: int64(len(bytes)), Sum: disk.SumOf(bytes), Name: "probe"}
 	w.files.uploaded[q.Sum] = bytes
-	w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token, Query: q}, func(_ *Server, a *replica.Reply) bool { return a.Class == session.Applied || refused(a) })
+	w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token, Query: q}, func(_ *Server, a *replica.Reply) bool {
+		return a.Class == session.Applied || refused(a)
+	})
 }
 
 // leastGain is by how many entries a server's lag must shrink in a minute to count as catching up.
 const leastGain = 100
 
-// mustAnswer repeats a call at one healthy member until it has an answer that is final. The member has a minute. A minute in which it
-// catches up does not count: it cannot answer yet, and some worlds send one entry at a time.
+// mustAnswer repeats a call at one healthy member until it has an answer that is final. The member has a minute. A
+// minute in which it catches up does not count: it cannot answer yet, and some worlds send one entry at a time.
 func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, *replica.Reply) bool) {
 	s := w.working()[r.UpTo(len(w.working()))]
 	over := false
@@ -144,7 +153,8 @@ func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, 
 	lag := func() int { return len(w.Checks.Log) - int(s.Status.Applied) }
 	for before := lag(); !w.runUntil(time.Minute, ended); before = lag() {
 		if before-lag() < leastGain && !w.endLoadFor(s) {
-			w.fail("files", "n%d does not finish an upload or a download in a minute, with %s\nit is to %s, and its last answer was: %s",
+			w.fail("files",
+				"n%d does not finish an upload or a download in a minute, with %s\nit is to %s, and its last answer was: %s",
 				s.ID, w.wrong(), describe.Query(call.Query), last)
 			return
 		}
@@ -161,12 +171,14 @@ func (w *World) misplacedFile(upTo uint64) string {
 		key := f.Key()
 		has := func(s *Server) bool { return s.Files.Durable.HasGood(key) }
 		switch state := f.State(chatmodel.Now); {
-		case state == 0, uint64(key.ID) > upTo, m.InBucket(f, chatmodel.Now, w.epoch), slices.Contains(w.files.refused, key.ID):
+		case state == 0, uint64(key.ID) > upTo, m.InBucket(f, chatmodel.Now, w.epoch),
+			slices.Contains(w.files.refused, key.ID):
 		case state == chat.FileReserved:
 			return fmt.Sprintf("a file is neither stored nor removed\nit is file %d", key.ID)
 		case state == chat.FileLost:
 			if i := slices.IndexFunc(working, has); i >= 0 {
-				return fmt.Sprintf("n%d has a good copy of a file that stays lost\nit is file %d", working[i].ID, key.ID)
+				return fmt.Sprintf("n%d has a good copy of a file that stays lost\nit is file %d",
+					working[i].ID, key.ID)
 			}
 		case !w.reachable(f):
 			return fmt.Sprintf("a file has no good copy, and is not declared lost\nit is file %d", key.ID)
@@ -194,7 +206,8 @@ func (w *World) misplaced() string {
 			return fmt.Sprintf("n%d keeps %s", s.ID, text)
 		}
 	}
-	if lead, b := w.leader(), w.model().Bucket(chatmodel.Now); b.URL != "" && b.Epoch == w.epoch && (lead == nil || w.mayDelete(lead)) {
+	if lead, b := w.leader(), w.model().Bucket(chatmodel.Now); b.URL != "" && b.Epoch == w.epoch &&
+		(lead == nil || w.mayDelete(lead)) {
 		if text := w.leftOver(w.files.at(b.Place()).Seen, false); text != "" {
 			return "the bucket keeps " + text
 		}
@@ -221,7 +234,8 @@ func (w *World) leftOver(copies disk.Copies, cache bool) string {
 		}
 	}
 	if int64(cached) > w.fileCache() {
-		return fmt.Sprintf("more of the bucket's files than its cache allows\nit has %d bytes, of %d", cached, w.fileCache())
+		return fmt.Sprintf("more of the bucket's files than its cache allows\nit has %d bytes, of %d",
+			cached, w.fileCache())
 	}
 	return ""
 }

@@ -7,7 +7,8 @@ import (
 	"parley/sim/plan"
 )
 
-// These have clients aim most of their commands at one thing, from then on. A crowd ends the world with Arg more of them.
+// These have clients aim most of their commands at one thing, from then on. A crowd ends the world with
+// Arg more of them.
 const (
 	oneAccount plan.FaultKind = "one-account"
 	oneRoom    plan.FaultKind = "one-room"
@@ -31,20 +32,23 @@ func Focuses() Feature {
 	return feature
 }
 
-// FocusedCrowd is the epilogue of such worlds. It is a feature of its own, because it must come before those that replace the cluster.
+// FocusedCrowd is the epilogue of such worlds. It is a feature of its own, because it must come before those that
+// replace the cluster.
 func FocusedCrowd() Feature {
 	return Feature{Name: "focused crowd", Epilogue: &Epilogue{
 		Due: func(w *World) bool { return w.people.focusCommands > 0 },
 		Run: func(w *World) {
 			w.withCrowd("a crowd gives many commands about one thing", func() {
 				w.crowd.comparesState = true
-				crowd.RunFocused(w.crowd, w.model(), w.crowd.r.UpTo, w.people.focusCommands, w.people.focus, w.Plan.HasErasure())
+				crowd.RunFocused(w.crowd, w.model(), w.crowd.r.UpTo, w.people.focusCommands, w.people.focus,
+					w.Plan.HasErasure())
 			})
 		},
 	}}
 }
 
-// addFocus gives two plans in five a focus. The larger ones pay for their crowd with a quarter of the clients' operations.
+// addFocus gives two plans in five a focus. The larger ones pay for their crowd with a quarter of the
+// clients' operations.
 func addFocus(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(5) >= 2 {
 		return
@@ -52,7 +56,8 @@ func addFocus(p *plan.Plan, r *plan.Roll) {
 	f := plan.Fault{ID: 1<<26 + 1, Kind: focusFaults()[1+r.UpTo(3)]}
 	if p.Profile != plan.Lite {
 		f.Arg = 300
-		p.Ops = slices.DeleteFunc(p.Ops, func(op plan.Op) bool { return op.Rest > 0 && r.UpTo(4) == 0 }) // those of crowds have no rest
+		// those of crowds have no rest
+		p.Ops = slices.DeleteFunc(p.Ops, func(op plan.Op) bool { return op.Rest > 0 && r.UpTo(4) == 0 })
 	}
 	p.Faults = append(p.Faults, f)
 }

@@ -16,8 +16,9 @@ import (
 	"parley/sim/internal/result"
 )
 
-// The judge and Porcupine see the epilogue in histories of its own. A restore, a rollback or a new cluster ends one and begins the
-// next. Both need a history that starts with an empty cluster, so each begins with the commands that its log had already.
+// The judge and Porcupine see the epilogue in histories of its own. A restore, a rollback or a new cluster ends one and
+// begins the next. Both need a history that starts with an empty cluster, so each begins with the commands that its log
+// had already.
 //
 // Most callers of an epilogue have no client. So calls and answers are recorded where they enter and leave the servers.
 
@@ -64,8 +65,9 @@ type epilogueHistory struct {
 
 // recordEpilogue begins a history with the log as it is now.
 func (w *World) recordEpilogue() {
-	w.recording = &epilogueRecorder{meta: w.meta(), base: raft.Index(len(w.Checks.Log)), firstCalled: map[commandNumber]uint64{},
-		open: map[serverCall]openCall{}, answered: map[commandNumber]raft.Index{}}
+	w.recording = &epilogueRecorder{meta: w.meta(), base: raft.Index(len(w.Checks.Log)),
+		firstCalled: map[commandNumber]uint64{},
+		open:        map[serverCall]openCall{}, answered: map[commandNumber]raft.Index{}}
 	w.recording.follow(w.Checks)
 }
 
@@ -218,7 +220,8 @@ func (r *epilogueRecorder) history(k *check.Checks) *lin.History {
 	for i := range k.Ledger.Executed {
 		e := &k.Ledger.Executed[i]
 		for _, id := range closedUnseen(e) { // a claim closes them before it logs in
-			out.put(lin.Event{E: lin.Entry, Op: lin.OpLogout, Pos: uint64(e.At) - bit(e.Claims), Dev: describe.Device(session.DeviceID(id))})
+			out.put(lin.Event{E: lin.Entry, Op: lin.OpLogout, Pos: uint64(e.At) - bit(e.Claims),
+				Dev: describe.Device(session.DeviceID(id))})
 		}
 	}
 	out.end()
@@ -258,8 +261,8 @@ func (w *World) judgeEpilogue() *lin.History {
 	return nil
 }
 
-// certify has the judge verify the order that the positions claim. Crowds aim at refusals, so it does not matter how many of those
-// the judge has no rule for. It checks the other answers all the same.
+// certify has the judge verify the order that the positions claim. Crowds aim at refusals, so it does not matter how
+// many of those the judge has no rule for. It checks the other answers all the same.
 func (w *World) certify(h *lin.History) {
 	if slices.Contains(w.without, "history") || slices.Contains(w.without, check.Certificate) {
 		return

@@ -18,8 +18,10 @@ import (
 // withCrowd is a world of one server that has lived through some faults and a crowd, and is not judged yet.
 func withCrowd(t *testing.T, faults ...plan.Fault) *World {
 	t.Helper()
-	w := start(plan.Plan{Seed: 1, Voters: 1, Clients: 2, Newest: true, Chaos: plan.Span(3 * time.Second), Knobs: plan.PlainKnobs(),
-		Network: plan.PlainNetwork(), Faults: faults, Ops: []plan.Op{{ID: 1, Kind: plan.DoSend}, {ID: 2, Kind: "crowd"}, {ID: 3, Kind: "crowd"}}})
+	w := start(plan.Plan{Seed: 1, Voters: 1, Clients: 2, Newest: true, Chaos: plan.Span(3 * time.Second),
+		Knobs:   plan.PlainKnobs(),
+		Network: plan.PlainNetwork(), Faults: faults,
+		Ops: []plan.Op{{ID: 1, Kind: plan.DoSend}, {ID: 2, Kind: "crowd"}, {ID: 3, Kind: "crowd"}}})
 	w.Live()
 	if w.failure != nil {
 		t.Fatal(w.failure)
@@ -55,7 +57,8 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 	}
 }
 
-// A failure's past has the last command that changed an account, a device, a room or a message, however each of them names it.
+// A failure's past has the last command that changed an account, a device, a room or a message, however
+// each of them names it.
 func TestPastHasTheLastChangeOfEachThing(t *testing.T) {
 	t.Parallel()
 	w := withCrowd(t)
@@ -84,8 +87,11 @@ func TestPastHasTheLastChangeOfEachThing(t *testing.T) {
 	for thing, at := range lastChange {
 		w.failure = nil
 		w.fail("answers", "something is wrong with %s", thing)
-		if !slices.ContainsFunc(w.failure.Past, func(line string) bool { return strings.Contains(line, fmt.Sprintf("entry %d:", at)) }) {
-			t.Errorf("the past of %s lacks entry %d, %s:\n%s", thing, at, w.entryText(at), strings.Join(w.failure.Past, "\n"))
+		if !slices.ContainsFunc(w.failure.Past, func(line string) bool {
+			return strings.Contains(line, fmt.Sprintf("entry %d:", at))
+		}) {
+			t.Errorf("the past of %s lacks entry %d, %s:\n%s",
+				thing, at, w.entryText(at), strings.Join(w.failure.Past, "\n"))
 		}
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"parley/sim/internal/check"
 )
 
-// askPorcupine has Porcupine check the history of a world that has not failed. What it cannot decide is counted, and fails no world.
+// askPorcupine has Porcupine check the history of a world that has not failed. What it cannot decide is counted, and
+// fails no world.
 func (w *World) askPorcupine(h *lin.History) crosscheck.Counts {
 	if w.failure != nil || slices.Contains(w.without, check.Porcupine) {
 		return crosscheck.Counts{}
@@ -18,7 +19,8 @@ func (w *World) askPorcupine(h *lin.History) crosscheck.Counts {
 	report := crosscheck.Check(h, crosscheck.Options{Budget: check.PorcupineBudget, Whole: true})
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
 		f := report.Findings[i]
-		w.fail(check.Porcupine, "%s %s", f.Rule, strings.NewReplacer(": ", "\n", ", but ", "\nbut ").Replace(f.Text)) // a card cuts long lines
+		// a card cuts long lines
+		w.fail(check.Porcupine, "%s %s", f.Rule, strings.NewReplacer(": ", "\n", ", but ", "\nbut ").Replace(f.Text))
 		w.failure.Rule = f.Rule
 	}
 	return report.Counts

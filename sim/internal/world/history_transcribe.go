@@ -15,12 +15,15 @@ import (
 // Crowds do things that no recording client does. This file puts them into the words of a history.
 
 // transcribeCommand returns the call and the answer of a device's command.
-func transcribeCommand(k *check.Checks, n commandNumber, cmd chat.Command, reply *replica.Reply) (call, answer lin.Event) {
+func transcribeCommand(
+	k *check.Checks, n commandNumber, cmd chat.Command, reply *replica.Reply,
+) (call, answer lin.Event) {
 	call = describe.Call(cmd)
 	_, signIn := cmd.(chat.SignIn)
 	switch a := k.Ledger.Model.Account(reply.Result.UID); {
 	case call.Op == "", inWarningRoom(k, &call),
-		call.Kind == lin.AdminLink: // a link can end without a call, so closedUnseen tells which devices an unlinking closes
+		call.Kind == lin.AdminLink:
+		// a link can end without a call, so closedUnseen tells which devices an unlinking closes
 		call = otherCommand(chat.InfoOf(cmd).Name)
 	case signIn && reply.Code != "": // its proof names the account, and the judge knows no proofs
 		reply = &replica.Reply{Code: string(chat.BadProof), Pos: reply.Pos}
@@ -35,7 +38,8 @@ func transcribeCommand(k *check.Checks, n commandNumber, cmd chat.Command, reply
 	if call.Op != lin.OpLogin || reply.Code != "" {
 		return call, answer
 	}
-	if e := k.Ledger.ExecutedAt(reply.Pos.Index); e != nil && e.Replaces && !call.CloseOthers { // also a device that is long unused
+	// also a device that is long unused
+	if e := k.Ledger.ExecutedAt(reply.Pos.Index); e != nil && e.Replaces && !call.CloseOthers {
 		call.Takeover = true
 		call.To = describe.Device(session.DeviceID(e.Closed[0]))
 	}
@@ -57,17 +61,20 @@ func inWarningRoom(k *check.Checks, call *lin.Event) bool {
 	if call.Kind == lin.AdminRevokeHook || call.Kind == lin.AdminTakeHook {
 		return isWarningRoom(k.Ledger.Model.RoomOfHook(chat.UID(call.UID)))
 	}
-	return chat.Key(call.To) == chat.WarningRoom || isWarningRoom(k.Ledger.Model.Conversation(chat.ConversationID(call.Room)))
+	return chat.Key(call.To) == chat.WarningRoom ||
+		isWarningRoom(k.Ledger.Model.Conversation(chat.ConversationID(call.Room)))
 }
 
-// closedUnseen returns the devices that an entry has closed by a rule which the judge lacks: for their age, or for how they signed in.
+// closedUnseen returns the devices that an entry has closed by a rule which the judge lacks: for their age, or for how
+// they signed in.
 func closedUnseen(e *check.Executed) []chat.DeviceID {
 	switch c := e.Command.(type) {
 	case chat.SignIn:
 		if !e.Claims {
 			return nil
 		}
-	case chat.Signup, chat.Login, chat.UseReset, chat.Logout, chat.Passwd, chat.DeleteAccount, chat.DeleteUser, chat.EraseUser,
+	case chat.Signup, chat.Login, chat.UseReset, chat.Logout, chat.Passwd, chat.DeleteAccount,
+		chat.DeleteUser, chat.EraseUser,
 		chat.Suspend, chat.Offboard, chat.ResetPassword, chat.SetPassword, chat.SetBotToken, chat.EndDevices:
 		return nil
 	case chat.Set:

@@ -9,13 +9,14 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The first importer goes on with a later export. It reads all at the beginning of an update, and then takes its time, so that people
-// change what it has read. Two importers would end each other's updates.
+// The first importer goes on with a later export. It reads all at the beginning of an update, and then takes its time,
+// so that people change what it has read. Two importers would end each other's updates.
 
 // hasNews says that a finished conversation lacks messages of the later export.
 func (im *importer) hasNews() bool {
 	w := im.c.World
-	return im == w.importers[0] && w.Checks.Level() >= chat.Upkeep && slices.ContainsFunc(im.channels, func(ch *importedChannel) bool { return im.stepsFor(ch) != nil })
+	return im == w.importers[0] && w.Checks.Level() >= chat.Upkeep &&
+		slices.ContainsFunc(im.channels, func(ch *importedChannel) bool { return im.stepsFor(ch) != nil })
 }
 
 func (im *importer) stepsFor(ch *importedChannel) (steps []chat.ImportMessage) {
@@ -67,6 +68,8 @@ func (im *importer) sendSteps(update uint64, steps []chat.ImportMessage) {
 	}
 	n := min(len(steps), im.r.LogUpTo(6))
 	im.c.Later(time.Duration(im.r.LogUpTo(200))*time.Millisecond, "importer", func() {
-		im.ask(replica.ImportMessages{List: steps[:n]}, func(*transfer, *replica.Reply) { im.sendSteps(update, steps[n:]) }, nil)
+		im.ask(replica.ImportMessages{List: steps[:n]}, func(*transfer, *replica.Reply) {
+			im.sendSteps(update, steps[n:])
+		}, nil)
 	})
 }

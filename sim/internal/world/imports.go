@@ -16,8 +16,9 @@ import (
 	"parley/sim/plan"
 )
 
-// An importer, as parleyd has one. It keeps no state: each run asks some server how far earlier ones have come. Every call goes to any
-// server. A run ends when it is killed, when no server answers, and when people have changed what it had planned with.
+// An importer, as parleyd has one. It keeps no state: each run asks some server how far earlier ones have come. Every
+// call goes to any server. A run ends when it is killed, when no server answers, and when people have changed what it
+// had planned with.
 
 const (
 	importerKilled  plan.Mark = "importer killed"
@@ -92,7 +93,8 @@ func (w *World) settleImports() {
 	if !w.runUntil(importLimit, func() bool { _, running := w.Imports(); return !running || w.atlas.excused() }) {
 		for _, im := range w.importers {
 			if im.running {
-				w.fail("imports", "an import does not end\n%v after all has healed it tries to %s", importLimit, im.doing)
+				w.fail("imports", "an import does not end\n%v after all has healed it tries to %s",
+					importLimit, im.doing)
 			}
 		}
 	}
@@ -162,14 +164,18 @@ func (im *importer) plan() {
 	im.uids = make([]chat.UID, 1+len(im.ws.People))
 	im.channels = nil
 	for _, known := range im.site.Accounts {
-		if i := slices.IndexFunc(im.ws.People, func(p chat.ImportAccount) bool { return p.Source == known.Source }); i >= 0 {
+		if i := slices.IndexFunc(im.ws.People, func(p chat.ImportAccount) bool {
+			return p.Source == known.Source
+		}); i >= 0 {
 			im.uids[i+1] = known.UID
 			im.recorded = true
 		}
 	}
 	for _, ch := range im.ws.Channels {
 		planned := &importedChannel{Channel: ch, files: map[uint64]chat.FileID{}}
-		if i := slices.IndexFunc(im.site.Conversations, func(c chat.ImportedConversation) bool { return c.Source == ch.Begin.Source }); i >= 0 {
+		if i := slices.IndexFunc(im.site.Conversations, func(c chat.ImportedConversation) bool {
+			return c.Source == ch.Begin.Source
+		}); i >= 0 {
 			planned.ImportedConversation = im.site.Conversations[i]
 		}
 		im.c.World.MarkIf(planned.sent() > 0 && planned.sent() < len(ch.Messages), importResumed, "n1")
@@ -192,7 +198,8 @@ func (im *importer) next() {
 		return nil
 	}
 	if !im.recorded {
-		im.operate(chat.RecordImport{Accounts: uint64(len(im.ws.People)), Conversations: uint64(len(im.channels))}, func(chat.Result) { im.recorded = true }, nil)
+		im.operate(chat.RecordImport{Accounts: uint64(len(im.ws.People)), Conversations: uint64(len(im.channels))},
+			func(chat.Result) { im.recorded = true }, nil)
 	} else if i := slices.Index(im.uids[1:], 0); i >= 0 {
 		im.importPerson(i + 1)
 	} else if ch := find(func(ch *importedChannel) bool { return ch.ID == 0 }); ch != nil {
@@ -228,7 +235,9 @@ func (im *importer) translate(places ...chat.UID) (uids []chat.UID) {
 // importPerson ties a person to the living account of that name, if there is one.
 func (im *importer) importPerson(place int) {
 	cmd := im.ws.People[place-1]
-	if i := slices.IndexFunc(im.site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == chat.Key(cmd.Name) }); i >= 0 && cmd.Role.Lives() {
+	if i := slices.IndexFunc(
+		im.site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == chat.Key(cmd.Name) },
+	); i >= 0 && cmd.Role.Lives() {
 		cmd.Existing = im.site.Living[i].UID
 	}
 	im.operate(cmd, func(r chat.Result) { im.uids[place] = r.UID }, nil)
@@ -276,7 +285,8 @@ func (im *importer) message(ch *importedChannel, x chatmodel.Exported) chat.Impo
 
 // upload leaves out a file that is refused. Its key is the same in every run.
 func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
-	q := replica.Upload{Key: plan.HashText(x.Mark), Size: int64(len(x.FileBytes)), Sum: disk.SumOf(x.FileBytes), Name: x.FileName, Type: "text/plain", ByOperator: true}
+	q := replica.Upload{Key: plan.HashText(x.Mark), Size: int64(len(x.FileBytes)), Sum: disk.SumOf(x.FileBytes),
+		Name: x.FileName, Type: "text/plain", ByOperator: true}
 	im.c.World.files.uploaded[q.Sum] = x.FileBytes
 	im.doing = describe.Query(q)
 	t := im.newTransfer(func(chat.Result) bool { ch.files[x.Seq] = 0; return true })
@@ -293,8 +303,8 @@ func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
 	t.move()
 }
 
-// finish makes a private room of what cannot be a group or a direct conversation, and finds a free name. What exceeds a limit of the
-// cluster stays hidden.
+// finish makes a private room of what cannot be a group or a direct conversation, and finds a free name. What exceeds a
+// limit of the cluster stays hidden.
 func (im *importer) finish(ch *importedChannel) {
 	cmd := ch.Finish
 	cmd.Conversation = ch.ID
@@ -329,8 +339,8 @@ func (im *importer) perhapsAsRestore(cmd chat.FinishImport, ch *importedChannel)
 	return restore
 }
 
-// awaitsCredential keeps a client from logging in to an account that no password opens. It asks an operator for a personal invite, and
-// uses that when the log has it. It says false if the client can try now.
+// awaitsCredential keeps a client from logging in to an account that no password opens. It asks an operator for a
+// personal invite, and uses that when the log has it. It says false if the client can try now.
 func (c *Client) awaitsCredential() bool {
 	w := c.World
 	name := AccountName(c.Account)

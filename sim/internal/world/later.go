@@ -12,18 +12,20 @@ import (
 	"parley/sim/plan"
 )
 
-// What the shell of a replica does for scheduled messages and reminders, and the faults that are aimed at them. later_drills.go has
-// the deadlines, and the scenarios at the end of a world.
+// What the shell of a replica does for scheduled messages and reminders, and the faults that are aimed at them.
+// later_drills.go has the deadlines, and the scenarios at the end of a world.
 
 // The operations of people with scheduled items. Package workload has what they do.
 const (
-	DoSchedule  plan.OpKind = "schedule"   // a message to any conversation or thread, perhaps with files or by a bot
-	DoRemind    plan.OpKind = "remind"     // oneself or a room, once or repeating; or set a status that ends
-	DoRevisit   plan.OpKind = "revisit"    // change an item, cancel it, send it now, put it off or mark it done, often just when it is due
+	DoSchedule plan.OpKind = "schedule" // a message to any conversation or thread, perhaps with files or by a bot
+	DoRemind   plan.OpKind = "remind"   // oneself or a room, once or repeating; or set a status that ends
+	// change an item, cancel it, send it now, put it off or mark it done, often just when it is due
+	DoRevisit   plan.OpKind = "revisit"
 	DoLoseRight plan.OpKind = "lose-right" // take away what an item needs to be sent, or lower a limit
 )
 
-// longOutage is a power cut during which Arg hours pass. With 0 they pass until just before the next time of a repeating reminder.
+// longOutage is a power cut during which Arg hours pass. With 0 they pass until just before the next time of a
+// repeating reminder.
 const longOutage plan.FaultKind = "long-outage"
 
 // HasLater says that people schedule messages or reminders in a plan.
@@ -31,15 +33,18 @@ func HasLater(p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == DoSchedule || op.Kind == DoRemind })
 }
 
-// LaterFaults is the feature of what goes wrong while scheduled items wait. Only plans with such items get these faults.
+// LaterFaults is the feature of what goes wrong while scheduled items wait. Only plans with such items
+// get these faults.
 func LaterFaults() Feature {
 	return Feature{Name: "later faults", Mix: addLaterFaults,
-		Faults:   []FaultType{{plan.FaultSpec{Kind: longOutage, Aim: nobody, ByHand: true, Mixed: true}, (*World).strikeLongOutage}},
+		Faults: []FaultType{
+			{plan.FaultSpec{Kind: longOutage, Aim: nobody, ByHand: true, Mixed: true}, (*World).strikeLongOutage},
+		},
 		Epilogue: &Epilogue{Due: func(w *World) bool { return HasLater(&w.Plan) }, Run: (*World).drillLater}}
 }
 
-// addLaterFaults aims at the moments of a delivery, and at the clocks. A delivery needs a leader that stays for a moment, so half of
-// the plans lose most other faults.
+// addLaterFaults aims at the moments of a delivery, and at the clocks. A delivery needs a leader that stays for a
+// moment, so half of the plans lose most other faults.
 func addLaterFaults(p *plan.Plan, r *plan.Roll) {
 	const firstID = 1<<26 + 1<<21
 	if !HasLater(p) {

@@ -15,7 +15,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The deadlines of the checker "later" once all has healed, and the scenarios with which a world with scheduled items ends.
+// The deadlines of the checker "later" once all has healed, and the scenarios with which a world with
+// scheduled items ends.
 
 const (
 	// settleLimit allows for a clock that has jumped, for the pause after a failure, and for an election.
@@ -26,8 +27,8 @@ const (
 	failoverLimit = 2*plainLimit + 3*timing.ElectionBase + timing.PreferWithin
 )
 
-// awaitItems lets the world go on until nothing is due within a time, and all writers are told. Each item has a limit from when it is
-// due and the one before it is done.
+// awaitItems lets the world go on until nothing is due within a time, and all writers are told. Each item has a limit
+// from when it is due and the one before it is done.
 func (w *World) awaitItems(within, limit time.Duration, since string) {
 	const pace = 20 * time.Millisecond
 	m := w.model()
@@ -42,7 +43,8 @@ func (w *World) awaitItems(within, limit time.Duration, since string) {
 			waits = due
 			began = w.now
 		case w.now-began > limit:
-			w.fail("later", "a scheduled item is due, and is neither sent nor told of\nthat is %v after %s\nthe item is %s",
+			w.fail("later",
+				"a scheduled item is due, and is neither sent nor told of\nthat is %v after %s\nthe item is %s",
 				limit, since, m.ItemText(due))
 		}
 	}
@@ -55,7 +57,8 @@ func (w *World) settleItems() {
 	}
 }
 
-// outliveRestore lets the items of a backup come due. In half of the worlds nobody confirms the restore for their sake, as in a drill.
+// outliveRestore lets the items of a backup come due. In half of the worlds nobody confirms the restore for their sake,
+// as in a drill.
 func (w *World) outliveRestore() {
 	r := w.Roll("items of a backup", 0)
 	if len(w.model().Items()) == 0 || !w.isWhole() {
@@ -82,7 +85,8 @@ func (w *World) stayDownUntil(date int64) {
 	w.calm()
 }
 
-// laterDrill has one person schedule items, under conditions that are plain but for one trouble. So its deadlines can be short.
+// laterDrill has one person schedule items, under conditions that are plain but for one trouble. So its
+// deadlines can be short.
 type laterDrill struct {
 	*World
 	r      *plan.Roll
@@ -109,7 +113,8 @@ func (w *World) drillLater() {
 	w.restartAll()
 	var orders []crowd.Order
 	for _, c := range []chat.Set{
-		{Name: "max-scheduled", Value: "1000"}, {Name: "cluster-scheduled", Value: "1000"}, {Name: "send-rate", Value: "0"},
+		{Name: "max-scheduled", Value: "1000"}, {Name: "cluster-scheduled", Value: "1000"},
+		{Name: "send-rate", Value: "0"},
 	} {
 		orders = append(orders, crowd.Order{Query: replica.Operate{Command: c}})
 	}
@@ -155,7 +160,8 @@ func (d laterDrill) reach(m plan.Mark) bool {
 // killWhenDue kills the leader before it proposes, just after that, or when a follower has the entry on its disk.
 func (d laterDrill) killWhenDue() {
 	moment := d.r.UpTo(3)
-	if d.scheduleNote() == nil || !d.reach([]plan.Mark{check.ItemComesDue, check.ItemProposed, check.ItemProposed}[moment]) {
+	if d.scheduleNote() == nil ||
+		!d.reach([]plan.Mark{check.ItemComesDue, check.ItemProposed, check.ItemProposed}[moment]) {
 		return
 	}
 	lead := d.leader()
@@ -171,7 +177,8 @@ func (d laterDrill) isSavedBeside(lead *Server, index raft.Index) bool {
 	return slices.ContainsFunc(d.members(), func(s *Server) bool { return s != lead && s.Disk.Last() >= index })
 }
 
-// passSeasons takes a repeating reminder through some of its times. The cluster is back just before one, or long after it.
+// passSeasons takes a repeating reminder through some of its times. The cluster is back just before one,
+// or long after it.
 func (d laterDrill) passSeasons() {
 	it := d.schedule(chat.Schedule{Kind: chat.Reminder, Repeat: chatmodel.DrawRepeat(d.r.UpTo)})
 	for i := 0; i < 3 && it != nil && d.failure == nil; i++ {
@@ -182,8 +189,8 @@ func (d laterDrill) passSeasons() {
 	d.awaitItems(time.Second, failoverLimit, "the cluster is back")
 }
 
-// setMinorityWrong sets as many clocks wrong as a majority can outvote: first with the leader's, and then others. That must delay
-// nothing, and the two minorities must not add up to a majority.
+// setMinorityWrong sets as many clocks wrong as a majority can outvote: first with the leader's, and then others. That
+// must delay nothing, and the two minorities must not add up to a majority.
 func (d laterDrill) setMinorityWrong() {
 	voters := d.voting(d.standing())
 	minority := len(voters) - len(d.Checks.Members().Voters)/2 - 1
@@ -203,7 +210,8 @@ func (d laterDrill) setMinorityWrong() {
 	}
 }
 
-// changeWhenDue gives the leader a command about an item while it asks for the clocks, or just after it has proposed the item.
+// changeWhenDue gives the leader a command about an item while it asks for the clocks, or just after it
+// has proposed the item.
 func (d laterDrill) changeWhenDue() {
 	for range 3 {
 		it := d.scheduleNote()
@@ -217,7 +225,8 @@ func (d laterDrill) changeWhenDue() {
 			chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledText, Body: fmt.Sprint("e", d.calls)},
 			chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledTime, Due: d.Date() + 300},
 		}
-		(&crowdCluster{w: d.World}).give(d.leader(), []crowd.Order{{Device: d.writer.ID, Command: commands[d.r.UpTo(len(commands))]}})
+		(&crowdCluster{w: d.World}).give(d.leader(),
+			[]crowd.Order{{Device: d.writer.ID, Command: commands[d.r.UpTo(len(commands))]}})
 		d.awaitItems(time.Second, plainLimit, "its writer has come back to it")
 	}
 }

@@ -13,8 +13,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Liveness of a majority that stays slow (plan.Degraded). The other liveness phases heal the majority first. This scenario requires
-// progress during the fault, and derives its limits from the injected delays instead of the servers' timeouts.
+// Liveness of a majority that stays slow (plan.Degraded). The other liveness phases heal the majority first. This
+// scenario requires progress during the fault, and derives its limits from the injected delays instead of the servers'
+// timeouts.
 
 const (
 	degradedWrites   plan.Mark = "writes acknowledged by a degraded majority"
@@ -41,8 +42,9 @@ const (
 // DegradedMajorities is the feature of disks and links that stay slow on all servers.
 func DegradedMajorities() Feature {
 	return Feature{
-		Name:  "degraded majorities",
-		Marks: []plan.Mark{degradedWrites, degradedSnapshot, degradedLog, degradedClient, degradedFull, degradedRecovery},
+		Name: "degraded majorities",
+		Marks: []plan.Mark{degradedWrites, degradedSnapshot, degradedLog, degradedClient,
+			degradedFull, degradedRecovery},
 		Epilogue: &Epilogue{
 			Due: func(w *World) bool { return w.Plan.Degraded != nil },
 			Run: (*World).degrade,
@@ -64,7 +66,8 @@ func (w *World) degrade() {
 	if !w.canFailOver() || !w.calm() {
 		return
 	}
-	d := &degradation{conditions: conditions{Degraded: *w.Plan.Degraded, snapshotScale: 1}, w: w, r: w.Roll("degraded", 0)}
+	d := &degradation{conditions: conditions{Degraded: *w.Plan.Degraded, snapshotScale: 1}, w: w,
+		r: w.Roll("degraded", 0)}
 	saved := w.Plan
 	w.degradation = d
 	defer func() { w.Plan = saved }() // also if an invariant panics
@@ -138,7 +141,8 @@ func (d *degradation) configure() {
 
 func (d *degradation) begin() {
 	w := d.w
-	w.announce("all servers stay degraded: syncs %v, round trip %v, %d bytes/s, loss %d ppm", d.Syncs, d.RoundTrip, d.Rate, d.LossPpm)
+	w.announce("all servers stay degraded: syncs %v, round trip %v, %d bytes/s, loss %d ppm",
+		d.Syncs, d.RoundTrip, d.Rate, d.LossPpm)
 	w.conditions = &d.conditions
 	if d.FromStart {
 		running := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool { return !s.Up })
@@ -154,7 +158,9 @@ func (d *degradation) begin() {
 // follower draws a running voter that does not lead.
 func (d *degradation) follower() *Server {
 	lead := d.w.leader()
-	others := slices.DeleteFunc(slices.Clone(d.w.voting(d.w.Servers)), func(s *Server) bool { return s == lead || !s.Up })
+	others := slices.DeleteFunc(slices.Clone(d.w.voting(d.w.Servers)), func(s *Server) bool {
+		return s == lead || !s.Up
+	})
 	return others[d.r.UpTo(len(others))]
 }
 
@@ -207,7 +213,8 @@ func (d *degradation) cutOff(s *Server) {
 func (d *degradation) fillDisks() {
 	w := d.w
 	free := int64(hardSpace - 1)
-	if d.r.UpTo(2) == 0 && w.Checks.Level() >= chat.Teams { // at lower levels, servers cannot report a shortage to each other
+	// at lower levels, servers cannot report a shortage to each other
+	if d.r.UpTo(2) == 0 && w.Checks.Level() >= chat.Teams {
 		free = softSpace - 1
 	}
 	for _, s := range w.members() {
@@ -226,8 +233,8 @@ func (d *degradation) fillDisks() {
 	}
 }
 
-// mostElections is how many terms the cluster may use to adapt to new conditions or to an incident: one for each doubling that a
-// healthy timeout needs to cover an exchange, and some to spare.
+// mostElections is how many terms the cluster may use to adapt to new conditions or to an incident: one for each
+// doubling that a healthy timeout needs to cover an exchange, and some to spare.
 func (d *degradation) mostElections() raft.Term {
 	return spareElections + raft.Term(bits.Len64(uint64(2*d.exchange()/healthyFailover)))
 }
@@ -251,8 +258,8 @@ func (d *degradation) requireSteadyWrites() {
 	d.w.MarkIf(d.w.failure == nil, degradedWrites, "")
 }
 
-// requireSteady requires a series of attempts that all succeed in time and in one term. Problems and elections are allowed
-// only while the cluster adapts.
+// requireSteady requires a series of attempts that all succeed in time and in one term. Problems and elections are
+// allowed only while the cluster adapts.
 func (d *degradation) requireSteady(what string, attempt func() (problem string)) {
 	w := d.w
 	began := w.now
@@ -275,13 +282,15 @@ func (d *degradation) requireSteady(what string, attempt func() (problem string)
 			w.fail("liveness", "degraded elections: %d in %v, with a connected majority whose exchanges take up to %v",
 				elections, w.now-began, d.exchange())
 		case problem != "" && attemptAt > began+d.timeToAdapt():
-			w.fail("liveness", "degraded %s: still failing after %v, with a connected majority whose exchanges take up to %v: %s",
+			w.fail("liveness",
+				"degraded %s: still failing after %v, with a connected majority whose exchanges take up to %v: %s",
 				what, w.now-began, d.exchange(), problem)
 		}
 	}
 }
 
-// write sends an operator's command to a server that is linked with the leader. It returns the problem, if there is one.
+// write sends an operator's command to a server that is linked with the leader. It returns the problem,
+// if there is one.
 func (d *degradation) write() string {
 	w := d.w
 	lead := w.leader()
@@ -293,7 +302,8 @@ func (d *degradation) write() string {
 		s = lead
 	}
 	r := d.ask(s)
-	if r != nil && r.Class == session.NotApplied { // shells retry this, and the server's timeout must have grown by then
+	// shells retry this, and the server's timeout must have grown by then
+	if r != nil && r.Class == session.NotApplied {
 		w.run(w.now + 2*d.roundTrip())
 		r = d.ask(s)
 	}
@@ -325,7 +335,8 @@ func (d *degradation) noteReplies(replies []replica.Reply) {
 	}
 }
 
-// end restores healthy conditions. With Recovery it then cuts the leader off, which must step down and be replaced quickly.
+// end restores healthy conditions. With Recovery it then cuts the leader off, which must step down and be
+// replaced quickly.
 func (d *degradation) end() {
 	w := d.w
 	w.announce("disks and links are healthy again")
@@ -342,8 +353,10 @@ func (d *degradation) end() {
 	}
 	old := w.leader()
 	d.cutOff(old)
-	if !w.runUntil(2*healthyFailover, func() bool { return w.succeeded(old) && old.Leads() == 0 }) { // allows for one split vote
-		w.fail("liveness", "slow failover: a minute after a slow period, replacing n%d takes more than %v", old.ID, 2*healthyFailover)
+	// allows for one split vote
+	if !w.runUntil(2*healthyFailover, func() bool { return w.succeeded(old) && old.Leads() == 0 }) {
+		w.fail("liveness", "slow failover: a minute after a slow period, replacing n%d takes more than %v",
+			old.ID, 2*healthyFailover)
 	}
 	w.Mark(degradedRecovery, old.Name)
 	w.pardon()

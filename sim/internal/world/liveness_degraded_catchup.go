@@ -29,7 +29,9 @@ func (d *degradation) leaveBehind() *Server {
 		return lagging
 	}
 	isKept := func() bool {
-		return slices.ContainsFunc(w.members(), func(s *Server) bool { return s.Up && s.Status.Raft.Compact.Index <= last })
+		return slices.ContainsFunc(w.members(), func(s *Server) bool {
+			return s.Up && s.Status.Raft.Compact.Index <= last
+		})
 	}
 	w.load(w.leader(), isKept)
 	w.runUntil(time.Minute, func() bool { return !isKept() })
@@ -48,8 +50,8 @@ func (d *degradation) writeBacklog() {
 	}
 }
 
-// requireCatchUp starts a lagging server. No stream breaks, so the data must cross the link about once per leader, and must
-// not hold up heartbeats for long. Half of the time other followers die, so that the majority needs this server.
+// requireCatchUp starts a lagging server. No stream breaks, so the data must cross the link about once per leader, and
+// must not hold up heartbeats for long. Half of the time other followers die, so that the majority needs this server.
 func (d *degradation) requireCatchUp(s *Server) {
 	w := d.w
 	began := w.now

@@ -8,14 +8,15 @@ import (
 	"parley/sim/internal/timing"
 )
 
-// exportPause is how long a server waits before its next snapshot, because its last ones failed or were refused. The pause doubles with each
-// failure, so one that began during the chaos may outlast the limits of the second phase.
+// exportPause is how long a server waits before its next snapshot, because its last ones failed or were refused. The
+// pause doubles with each failure, so one that began during the chaos may outlast the limits of the second phase.
 type exportPause struct {
 	failures int // since a peer last accepted one
 	until    time.Duration
 }
 
-// followExports updates the server's pause after a step. Only failures up to shortly after the healing extend the limits.
+// followExports updates the server's pause after a step. Only failures up to shortly after the healing
+// extend the limits.
 func (s *Server) followExports(in replica.Input) {
 	w := s.w
 	pause := &s.exports
@@ -52,8 +53,8 @@ func (w *World) lastExportPause() (last time.Duration) {
 // logGrowth is the default of replica.Config.LogGrowth.
 const logGrowth = 4
 
-// endLoadFor stops the probe if a server lags by more entries than a leader keeps for it, and reports whether it did. Under load
-// such a server may need one snapshot after another, so it only has to catch up once the load ends.
+// endLoadFor stops the probe if a server lags by more entries than a leader keeps for it, and reports whether it did.
+// Under load such a server may need one snapshot after another, so it only has to catch up once the load ends.
 func (w *World) endLoadFor(s *Server) bool {
 	if w.living == nil || len(w.Checks.Log)-int(s.Status.Applied) < logGrowth*w.Plan.Knobs.KeepEntries {
 		return false

@@ -29,7 +29,8 @@ func (w *World) Mark(m plan.Mark, on plan.Target) {
 			if f.On == plan.ThatOne {
 				f.On = on
 			}
-			w.After(1, "fault", f.ID, func() { w.strike(f) }) // not in the same instant: a pinned plan could strike first
+			// not in the same instant: a pinned plan could strike first
+			w.After(1, "fault", f.ID, func() { w.strike(f) })
 		}
 	}
 }
@@ -113,7 +114,9 @@ func (c *Client) moments(out *session.ClientOutput) {
 		switch o := &out.Done[i]; {
 		case o.DSeq == 0:
 		case o.Reply.Code == string(session.Window):
-			w.fail("answers", "c%d has lost the answer to number %d: it was confirmed while its line was still in the outbox", c.Number, o.DSeq)
+			w.fail("answers",
+				"c%d has lost the answer to number %d: it was confirmed while its line was still in the outbox",
+				c.Number, o.DSeq)
 		case o.Reply.Class == session.NotApplied:
 			w.Mark(coverage.GivenUp, c.Name)
 		case o.Reply.Class != session.Unknown:
@@ -126,7 +129,8 @@ func (c *Client) moments(out *session.ClientOutput) {
 func (w *World) markStep(s *Server, step view.Step) {
 	w.watcher.Stepped(step)
 	if save := s.Out.Save; save != nil && save.Install != nil {
-		w.MarkIf(slices.ContainsFunc(w.Checks.Calls[s.ID], func(c *check.OpenCall) bool { return c.Command != nil }), coverage.CallersAtInstall, s.Name)
+		w.MarkIf(slices.ContainsFunc(w.Checks.Calls[s.ID], func(c *check.OpenCall) bool { return c.Command != nil }),
+			coverage.CallersAtInstall, s.Name)
 	}
 	now := &s.Status.Raft
 	was := step.Was

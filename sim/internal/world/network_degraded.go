@@ -12,7 +12,8 @@ import (
 type conditions struct {
 	plan.Degraded
 
-	// A simulated snapshot is small, so each of its bytes counts as this many on a link, and its chunks are smaller in proportion.
+	// A simulated snapshot is small, so each of its bytes counts as this many on a link, and its chunks
+	// are smaller in proportion.
 	snapshotScale int
 	snapshotSent  int // scaled bytes, including retransmissions
 	snapshotSize  int // scaled bytes of the largest snapshot sent

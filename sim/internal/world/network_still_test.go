@@ -83,15 +83,18 @@ func TestListedAccidentsHappen(t *testing.T) {
 		t.Errorf("doubled: it arrives %d times, %d doubles in all", len(got), c.Result.Stats.Doubled)
 	}
 	c = run(plan.Late, packet, time.Second)
-	if got := named(c, tape.FactArrived, packet); len(got) != 2 || c.Tape.Steps[got[1].Step].At-c.Tape.Steps[got[0].Step].At != time.Second {
+	if got := named(c, tape.FactArrived, packet); len(got) != 2 ||
+		c.Tape.Steps[got[1].Step].At-c.Tape.Steps[got[0].Step].At != time.Second {
 		t.Errorf("late: it arrives %d times", len(got))
 	}
 	c = run(plan.Slow, packet, 30*time.Millisecond)
-	if got := named(c, tape.FactSent, packet); len(got) != 1 || got[0].M != uint64(30*time.Millisecond)+uint64(c.Result.Plan.Network.DelayMin) {
+	if got := named(c, tape.FactSent, packet); len(got) != 1 ||
+		got[0].M != uint64(30*time.Millisecond)+uint64(c.Result.Plan.Network.DelayMin) {
 		t.Errorf("slow: %+v", got)
 	}
 	c = run(plan.Slow, save, 40*time.Millisecond)
-	if got := named(c, tape.FactBegun, save); len(got) != 1 || got[0].M != uint64(40*time.Millisecond)+uint64(c.Result.Plan.Knobs.SaveMin) {
+	if got := named(c, tape.FactBegun, save); len(got) != 1 ||
+		got[0].M != uint64(40*time.Millisecond)+uint64(c.Result.Plan.Knobs.SaveMin) {
 		t.Errorf("a slow save: %+v", got)
 	}
 }

@@ -17,13 +17,14 @@ import (
 	"parley/sim/plan"
 )
 
-// Push services, what goes wrong with them, and what the shell of a replica does for notifications. An endpoint is only a text here. A
-// world without subscriptions has none of this: its replicas get no spare key.
+// Push services, what goes wrong with them, and what the shell of a replica does for notifications. An endpoint is only
+// a text here. A world without subscriptions has none of this: its replicas get no spare key.
 
 const (
-	pushOutage    plan.FaultKind = "push-outage"  // a push service misbehaves. Arg chooses which, and how
-	pushForgets   plan.FaultKind = "push-forgets" // a push service answers 410 for an endpoint from now on
-	pushOversleep plan.FaultKind = "oversleep"    // the leader is paused and cut off for seconds, and its timers are the last to wake
+	pushOutage  plan.FaultKind = "push-outage"  // a push service misbehaves. Arg chooses which, and how
+	pushForgets plan.FaultKind = "push-forgets" // a push service answers 410 for an endpoint from now on
+	// the leader is paused and cut off for seconds, and its timers are the last to wake
+	pushOversleep plan.FaultKind = "oversleep"
 )
 
 // ailment is how a push service misbehaves.
@@ -41,7 +42,8 @@ const (
 
 // PushHosts are those of the simulated services. The last two need the setting push-hosts to be AddedPushHosts.
 func PushHosts() []string {
-	return []string{"fcm.googleapis.com", "updates.push.services.mozilla.com", "web.push.apple.com", "db5.notify.windows.com", "push.example.org", "eu.example.net"}
+	return []string{"fcm.googleapis.com", "updates.push.services.mozilla.com", "web.push.apple.com",
+		"db5.notify.windows.com", "push.example.org", "eu.example.net"}
 }
 
 // AddedPushHosts is the setting push-hosts that allows all simulated services.
@@ -74,7 +76,8 @@ func NotificationFaults() Feature {
 		faults[i].Spec.Mixed = true
 	}
 	return Feature{Name: "notification faults", Mix: addNotificationFaults, Faults: faults,
-		Epilogue: &Epilogue{Due: func(w *World) bool { return w.push.on && !w.Plan.AllRules }, Run: (*World).drillNotifications}}
+		Epilogue: &Epilogue{Due: func(w *World) bool { return w.push.on && !w.Plan.AllRules },
+			Run: (*World).drillNotifications}}
 }
 
 func notificationFaultTypes() []FaultType {
@@ -87,10 +90,12 @@ func notificationFaultTypes() []FaultType {
 		}
 	}
 	return []FaultType{
-		{plan.FaultSpec{Kind: pushOutage, Aim: anOutage, Chance: 900_000, Times: 3, Shortest: time.Second, Longest: 4 * time.Second, Lasting: 1},
+		{plan.FaultSpec{Kind: pushOutage, Aim: anOutage, Chance: 900_000, Times: 3, Shortest: time.Second,
+			Longest: 4 * time.Second, Lasting: 1},
 			func(w *World, f plan.Fault) {
 				hosts := append(PushHosts(), "", "", "", "")
-				w.push.outages = append(w.push.outages, outage{host: hosts[f.Arg/uint64(ailments)%10], how: ailment(f.Arg) % ailments, until: w.now + time.Duration(f.For)})
+				w.push.outages = append(w.push.outages, outage{host: hosts[f.Arg/uint64(ailments)%10],
+					how: ailment(f.Arg) % ailments, until: w.now + time.Duration(f.For)})
 			}},
 		{plan.FaultSpec{Kind: pushForgets, Aim: nobody}, func(w *World, f plan.Fault) {
 			if list := w.model().Subscriptions(); len(list) > 0 {
@@ -100,7 +105,8 @@ func notificationFaultTypes() []FaultType {
 		{plan.FaultSpec{Kind: pushOversleep, Aim: func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 			at([]plan.Mark{coverage.AlertRaised, check.NotificationSent}[r.UpTo(2)], 8)(r, p, f)
 			f.On = plan.TheLeader
-		}, Once: true, Chance: 750_000, Shortest: 500 * time.Millisecond, Longest: 3 * time.Second}, func(w *World, f plan.Fault) {
+		}, Once: true, Chance: 750_000, Shortest: 500 * time.Millisecond,
+			Longest: 3 * time.Second}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up && !s.Paused {
 				s.oversleep(max(time.Duration(f.For), 1))
 				w.isolate(s, f)
@@ -109,15 +115,18 @@ func notificationFaultTypes() []FaultType {
 	}
 }
 
-// addNotificationFaults also aims crashes and partitions at the moments between a message, its notification and the new position. A
-// notification needs a leader that stays for a second, so two thirds of the plans lose most other faults.
+// addNotificationFaults also aims crashes and partitions at the moments between a message, its notification and the new
+// position. A notification needs a leader that stays for a second, so two thirds of the plans lose most other faults.
 func addNotificationFaults(p *plan.Plan, r *plan.Roll) {
 	if !p.HasNotifications() {
 		return
 	}
 	if r.UpTo(3) > 0 {
-		kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer, plan.RemoveServer, plan.AddServer, plan.ClockJump}
-		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !slices.Contains(kept, f.Kind) && r.UpTo(6) > 0 })
+		kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer, plan.RemoveServer,
+			plan.AddServer, plan.ClockJump}
+		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool {
+			return !slices.Contains(kept, f.Kind) && r.UpTo(6) > 0
+		})
 	}
 	var c plan.Catalog
 	for _, f := range notificationFaultTypes() {
@@ -126,11 +135,14 @@ func addNotificationFaults(p *plan.Plan, r *plan.Roll) {
 	c.AddFaults(p)
 	for _, m := range []plan.Mark{check.NotificationSent, check.NotificationAccepted} {
 		if r.UpTo(2) == 0 {
-			p.Faults = append(p.Faults, plan.Fault{Kind: []plan.FaultKind{plan.CrashWhen, plan.IsolateWhen, plan.PauseWhen}[r.UpTo(3)], On: plan.ThatOne,
-				When: m, Nth: r.LogUpTo(8), For: plan.Span(r.Between(100*time.Millisecond, 1500*time.Millisecond))})
+			p.Faults = append(p.Faults,
+				plan.Fault{Kind: []plan.FaultKind{plan.CrashWhen, plan.IsolateWhen, plan.PauseWhen}[r.UpTo(3)],
+					On:   plan.ThatOne,
+					When: m, Nth: r.LogUpTo(8), For: plan.Span(r.Between(100*time.Millisecond, 1500*time.Millisecond))})
 		}
 	}
-	if !slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.BackupRestore }) && r.UpTo(5) == 0 {
+	if !slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.BackupRestore }) &&
+		r.UpTo(5) == 0 {
 		p.Faults = append(p.Faults, plan.Fault{Kind: plan.BackupRestore, On: "n1", At: p.Chaos * 3 / 4})
 	}
 	for i := range p.Faults {
@@ -138,7 +150,8 @@ func addNotificationFaults(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// oversleep pauses a server. It then takes an input before its timers tell it that its peers are silent, as a real one may.
+// oversleep pauses a server. It then takes an input before its timers tell it that its peers are silent,
+// as a real one may.
 func (s *Server) oversleep(d time.Duration) {
 	w := s.w
 	healed := s.w.healed
@@ -200,7 +213,8 @@ func (w *World) pushAnswer(n *replica.Notification) (replica.NotificationDone, t
 		case fails:
 			return failed("500"), after
 		case throttles:
-			return replica.NotificationDone{Outcome: replica.Failed, Why: "429", RetryAfter: r.Between(0, 4*time.Second)}, after
+			return replica.NotificationDone{Outcome: replica.Failed, Why: "429",
+				RetryAfter: r.Between(0, 4*time.Second)}, after
 		case crawls:
 			after = r.Between(300*time.Millisecond, 2500*time.Millisecond)
 		case losesAnswers:
@@ -233,16 +247,19 @@ func (w *World) ailmentOf(endpoint string) (ailment, bool) {
 // Subscription is a good one for an endpoint, if the cluster has a key.
 func (w *World) Subscription(host, path string) chat.Subscribe {
 	secret := fmt.Sprintf("%016x", plan.HashText(path))
-	return chat.Subscribe{Endpoint: "https://" + host + "/" + path, PublicKey: "\x04" + strings.Repeat(secret, 4), Auth: secret,
+	return chat.Subscribe{Endpoint: "https://" + host + "/" + path,
+		PublicKey: "\x04" + strings.Repeat(secret, 4), Auth: secret,
 		ServerKey: w.model().PushKey(chatmodel.Now).Public, Page: "https://chat.example.org"}
 }
 
 // Date is what a wall clock shows that no fault has touched, in Unix milliseconds.
 func (w *World) Date() int64 {
-	return timing.WallClockStart + w.now.Milliseconds() + int64(bit(w.push.on))*notifyDateShift.Milliseconds() + w.skippedMs
+	return timing.WallClockStart + w.now.Milliseconds() + int64(bit(w.push.on))*notifyDateShift.Milliseconds() +
+		w.skippedMs
 }
 
-// withNotifications turns a third of the operations of an epilogue into those with notifications, in a world that has them.
+// withNotifications turns a third of the operations of an epilogue into those with notifications, in a
+// world that has them.
 func (w *World) withNotifications(op plan.Op) plan.Op {
 	if w.push.on && w.pushRoll().UpTo(3) == 0 {
 		op.Kind = plan.DoAlert

@@ -12,9 +12,11 @@ import (
 	"parley/sim/plan"
 )
 
-// The deadlines of the checker "notifications": when all has healed, what is due and unread must reach its push service.
+// The deadlines of the checker "notifications": when all has healed, what is due and unread must reach
+// its push service.
 
-// longestRetryPause is the most that a leader waits for a service that has failed. It never waits longer than the failures have lasted.
+// longestRetryPause is the most that a leader waits for a service that has failed. It never waits longer than the
+// failures have lasted.
 const longestRetryPause = 5 * time.Minute
 
 const notHanded = "a message is due and unread, and not handed to its push service"
@@ -30,14 +32,16 @@ func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	}
 	began := date() // a silence that ends meanwhile leaves less than the limit
 	owed := func() string { return w.Checks.NotificationOwed(chatmodel.Now, except, began, date()) }
-	for end := w.now + limit; w.failure == nil && !w.atlas.excused() && owed() != ""; w.run(w.now + 100*time.Millisecond) {
+	for end := w.now + limit; w.failure == nil && !w.atlas.excused() &&
+		owed() != ""; w.run(w.now + 100*time.Millisecond) {
 		if w.now > end {
 			w.fail("notifications", notHanded+"\n%s\nthat is %v after %s", owed(), limit, since)
 		}
 	}
 }
 
-// settleNotifications allows for the delay, a request that hangs, an old reading of the wall clock, and the pause after failures.
+// settleNotifications allows for the delay, a request that hangs, an old reading of the wall clock, and
+// the pause after failures.
 func (w *World) settleNotifications() {
 	if w.push.on && w.failure == nil {
 		w.awaitNotifications(time.Minute+min(w.now, longestRetryPause), "", "all has healed")
@@ -45,7 +49,8 @@ func (w *World) settleNotifications() {
 	}
 }
 
-// confirmNotifications is the operator who says that a restored cluster replaces the old one. What has waited for that is then sent.
+// confirmNotifications is the operator who says that a restored cluster replaces the old one. What has waited for that
+// is then sent.
 func (w *World) confirmNotifications() {
 	unconfirmed := func() bool { return w.model().PushUnconfirmed(chatmodel.Now, w.epoch) }
 	if !unconfirmed() || w.failure != nil || w.atlas.excused() {
@@ -62,7 +67,8 @@ func (w *World) confirmNotifications() {
 // drillLimit is the delay, a second for each of three conversations, one for a failure, and one to spare.
 const drillLimit = 6 * time.Second
 
-// drillNotifications ends a world with several troubles in turn, under conditions that are otherwise plain. So its deadlines can be short.
+// drillNotifications ends a world with several troubles in turn, under conditions that are otherwise plain. So its
+// deadlines can be short.
 func (w *World) drillNotifications() {
 	if w.model().PushKey(chatmodel.Now) == (chat.PushKey{}) || w.atlas.excused() {
 		return
@@ -98,7 +104,9 @@ func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 		for _, alert := range d.Account.WaitingAlerts() {
 			w.calls++
 			if alert.Author == devices[0].Account.UID {
-				orders = append(orders, crowd.Order{Device: devices[0].ID, Command: chat.Edit{In: chat.Where{ID: alert.Conversation}, Seq: alert.Seq, Body: fmt.Sprint("e", w.calls)}})
+				orders = append(orders, crowd.Order{Device: devices[0].ID,
+					Command: chat.Edit{In: chat.Where{ID: alert.Conversation}, Seq: alert.Seq,
+						Body: fmt.Sprint("e", w.calls)}})
 			}
 		}
 	}
@@ -112,7 +120,8 @@ func (w *World) hangOneService(devices []*chatmodel.Device) {
 	w.announce("one push service never answers")
 	w.push.outages = []outage{{host: host, how: hangs, until: w.now + time.Hour, stays: true}}
 	w.writeToAll(devices, 1)
-	w.awaitNotifications(drillLimit, w.model().Service("https://"+host+"/", chatmodel.Now).Name, "it was written, while only another service hangs")
+	w.awaitNotifications(drillLimit, w.model().Service("https://"+host+"/", chatmodel.Now).Name,
+		"it was written, while only another service hangs")
 }
 
 // killBeforeNotifying writes more messages than a conversation keeps, in half of the worlds.
@@ -130,7 +139,8 @@ func (w *World) killBeforeNotifying(devices []*chatmodel.Device) {
 func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
 	var orders []crowd.Order
 	for _, d := range devices {
-		orders = append(orders, crowd.Order{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: true}}})
+		orders = append(orders, crowd.Order{Device: d.ID,
+			Command: chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: true}}})
 	}
 	w.commitForDrill(orders)
 	w.writeToAll(devices[:1], 1)
@@ -151,7 +161,8 @@ func (w *World) subscribeForDrill() (devices []*chatmodel.Device) {
 	var orders []crowd.Order
 	for _, open := range w.Checks.Ledger.Open(0) {
 		if d := w.model().Device(chat.DeviceID(open.ID)); d.MayRead(chatmodel.Now) && len(devices) < 4 {
-			orders = append(orders, crowd.Order{Device: d.ID, Command: w.Subscription(PushHosts()[len(devices)%2], fmt.Sprint("drill", len(devices)))},
+			orders = append(orders, crowd.Order{Device: d.ID,
+				Command: w.Subscription(PushHosts()[len(devices)%2], fmt.Sprint("drill", len(devices)))},
 				crowd.Order{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet}})
 			devices = append(devices, d)
 		}
@@ -168,7 +179,8 @@ func (w *World) writeToAll(devices []*chatmodel.Device, messages int) {
 		for _, sub := range list[max(0, len(list)-4):] {
 			for range messages {
 				w.calls++
-				orders = append(orders, crowd.Order{Device: from.ID, Command: chat.Send{To: sub.Device.Account.Name, Body: fmt.Sprint("d", w.calls)}})
+				orders = append(orders, crowd.Order{Device: from.ID,
+					Command: chat.Send{To: sub.Device.Account.Name, Body: fmt.Sprint("d", w.calls)}})
 			}
 		}
 	}

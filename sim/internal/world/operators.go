@@ -39,14 +39,18 @@ func MemberChanges() Feature {
 				f.At = f.At / 2
 				f.Arg = uint64(r.UpTo(3))
 			}}, func(w *World, f plan.Fault) { w.invite(f, 0, 2-int(f.Arg%2)) }},
-		{plan.FaultSpec{Kind: plan.ReplaceServer, Changes: true, Chance: 700_000, Aim: early(0, 0, 1, 2)}, (*World).replaceServer},
-		{plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, Few: true, Aim: early(0, 0, 1, 1, 2, 2, 3)}, (*World).removeServer},
+		{plan.FaultSpec{Kind: plan.ReplaceServer, Changes: true, Chance: 700_000, Aim: early(0, 0, 1, 2)},
+			(*World).replaceServer},
+		{plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, Few: true, Aim: early(0, 0, 1, 1, 2, 2, 3)},
+			(*World).removeServer},
 		{plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: someServersToMove}, (*World).moveServer},
 		{plan.FaultSpec{Kind: plan.LeadServer, Changes: true, Aim: aServer}, func(w *World, f plan.Fault) {
 			w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{w.serverOf(f).ID}}, nil)
 		}},
 		{plan.FaultSpec{Kind: plan.CrashInChange, Changes: true, Aim: betweenSteps}, (*World).strikeCrash},
-		{plan.FaultSpec{Kind: plan.IsolateInChange, Changes: true, Aim: betweenSteps}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
+		{plan.FaultSpec{Kind: plan.IsolateInChange, Changes: true, Aim: betweenSteps}, func(w *World, f plan.Fault) {
+			w.isolate(w.serverOf(f), f)
+		}},
 	}}
 }
 
@@ -55,7 +59,8 @@ func betweenSteps(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	f.On = plan.ThatOne
 	f.At = 0
 	f.Nth = r.LogUpTo(3)
-	f.When = []plan.Mark{coverage.ConfigAppended, coverage.JointAppended, coverage.JointAppended, coverage.FinalAppended}[r.UpTo(4)]
+	f.When = []plan.Mark{coverage.ConfigAppended, coverage.JointAppended, coverage.JointAppended,
+		coverage.FinalAppended}[r.UpTo(4)]
 }
 
 // operators is what they have begun.
@@ -134,7 +139,9 @@ func (w *World) askDeposed(successor *Server) {
 	}
 	for _, s := range w.Servers {
 		if s != successor && s.Up && !s.Older && s.Leads() != 0 {
-			s.later(0, "change", func() { s.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}}) })
+			s.later(0, "change", func() {
+				s.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}})
+			})
 		}
 	}
 }
@@ -149,7 +156,9 @@ func (w *World) answerOperators(s *Server) {
 	for i := range s.Out.Replies {
 		r := &s.Out.Replies[i]
 		w.Checks.ChangeAnswered(&s.Server, r)
-		at := slices.IndexFunc(o.open, func(q *changeRequest) bool { return r.Conn == farAhead && slices.Contains(q.calls, r.ID) })
+		at := slices.IndexFunc(o.open, func(q *changeRequest) bool {
+			return r.Conn == farAhead && slices.Contains(q.calls, r.ID)
+		})
 		if at < 0 {
 			continue
 		}
@@ -182,7 +191,8 @@ func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
 	w.request(f, token, func(*raft.Members) {
 		for range n {
 			join := w.newMachine(token)
-			if insteadOf != 0 && w.atlas.broken(w.server(insteadOf)) && !w.sharesAddress(w.server(insteadOf)) { // on the same machine
+			// on the same machine
+			if insteadOf != 0 && w.atlas.broken(w.server(insteadOf)) && !w.sharesAddress(w.server(insteadOf)) {
 				join.Server.Address = w.server(insteadOf).Self.Address
 			}
 			w.join(f, join)
@@ -190,10 +200,12 @@ func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
 	})
 }
 
-// sharesAddress says that another member has the address of s, too. A cluster cannot refuse a newcomer the address of a founder
-// that has not announced itself yet. It refuses that address to whoever comes instead of either.
+// sharesAddress says that another member has the address of s, too. A cluster cannot refuse a newcomer the address of a
+// founder that has not announced itself yet. It refuses that address to whoever comes instead of either.
 func (w *World) sharesAddress(s *Server) bool {
-	return slices.ContainsFunc(w.members(), func(o *Server) bool { return o != s && replica.SameAddress(o.Self.Address, s.Self.Address) })
+	return slices.ContainsFunc(w.members(), func(o *Server) bool {
+		return o != s && replica.SameAddress(o.Self.Address, s.Self.Address)
+	})
 }
 
 func (w *World) replaceServer(f plan.Fault) {
@@ -272,9 +284,11 @@ func (w *World) finishChanges() {
 	before := w.Checks.Members()
 	giveUp := w.repeating(w.giveUpFiles)
 	if !w.runUntil(changeLimit, func() bool { giveUp(); return w.atlas.excused() || w.unfinishedChange() == "" }) {
-		w.fail("liveness", "a change of members does not end in %v, with %s: %s", changeLimit, w.wrong(), w.unfinishedChange())
+		w.fail("liveness", "a change of members does not end in %v, with %s: %s",
+			changeLimit, w.wrong(), w.unfinishedChange())
 	}
-	w.MarkIf(len(w.core()) < len(w.members()) && !slices.Equal(before.Voters, w.Checks.Members().Voters), coverage.ChangedWithoutSome, "")
+	w.MarkIf(len(w.core()) < len(w.members()) && !slices.Equal(before.Voters, w.Checks.Members().Voters),
+		coverage.ChangedWithoutSome, "")
 }
 
 // unfinishedChange says what is still to be done.
@@ -283,8 +297,10 @@ func (w *World) unfinishedChange() string {
 	working := slices.DeleteFunc(w.core(), func(s *Server) bool { return w.atlas.broken(s) })
 	mayWait := w.Checks.Level() < chat.Members && w.upgrades() && len(working) < len(c.Servers)
 	for _, q := range w.operators.open {
-		if !mayWait || q.last.Code != string(replica.OlderServer) { // else somebody is away who has not said which version it runs
-			return fmt.Sprintf("an operator still asks to %s, and heard last: %q", describe.Change(&q.change), q.last.Why)
+		// else somebody is away who has not said which version it runs
+		if !mayWait || q.last.Code != string(replica.OlderServer) {
+			return fmt.Sprintf("an operator still asks to %s, and heard last: %q",
+				describe.Change(&q.change), q.last.Why)
 		}
 	}
 	if c.Joint() {
@@ -307,7 +323,8 @@ func (w *World) unfinishedChange() string {
 			return fmt.Sprintf("n%d is at %s, and the configuration says %q", s.ID, s.Self.Address, known.Address)
 		case !c.Votes(s.ID):
 			learners++
-			if voters := len(c.Voters) + learners; c.Votes(known.InsteadOf) || (voters%2 == 1 && voters <= plan.MaxVoters) {
+			if voters := len(c.Voters) + learners; c.Votes(known.InsteadOf) ||
+				(voters%2 == 1 && voters <= plan.MaxVoters) {
 				return fmt.Sprintf("n%d gets no vote among %v", s.ID, c)
 			}
 		}
@@ -315,8 +332,8 @@ func (w *World) unfinishedChange() string {
 	return ""
 }
 
-// followConfigs sees to the machines that these configurations concern. The first is the one before. A newcomer that gets its vote,
-// or is removed, asks to join again, as if it had lost its directory and still had token and key.
+// followConfigs sees to the machines that these configurations concern. The first is the one before. A newcomer that
+// gets its vote, or is removed, asks to join again, as if it had lost its directory and still had token and key.
 func (w *World) followConfigs(configs []*raft.Members) {
 	for i, to := range configs[1:] {
 		from := configs[i]

@@ -16,9 +16,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Joins that go wrong. These operators do not know whether the cluster will admit their machine: clocks jump, and others race for
-// the same token. The rules decide (configuration_rules.go in package check). Whoever is admitted runs, as long as the world has a
-// machine left.
+// Joins that go wrong. These operators do not know whether the cluster will admit their machine: clocks jump, and
+// others race for the same token. The rules decide (configuration_rules.go in package check). Whoever is admitted runs,
+// as long as the world has a machine left.
 
 // The mistakes of plan.WrongChange.
 const (
@@ -45,7 +45,8 @@ func WrongJoins() Feature {
 	aMistake := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 		someServer(r, p, f)
 		if r.UpTo(3) > 0 {
-			moments := []plan.Mark{coverage.NewcomerStarts, coverage.NewcomerStarts, coverage.TransferBegun, coverage.JointAppended}
+			moments := []plan.Mark{coverage.NewcomerStarts, coverage.NewcomerStarts, coverage.TransferBegun,
+				coverage.JointAppended}
 			f.On = plan.ThatOne
 			f.When = moments[r.UpTo(len(moments))]
 			f.Nth = r.LogUpTo(3)
@@ -60,10 +61,12 @@ func WrongJoins() Feature {
 		f.At = 0
 	}
 	return Feature{Name: "wrong joins", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.LateJoin, Changes: true, Few: true, Shortest: 300 * time.Millisecond, Aim: withArg(5)}, (*World).joinLate},
+		{plan.FaultSpec{Kind: plan.LateJoin, Changes: true, Few: true, Shortest: 300 * time.Millisecond,
+			Aim: withArg(5)}, (*World).joinLate},
 		{plan.FaultSpec{Kind: plan.OlderJoin, Changes: true, Few: true, Aim: withArg(6)}, (*World).joinOlder},
 		{plan.FaultSpec{Kind: plan.WrongChange, Changes: true, Times: 2, Aim: aMistake}, (*World).askWrongly},
-		{plan.FaultSpec{Kind: plan.LostNewcomer, Changes: true, Few: true, Chance: 300_000, Shortest: time.Second, Aim: aNewcomer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.LostNewcomer, Changes: true, Few: true, Chance: 300_000, Shortest: time.Second,
+			Aim: aNewcomer}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			w.isolate(s, f)
 			w.replaceWith(f, s, w.Checks.Members().Server(s.ID).InsteadOf)
@@ -74,7 +77,8 @@ func WrongJoins() Feature {
 // token makes one that no other has.
 func (w *World) token(life time.Duration, insteadOf raft.ID, uses int) replica.Change {
 	w.operators.tokens++
-	t := raft.Ticket{UntilMs: timing.WallClockStart + (w.now + life).Milliseconds(), InsteadOf: insteadOf, Uses: uint8(uses)}
+	t := raft.Ticket{UntilMs: timing.WallClockStart + (w.now + life).Milliseconds(),
+		InsteadOf: insteadOf, Uses: uint8(uses)}
 	binary.LittleEndian.PutUint64(t.Hash[:], w.operators.tokens)
 	return replica.Change{Kind: replica.Invite, Ticket: t}
 }
@@ -110,8 +114,8 @@ func (w *World) startNewcomer(c *raft.Members, join *replica.Change) {
 	w.Mark(coverage.NewcomerStarts, s.Name)
 }
 
-// admit is for the configuration that adds a server. Its operator may have given up, or have heard a refusal of a later try. Then
-// the machine is started all the same.
+// admit is for the configuration that adds a server. Its operator may have given up, or have heard a refusal of a later
+// try. Then the machine is started all the same.
 func (w *World) admit(c *raft.Members, id raft.ID) {
 	key := c.Server(id).Key
 	w.After(4*askChangeEvery, "admitted", uint64(id), func() {
@@ -133,14 +137,17 @@ func (w *World) admit(c *raft.Members, id raft.ID) {
 
 // noMachineFor says that an input would have a leader admit one server more than the world has. Its operator gives up.
 func (w *World) noMachineFor(s *Server, in replica.Input) bool {
-	if !w.operators.active || s.Leads() == 0 || int(s.InForce().Next) <= w.Plan.Voters+w.Plan.Spares || w.operators.timed {
+	if !w.operators.active || s.Leads() == 0 || int(s.InForce().Next) <= w.Plan.Voters+w.Plan.Spares ||
+		w.operators.timed {
 		return false
 	}
 	c := check.WouldAdmit(&s.Server, in)
 	if c == nil {
 		return false
 	}
-	w.operators.open = slices.DeleteFunc(w.operators.open, func(q *changeRequest) bool { return q.change.Server.Key == c.Server.Key })
+	w.operators.open = slices.DeleteFunc(w.operators.open, func(q *changeRequest) bool {
+		return q.change.Server.Key == c.Server.Key
+	})
 	return true
 }
 
@@ -162,7 +169,9 @@ func (w *World) joinLate(f plan.Fault) {
 	}
 	token := w.token(life, 0, 1)
 	if f.Arg >= 2 {
-		w.request(f, token, func(*raft.Members) { w.join(f, w.newMachine(token)).dateMs = token.Ticket.UntilMs + int64(f.Arg%3) - 1 })
+		w.request(f, token, func(*raft.Members) {
+			w.join(f, w.newMachine(token)).dateMs = token.Ticket.UntilMs + int64(f.Arg%3) - 1
+		})
 		return
 	}
 	w.request(f, token, nil)
@@ -215,7 +224,8 @@ func (w *World) askWrongly(f plan.Fault) {
 	case memberWithNewToken:
 		withToken(func(m *raft.Server) { m.Key = s.Self.Key })
 	case addressOfMember:
-		spellings := []string{s.Self.Address, strings.Replace(s.Self.Address, "host", "HosT", 1), strings.Replace(s.Self.Address, ":", ".:", 1)}
+		spellings := []string{s.Self.Address, strings.Replace(s.Self.Address, "host", "HosT", 1),
+			strings.Replace(s.Self.Address, ":", ".:", 1)}
 		withToken(func(m *raft.Server) { m.Address = spellings[r.UpTo(len(spellings))] })
 	case addressOfReplaced:
 		w.replaceWith(f, s, s.ID)

@@ -43,8 +43,9 @@ func newOutliner(w *World) *outliner {
 		return nil
 	}
 	return &outliner{Outline: tape.OutlineOf(w.tape.Tape), w: w, byPending: map[*pending]*tape.Call{},
-		byNumber: map[commandNumber]*tape.Call{}, byEntry: map[uint64]*tape.Call{}, attempts: map[attemptKey]attemptOfCall{},
-		logs: logTracker{places: map[raft.Mark]int{}}}
+		byNumber: map[commandNumber]*tape.Call{}, byEntry: map[uint64]*tape.Call{},
+		attempts: map[attemptKey]attemptOfCall{},
+		logs:     logTracker{places: map[raft.Mark]int{}}}
 }
 
 // phase notes that a phase begins now.
@@ -74,7 +75,8 @@ func (o *outliner) endStep() {
 	o.w.everyLink(func(l *link) {
 		if cut := !o.w.open(l.from, l.to); cut != o.cut[l.from][l.to] {
 			o.cut[l.from][l.to] = cut
-			o.Links = append(o.Links, tape.LinkChange{Step: step, From: tape.Node(l.from), To: tape.Node(l.to), Cut: cut})
+			o.Links = append(o.Links,
+				tape.LinkChange{Step: step, From: tape.Node(l.from), To: tape.Node(l.to), Cut: cut})
 		}
 	})
 	o.noteCommits()
@@ -214,13 +216,15 @@ func (o *outliner) serverStepped(s *Server, in replica.Input) {
 	calls, _ := in.(replica.Calls)
 	for _, c := range calls.List {
 		if a := o.attempts[attemptKey{commandNumber{c.Device, c.DSeq}, c.ID}]; a.call != nil {
-			o.add(a.call, tape.Hop{Kind: tape.HopArrival, On: tape.Node(s.ID), Peer: a.call.By, Sent: a.sent, Attempt: a.sent})
+			o.add(a.call, tape.Hop{Kind: tape.HopArrival, On: tape.Node(s.ID), Peer: a.call.By,
+				Sent: a.sent, Attempt: a.sent})
 		}
 	}
 }
 
 func (o *outliner) delivered(c *Client, from *Server, p *replica.Push) {
 	if peer := tape.Node(from.ID); p.Message != nil {
-		o.add(o.byEntry[p.Event.Index], tape.Hop{Kind: tape.HopDelivery, On: tape.Client(c.Number), Peer: peer, Sent: o.sentBy(peer)})
+		o.add(o.byEntry[p.Event.Index],
+			tape.Hop{Kind: tape.HopDelivery, On: tape.Client(c.Number), Peer: peer, Sent: o.sentBy(peer)})
 	}
 }

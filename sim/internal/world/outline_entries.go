@@ -32,7 +32,8 @@ func (o *outliner) noteLog(s *Server) {
 	}
 }
 
-// placeOfEntry returns where the outline has an entry of a server's log. It adds that entry and those before it, if they are new.
+// placeOfEntry returns where the outline has an entry of a server's log. It adds that entry and those before it, if
+// they are new.
 func (o *outliner) placeOfEntry(s *Server, index raft.Index) int {
 	compacted, _ := s.logBounds()
 	place := -1

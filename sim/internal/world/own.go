@@ -16,7 +16,8 @@ type Check struct {
 	Begin func() Watch // makes what looks, anew for each world and after a restore: it may remember
 }
 
-// Watch looks at replicas and changes nothing in them. Each of its functions says what is wrong, or nothing; each may be nil.
+// Watch looks at replicas and changes nothing in them. Each of its functions says what is wrong, or
+// nothing; each may be nil.
 type Watch struct {
 	Stepped func(Moment) string   // after every step of a replica, before its output is carried out
 	Settled func([]Moment) string // at the end, when all has healed and nobody has anything to do; In and Out are nil
@@ -33,9 +34,10 @@ type Moment struct {
 
 // OwnFault is a kind of fault that is made of others, loses packets of its choice, or does both.
 type OwnFault struct {
-	Kind  plan.FaultKind
-	On    plan.Target                                 // whom Options.Generate aims at; empty: a replica by the dice
-	Parts func(plan.Fault) []plan.Fault               // what strikes, each At so long after the fault itself; may be nil
+	Kind plan.FaultKind
+	On   plan.Target // whom Options.Generate aims at; empty: a replica by the dice
+	// what strikes, each At so long after the fault itself; may be nil
+	Parts func(plan.Fault) []plan.Fault
 	Loses func(plan.Fault, *replica.PeerMessage) bool // whether a packet is lost, while the fault lasts; may be nil
 }
 
@@ -48,7 +50,8 @@ func OwnFeature(faults []OwnFault) Feature {
 				aServer(r, p, f)
 			}
 		}
-		all.Faults = append(all.Faults, FaultType{plan.FaultSpec{Kind: own.Kind, Chance: 1_000_000, Aim: aim}, func(w *World, f plan.Fault) { w.strikeOwn(&own, f) }})
+		all.Faults = append(all.Faults, FaultType{plan.FaultSpec{Kind: own.Kind, Chance: 1_000_000, Aim: aim},
+			func(w *World, f plan.Fault) { w.strikeOwn(&own, f) }})
 	}
 	return all
 }
@@ -81,7 +84,9 @@ func (w *World) strikeOwn(own *OwnFault, f plan.Fault) {
 
 // losesOwn says that a fault of one's own wants a packet.
 func (w *World) losesOwn(m *replica.PeerMessage) bool {
-	return !w.healed && slices.ContainsFunc(w.lossy, func(l lossy) bool { return w.now < l.until && l.loses(l.fault, m) })
+	return !w.healed && slices.ContainsFunc(w.lossy, func(l lossy) bool {
+		return w.now < l.until && l.loses(l.fault, m)
+	})
 }
 
 // watching is a Check at work.

@@ -27,15 +27,18 @@ func AimAtPosts(p *plan.Plan, r *plan.Roll) {
 	aimAtLeader(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded)
 }
 
-// aimAtLeader adds faults that wait for marks. These take many commits in a row, so half of the plans lose most other faults.
+// aimAtLeader adds faults that wait for marks. These take many commits in a row, so half of the plans
+// lose most other faults.
 func aimAtLeader(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
 	if r.UpTo(2) == 0 {
 		dropMostFaults(p, r)
 	}
 	for _, m := range marks {
 		if r.UpTo(3) > 0 {
-			p.Faults = append(p.Faults, plan.Fault{Kind: []plan.FaultKind{plan.CrashWhen, plan.CrashWhen, plan.IsolateWhen}[r.UpTo(3)], On: plan.TheLeader,
-				For: plan.Span(r.Between(20*time.Millisecond, time.Second)), When: m, Nth: r.LogUpTo(12)})
+			p.Faults = append(p.Faults,
+				plan.Fault{Kind: []plan.FaultKind{plan.CrashWhen, plan.CrashWhen, plan.IsolateWhen}[r.UpTo(3)],
+					On:  plan.TheLeader,
+					For: plan.Span(r.Between(20*time.Millisecond, time.Second)), When: m, Nth: r.LogUpTo(12)})
 		}
 	}
 	for i := range p.Faults {
@@ -51,7 +54,8 @@ func (c *Client) newShellTransfer(r *plan.Roll) *transfer {
 	return t
 }
 
-// Post sends a post. Nobody waits for that. Without a key of the sender each server draws its own, so each attempt is another post.
+// Post sends a post. Nobody waits for that. Without a key of the sender each server draws its own, so each attempt is
+// another post.
 func (c *Client) Post(r *plan.Roll, q replica.Post, hasKey bool) {
 	binary.BigEndian.PutUint64(q.Key[:], c.World.Identifier(r.Next()))
 	if q.Command != nil {

@@ -45,7 +45,8 @@ func (w *World) Live() {
 	w.epilogue()
 }
 
-// Record runs the world without its liveness phases and its epilogue, and writes the history to a file instead of judging it.
+// Record runs the world without its liveness phases and its epilogue, and writes the history to a file
+// instead of judging it.
 func (w *World) Record(file io.Writer) result.Result {
 	w.history.out = lin.NewEncoder(file, w.meta())
 	w.runUntil(time.Duration(w.Plan.Chaos), func() bool {
@@ -118,8 +119,8 @@ func (w *World) Result() result.Result {
 	return r
 }
 
-// excuseAfter is how long an excuse must last before the final checks are skipped. It allows for repairs and for two digest
-// comparisons, which may end the excuse.
+// excuseAfter is how long an excuse must last before the final checks are skipped. It allows for repairs and for two
+// digest comparisons, which may end the excuse.
 const excuseAfter = 12 * time.Second
 
 // recover is the phase of convergence: all heals, and everything that was promised must now happen.
@@ -166,7 +167,8 @@ func (w *World) recover() {
 	w.settledOwn()
 }
 
-// How long clients may get no further when all has healed: while something else moves that could explain it, and while nothing does.
+// How long clients may get no further when all has healed: while something else moves that could explain it, and while
+// nothing does.
 const (
 	stuckLimit = 2 * time.Minute
 	stillLimit = 30 * time.Second
@@ -204,8 +206,8 @@ func (w *World) awaitClients() bool {
 	return w.runUntil(time.Duration(plan.MaxChaos), func() bool { return w.finished() || stuck() }) && w.finished()
 }
 
-// appliedUpTo adds up how much of the log up to an entry the healthy members have applied. Who applies more of it, however slowly,
-// is catching up. Later entries do not count: leases make new ones for ever.
+// appliedUpTo adds up how much of the log up to an entry the healthy members have applied. Who applies more of it,
+// however slowly, is catching up. Later entries do not count: leases make new ones for ever.
 func (w *World) appliedUpTo(goal raft.Index) (n uint64) {
 	for _, s := range w.members() {
 		if !w.exiles.holds(s.ID) {
@@ -269,7 +271,8 @@ func (w *World) behind() string {
 		}
 		a, _ := s.Machine.Chat().Attach(chat.DeviceID(c.dev.id))
 		if due, reads := c.eventsDue(); reads && (c.feed.sub == 0 || c.cursor < due || a.Cursor < due) {
-			return fmt.Sprintf("c%d has read %d of %d events, %d of them are acknowledged, attached: %t", c.Number, c.cursor, due, a.Cursor, c.feed.sub != 0)
+			return fmt.Sprintf("c%d has read %d of %d events, %d of them are acknowledged, attached: %t",
+				c.Number, c.cursor, due, a.Cursor, c.feed.sub != 0)
 		}
 	}
 	return w.converged()
@@ -324,8 +327,8 @@ func (w *World) close() {
 	w.history.end()
 }
 
-// secondOpinion is the judge's budget where the search only tests the judge itself, because positions decide the history. The few
-// searches that need more would take a fifth of the time of all worlds.
+// secondOpinion is the judge's budget where the search only tests the judge itself, because positions decide the
+// history. The few searches that need more would take a fifth of the time of all worlds.
 const secondOpinion = 50_000
 
 // judge closes the history and has it judged.
@@ -369,7 +372,8 @@ func (w *World) converged() string {
 			return fmt.Sprintf("n%d is down", s.ID)
 		}
 		if st := &s.Status; int(st.Applied) != len(w.Checks.Log) || int(st.Durable) < w.old() {
-			return fmt.Sprintf("n%d has applied %d (durable %d) of %d committed entries", s.ID, st.Applied, st.Durable, len(w.Checks.Log))
+			return fmt.Sprintf("n%d has applied %d (durable %d) of %d committed entries",
+				s.ID, st.Applied, st.Durable, len(w.Checks.Log))
 		}
 	}
 	return ""
@@ -378,8 +382,8 @@ func (w *World) converged() string {
 // old counts the committed entries whose effects nobody has a reason to keep in memory any longer: leases
 // and acknowledgements make new ones as long as a world lives.
 //
-// Busy servers keep effects longer, and may never all write at about the same time. So a long wait allows for BusyDelay.
-// By then, all that was committed before the wait is old in either case.
+// Busy servers keep effects longer, and may never all write at about the same time. So a long wait allows for
+// BusyDelay. By then, all that was committed before the wait is old in either case.
 func (w *World) old() int {
 	age := time.Duration(w.Plan.Knobs.Effects) + 2*time.Second
 	if w.now-w.waitBegan > 45*time.Second {

@@ -15,7 +15,8 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// notePast puts on the tape what a card needs of the log, because a tape cannot ask the world. h is the history of the result.
+// notePast puts on the tape what a card needs of the log, because a tape cannot ask the world. h is the
+// history of the result.
 func (w *World) notePast(h *lin.History) {
 	if w.tape.Tape == nil {
 		return
@@ -81,8 +82,9 @@ func (w *World) upgradeEntries() (last []tape.RelatedEntry) {
 // commonValue is in how many entries a value may stand, and still tell something.
 const commonValue = 12
 
-// entriesSharingValues returns the entries that have a value of the failure, such as an address, an endpoint or a key: one that its
-// text quotes, or that an entry has which it names. Entries of the rarest values come first, and of those the newest.
+// entriesSharingValues returns the entries that have a value of the failure, such as an address, an endpoint or a key:
+// one that its text quotes, or that an entry has which it names. Entries of the rarest values come first, and of those
+// the newest.
 func (w *World) entriesSharingValues(text string) (list []tape.RelatedEntry) {
 	var values []string
 	holders := map[string][]uint64{}
@@ -103,7 +105,9 @@ func (w *World) entriesSharingValues(text string) (list []tape.RelatedEntry) {
 			continue
 		}
 		for _, index := range slices.Backward(holders[v]) {
-			if !isNamed(index) && !slices.ContainsFunc(list, func(r tape.RelatedEntry) bool { return r.Index == index }) {
+			if !isNamed(index) && !slices.ContainsFunc(list, func(r tape.RelatedEntry) bool {
+				return r.Index == index
+			}) {
 				list = append(list, w.relatedEntry(index, "which also has "+describe.CutTo(v, 60)))
 			}
 		}
@@ -111,8 +115,9 @@ func (w *World) entriesSharingValues(text string) (list []tape.RelatedEntry) {
 	return list
 }
 
-// valuesOf returns the texts and hashes of an entry's command and evidence, each once, as cards print them. It goes by the types of the
-// fields, so a new command needs no case here. Names of accounts and rooms are left to chatmodel.Model.History.
+// valuesOf returns the texts and hashes of an entry's command and evidence, each once, as cards print them. It goes by
+// the types of the fields, so a new command needs no case here. Names of accounts and rooms are left to
+// chatmodel.Model.History.
 func (w *World) valuesOf(e raft.Entry) (values []string) {
 	req, ok := w.Checks.RequestAt(e.Index)
 	if !ok {
@@ -140,7 +145,8 @@ func (s *Server) noteVersion() {
 	}
 }
 
-// noteQuestion tells the tape what a server asks a service outside the cluster, so that a card can show who has asked that before.
+// noteQuestion tells the tape what a server asks a service outside the cluster, so that a card can show
+// who has asked that before.
 func (s *Server) noteQuestion(format string, args ...any) {
 	s.w.say(tape.Node(s.ID), tape.AsksService+format, args...)
 }

@@ -5,8 +5,9 @@ import (
 	"parley/core/replica"
 )
 
-// searches plays the worst search index. It names the newest messages, whatever they say and whoever may read them, and now and then an
-// entry that is no message. A quarter of its answers lag. It also takes the long answers of calls without a connection.
+// searches plays the worst search index. It names the newest messages, whatever they say and whoever may read them, and
+// now and then an entry that is no message. A quarter of its answers lag. It also takes the long answers of calls
+// without a connection.
 func (s *Server) searches(out *replica.Output) {
 	for _, m := range out.Matches {
 		answer := replica.Matched{ID: m.ID, Indexed: m.Through}

@@ -103,7 +103,8 @@ func (s *Server) start() {
 	s.drawLife()
 	s.kept = replica.KeptBy(&rec)
 	r := w.dice.Roll(clockPurpose, uint64(s.ID)<<16|uint64(s.Life))
-	s.clock = clock{start: r.Between(time.Second, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
+	s.clock = clock{start: r.Between(time.Second, time.Hour), since: w.now,
+		ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := w.config(s)
 	s.Adaptive = cfg.Raft.Adaptive
 	cfg.StaleFor = s.staleFor()
@@ -172,12 +173,15 @@ func (w *World) config(s *Server) replica.Config {
 			Joined: s.Joined != nil, Prefer: w.Plan.Prefer && !s.Older,
 		},
 		Self: s.Self, Moved: s.Moved && s.Joined == nil, NoLegacy: check.NoLegacy(&w.Plan),
-		Epoch: w.epoch, Fork: w.fork(), KeepEntries: w.Plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.Plan.Knobs.Effects),
-		Chunk: w.Plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
-		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(), CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,
-		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
+		Epoch: w.epoch, Fork: w.fork(), KeepEntries: w.Plan.Knobs.KeepEntries,
+		EffectDelay: time.Duration(w.Plan.Knobs.Effects),
+		Chunk:       w.Plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
+		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(),
+		CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,
+		OpenCalls:   openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
 		KeepAway: time.Duration(w.Plan.Knobs.KeepAway), Level: s.foundedLevel(), Sizes: w.Plan.Knobs.Sizes,
-		FileGrace: fileGrace, FileWait: w.fileWait(), FileCache: w.fileCache(), PurgeAfter: time.Duration(w.Plan.Knobs.PurgeAfter),
+		FileGrace: fileGrace, FileWait: w.fileWait(), FileCache: w.fileCache(),
+		PurgeAfter: time.Duration(w.Plan.Knobs.PurgeAfter),
 	}
 	if !s.Older {
 		cfg.BusyDelay = time.Duration(w.Plan.Knobs.BusyDelay)
@@ -243,7 +247,8 @@ func (s *Server) crash() {
 			w.resetLink(w.link(p.ID, s.ID))
 		}
 		if p.Up && w.open(s.ID, p.ID) {
-			w.hint(p, s.ID, 5*time.Millisecond, w.dice.Roll(shellPurpose, uint64(s.ID)<<8|uint64(p.ID)|uint64(s.Life)<<16))
+			w.hint(p, s.ID, 5*time.Millisecond,
+				w.dice.Roll(shellPurpose, uint64(s.ID)<<8|uint64(p.ID)|uint64(s.Life)<<16))
 		}
 	}
 }
@@ -306,7 +311,8 @@ func (s *Server) step(in replica.Input) {
 	died := s.midway != nil && s.dieMidway()
 	s.perform()
 	if died {
-		w.kill(s, time.Duration(w.dice.Draw(lifePurpose, uint64(s.ID), 1<<40|uint64(s.Life))%uint64(500*time.Millisecond)))
+		w.kill(s,
+			time.Duration(w.dice.Draw(lifePurpose, uint64(s.ID), 1<<40|uint64(s.Life))%uint64(500*time.Millisecond)))
 		return
 	}
 	if s.leaving && s.Out.Idle && w.failure == nil {
@@ -466,13 +472,17 @@ func (s *Server) secrets(out *replica.Output) {
 	for _, v := range out.Verifies {
 		p := s.passwords[call{v.Conn, v.Call}]
 		ok := v.Hash != "" && verify(v.Hash, p.old)
-		s.later(s.shellDelay()+time.Duration(s.w.Plan.Knobs.Hashing), "verified", func() { s.take(replica.Verified{ID: v.ID, OK: ok}) })
+		s.later(s.shellDelay()+time.Duration(s.w.Plan.Knobs.Hashing), "verified", func() {
+			s.take(replica.Verified{ID: v.ID, OK: ok})
+		})
 	}
 	for _, h := range out.Hashes {
 		p := s.passwords[call{h.Conn, h.Call}]
 		s.shell++
 		hash := fmt.Sprintf("%x$%s", s.w.dice.Draw(shellPurpose, uint64(s.ID)<<56, s.shell), p.new)
-		s.later(s.shellDelay()+time.Duration(s.w.Plan.Knobs.Hashing), "hashed", func() { s.take(replica.Hashed{ID: h.ID, Hash: hash}) })
+		s.later(s.shellDelay()+time.Duration(s.w.Plan.Knobs.Hashing), "hashed", func() {
+			s.take(replica.Hashed{ID: h.ID, Hash: hash})
+		})
 	}
 	for _, f := range out.Forget {
 		delete(s.passwords, call{f.Conn, f.Call})

@@ -275,8 +275,8 @@ func (s *Server) open() (replica.Recovered, bool) {
 // personComes is how long it takes until a person looks at a server that has given up, and starts it again.
 const personComes = 20 * time.Second
 
-// pause is how long a server stays down whose disk has ended a life: core says when the next one is worth trying, here as
-// in a real shell.
+// pause is how long a server stays down whose disk has ended a life: core says when the next one is worth trying, here
+// as in a real shell.
 func (s *Server) pause(err error, took time.Duration) time.Duration {
 	pause, again := s.restarts.Next(err, took)
 	if !again {
@@ -346,7 +346,8 @@ func (s *Server) space() replica.Disk {
 	return replica.Disk{Free: s.Disk.Trouble.Free() - s.released, Ballast: ballast - s.released, Released: s.released}
 }
 
-// releaseBallast gives up half of the ballast if the last step has asked for it. The machine hears of that at the next look.
+// releaseBallast gives up half of the ballast if the last step has asked for it. The machine hears of
+// that at the next look.
 func (s *Server) releaseBallast() {
 	if s.released < ballast && slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) {
 		s.released += ballast / 2

@@ -11,9 +11,9 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// What the shell of a replica does about members. It keeps the newest committed configuration that it knows, over all lives. The
-// ends of a new link tell each other theirs, and their own address. Nobody links with a removed server, and one that learns of
-// its removal ends for good.
+// What the shell of a replica does about members. It keeps the newest committed configuration that it knows, over all
+// lives. The ends of a new link tell each other theirs, and their own address. Nobody links with a removed server, and
+// one that learns of its removal ends for good.
 
 // Why a server that is no member does not run.
 const (
@@ -48,7 +48,8 @@ func (s *Server) learn(c *raft.Members) {
 		return
 	}
 	r := w.dice.Roll(shellPurpose, 1<<61|uint64(c.Index)<<8|uint64(s.ID))
-	s.later(r.Between(0, time.Second), "dial", func() { w.greet(s) }) // newcomers are dialled, and who has lost its link dials again
+	// newcomers are dialled, and who has lost its link dials again
+	s.later(r.Between(0, time.Second), "dial", func() { w.greet(s) })
 }
 
 func (s *Server) retire() {
@@ -62,8 +63,8 @@ func (s *Server) finds(o *Server) bool {
 	return s.hasAddressOf(o) || s.findsByDetour(o) || (s.w.healed && s.peerFlag() == o)
 }
 
-// peerFlag returns the member that an operator names with parleyd serve --peer, or nil. The manual asks for that flag only if
-// all other servers have moved.
+// peerFlag returns the member that an operator names with parleyd serve --peer, or nil. The manual asks for that flag
+// only if all other servers have moved.
 func (s *Server) peerFlag() *Server {
 	others := slices.DeleteFunc(s.w.working(), func(o *Server) bool { return o == s })
 	if len(others) == 0 || slices.ContainsFunc(others, func(o *Server) bool { return !o.Moved && s.hasAddressOf(o) }) {
@@ -114,7 +115,8 @@ func (s *Server) takes(p *packet) bool {
 	m := p.msg
 	w := s.w
 	if r := m.Change; r != nil && r.Change.Kind != replica.Announce {
-		// A late copy would begin a change while the second phase counts elections. Streams, which production has, carry none.
+		// A late copy would begin a change while the second phase counts elections. Streams, which
+		// production has, carry none.
 		harmless := w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead
 		return !w.healed || w.operators.timed || harmless
 	}
@@ -125,7 +127,8 @@ func (s *Server) takes(p *packet) bool {
 		return true
 	}
 	unknown := func(e raft.Entry) bool { return e.Kind == raft.Configuration } // it ends the link of an older version
-	return (m.Raft == nil || !slices.ContainsFunc(m.Raft.Entries, unknown)) && (m.Entries == nil || !slices.ContainsFunc(m.Entries.List, unknown))
+	return (m.Raft == nil || !slices.ContainsFunc(m.Raft.Entries, unknown)) &&
+		(m.Entries == nil || !slices.ContainsFunc(m.Entries.List, unknown))
 }
 
 // beforeMembers is how many feature levels the last version is behind whose members were fixed.

@@ -88,9 +88,9 @@ func (s *Server) dialPeers() {
 	}
 }
 
-// awaitsExile reports whether a restarted server of the core has no leader and is waiting for a server outside the core.
-// That wait is excused only until its documented limit, so a server that is locked out still fails the run.
-// The replica's own list can only shorten the excuse, because allowedWait must justify each peer on it.
+// awaitsExile reports whether a restarted server of the core has no leader and is waiting for a server outside the
+// core. That wait is excused only until its documented limit, so a server that is locked out still fails the run. The
+// replica's own list can only shorten the excuse, because allowedWait must justify each peer on it.
 func (w *World) awaitsExile() bool {
 	for _, s := range w.Servers {
 		if !s.Up || w.exiles.holds(s.ID) || s.Status.Raft.Role.Leader != 0 {

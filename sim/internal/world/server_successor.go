@@ -9,8 +9,8 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// oldServer is the shell of a server's successor.Machine, in a scene of epilogue_successor.go. Its replica starts when the machine
-// lets it make links.
+// oldServer is the shell of a server's successor.Machine, in a scene of epilogue_successor.go. Its replica starts when
+// the machine lets it make links.
 type oldServer struct {
 	server    *Server
 	scene     *successorScene
@@ -126,7 +126,8 @@ func (o *oldServer) proof(atMember bool) successor.Proof {
 	return p
 }
 
-// consider shows the machine the successor's proof, and carries out its poll. then follows, unless the server has stopped.
+// consider shows the machine the successor's proof, and carries out its poll. then follows, unless the
+// server has stopped.
 func (o *oldServer) consider(atMember bool, then func()) {
 	in := successor.Polled{Poll: o.step(successor.Shown(o.proof(atMember))).Poll}
 	if in.Poll == 0 {

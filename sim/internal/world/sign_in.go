@@ -17,13 +17,16 @@ import (
 
 // What shells do with proofs and refresh tokens, how the provider fails, and which proofs clients show.
 
-// providerAway has requests to the provider time out. With an odd Arg it acts on them first, so only its answers are lost.
+// providerAway has requests to the provider time out. With an odd Arg it acts on them first, so only its
+// answers are lost.
 const providerAway plan.FaultKind = "provider-away"
 
-// providerRefuses has the provider refuse every refresh token: with invalid_grant if Arg is odd, or else with another error.
+// providerRefuses has the provider refuse every refresh token: with invalid_grant if Arg is odd, or else
+// with another error.
 const providerRefuses plan.FaultKind = "provider-refuses"
 
-// DoSignInCrowd has the world end with the crowd that tries all ways to sign in. Each such operation gives it more commands.
+// DoSignInCrowd has the world end with the crowd that tries all ways to sign in. Each such operation
+// gives it more commands.
 const DoSignInCrowd plan.OpKind = "sign-in-crowd"
 
 const (
@@ -48,22 +51,26 @@ type signIns struct {
 func ProviderFaults() Feature {
 	marks := []plan.Mark{codeExchanged, codeSpent, tokenRotated, providerSilent, wronglyRefused}
 	return Feature{Name: "provider faults", Marks: marks, Faults: []FaultType{
-		{plan.FaultSpec{Kind: providerAway, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) { w.cutOffProvider(time.Duration(f.For), f.Arg%2 == 1) }},
+		{plan.FaultSpec{Kind: providerAway, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) {
+			w.cutOffProvider(time.Duration(f.For), f.Arg%2 == 1)
+		}},
 		{plan.FaultSpec{Kind: providerRefuses, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) {
 			w.refuseAllTokens(time.Duration(f.For), chat.TokenRefused+chat.TokenFailure(f.Arg%2))
 		}},
 	}}
 }
 
-// AimAtSignIns adds outages of the provider, and has leaders die or be cut off between the provider's answer and the commit.
+// AimAtSignIns adds outages of the provider, and has leaders die or be cut off between the provider's
+// answer and the commit.
 func AimAtSignIns(p *plan.Plan, r *plan.Roll) {
 	for range r.UpTo(3) {
 		p.Faults = append(p.Faults, plan.Fault{Kind: providerAway, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
 			For: plan.Span(r.Between(100*time.Millisecond, 2*time.Second)), Arg: uint64(r.UpTo(3))})
 	}
 	for range r.UpTo(3) {
-		p.Faults = append(p.Faults, plan.Fault{Kind: providerRefuses, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
-			For: plan.Span(r.Between(500*time.Millisecond, 5*time.Second)), Arg: uint64(r.UpTo(2))})
+		p.Faults = append(p.Faults,
+			plan.Fault{Kind: providerRefuses, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
+				For: plan.Span(r.Between(500*time.Millisecond, 5*time.Second)), Arg: uint64(r.UpTo(2))})
 	}
 	aimAtLeader(p, r, codeExchanged, codeExchanged, tokenRotated, wronglyRefused, coverage.FactorUsed)
 }
@@ -93,9 +100,11 @@ func (w *World) outageFor(subject string) chat.TokenFailure {
 	return 0
 }
 
-// askProvider makes a request, and gives the replica the answer, or else the news of a time-out. A request outlives its server.
-// It learns how the provider refuses the person's good tokens for now, or 0.
-func (s *Server) askProvider(subject string, timedOut replica.Input, request func(outage chat.TokenFailure) replica.Input) {
+// askProvider makes a request, and gives the replica the answer, or else the news of a time-out. A request outlives its
+// server. It learns how the provider refuses the person's good tokens for now, or 0.
+func (s *Server) askProvider(
+	subject string, timedOut replica.Input, request func(outage chat.TokenFailure) replica.Input,
+) {
 	w := s.w
 	life := s.Life
 	w.After(s.shellDelay(), "provider", uint64(s.ID), func() {
@@ -118,7 +127,8 @@ func (s *Server) askProvider(subject string, timedOut replica.Input, request fun
 	})
 }
 
-// checkProofs checks proofs and refreshes tokens for the replica. It must run before Server.secrets, which forgets what came with a call.
+// checkProofs checks proofs and refreshes tokens for the replica. It must run before Server.secrets, which forgets what
+// came with a call.
 func (s *Server) checkProofs(out *replica.Output) {
 	w := s.w
 	for _, ask := range out.Proofs {
@@ -174,7 +184,8 @@ func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 	}
 }
 
-// usualProof is what a client shows with a command, or nil. A repeat has the same proof, unless the account has lost that way.
+// usualProof is what a client shows with a command, or nil. A repeat has the same proof, unless the
+// account has lost that way.
 func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 	m := w.model()
 	unique := plan.HashText(string(in.Device[:]))>>40<<16 + in.DSeq
@@ -209,8 +220,8 @@ func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
 // NextToken returns the token of the client's next device.
 func (c *Client) NextToken() chat.Token { return chat.Token(c.drawDevice(c.dev.count + 1).token) }
 
-// settleSignIns demands that devices end if their person is removed at the provider, or their session is too old. That may
-// take the rest of an outage, a failed refresh, and the next one.
+// settleSignIns demands that devices end if their person is removed at the provider, or their session is too old. That
+// may take the rest of an outage, a failed refresh, and the next one.
 func (w *World) settleSignIns() {
 	m := w.model()
 	if w.failure != nil || w.atlas.excused() || m.Level() < chat.Upkeep {
@@ -219,7 +230,8 @@ func (w *World) settleSignIns() {
 	end := int64(w.Checks.Log[len(w.Checks.Log)-1].Time)
 	outage := w.signIns.refusesUntil > w.now+time.Minute // the crowd ends it
 	owed := func() string { return cmp.Or(w.Checks.StillSignedIn(end, outage), m.OverdueSession(end)) }
-	for limit := max(w.now, w.signIns.awayUntil) + time.Minute; w.failure == nil && owed() != "" && !w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
+	for limit := max(w.now, w.signIns.awayUntil) + time.Minute; w.failure == nil && owed() != "" &&
+		!w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
 		if w.now > limit {
 			w.fail("sign-in", "%s", owed())
 		}

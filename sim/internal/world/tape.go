@@ -22,12 +22,14 @@ func (t taper) fault(f plan.Fault) int {
 		return -1
 	}
 	kind, n := f.On.Place()
-	t.Tell(tape.Fact{Kind: tape.FactFault, To: tape.Who{Kind: kind, N: n}, N: f.ID, M: uint64(f.For), Text: string(f.Kind)})
+	t.Tell(tape.Fact{Kind: tape.FactFault, To: tape.Who{Kind: kind, N: n}, N: f.ID, M: uint64(f.For),
+		Text: string(f.Kind)})
 	return len(t.Facts) - 1
 }
 
 func (t taper) packet(kind tape.FactKind, m *replica.PeerMessage, id tape.PacketID, which tape.Copy) tape.Fact {
-	f := tape.Fact{Kind: kind, On: tape.Node(m.From), To: tape.Node(m.To), N: uint64(which), Say: id.Saying, Nth: id.Nth}
+	f := tape.Fact{Kind: kind, On: tape.Node(m.From), To: tape.Node(m.To), N: uint64(which),
+		Say: id.Saying, Nth: id.Nth}
 	if m.Raft != nil && len(m.Raft.Entries) > 0 {
 		f.Last = uint64(m.Raft.Entries[len(m.Raft.Entries)-1].Index)
 	}
@@ -71,7 +73,8 @@ func (t taper) begun(s *Server, save *replica.Save, d time.Duration) {
 		return
 	}
 	s.w.outliner.saveBegun(s, save)
-	f := tape.Fact{Kind: tape.FactBegun, On: tape.Node(s.ID), N: save.Seq, M: uint64(d), Say: s.saving.Saying, Nth: s.saving.Nth, Text: describe.Save(save)}
+	f := tape.Fact{Kind: tape.FactBegun, On: tape.Node(s.ID), N: save.Seq, M: uint64(d), Say: s.saving.Saying,
+		Nth: s.saving.Nth, Text: describe.Save(save)}
 	if n := len(save.Append); n > 0 {
 		f.Last = uint64(save.Append[n-1].Index)
 	}
@@ -86,7 +89,8 @@ func (t taper) died(s *Server, there bool) {
 	if s.Disk.InFlight == nil {
 		return
 	}
-	f := tape.Fact{Kind: tape.FactGone, On: tape.Node(s.ID), N: s.Disk.InFlight.Seq, Say: s.saving.Saying, Nth: s.saving.Nth}
+	f := tape.Fact{Kind: tape.FactGone, On: tape.Node(s.ID), N: s.Disk.InFlight.Seq,
+		Say: s.saving.Saying, Nth: s.saving.Nth}
 	if there {
 		f.Kind = tape.FactKept
 	}
@@ -106,7 +110,8 @@ func (t taper) stepped(s *Server, in replica.Input, was *raft.Status, applied ra
 	t.Tell(tape.Fact{Kind: tape.FactTook, On: on, Text: describe.Input(in)})
 	now := &s.Status.Raft
 	if now.Role != was.Role {
-		t.Tell(tape.Fact{Kind: tape.FactRole, On: on, To: tape.Node(now.Role.Leader), N: uint64(now.Role.Term), M: uint64(now.Role.Kind)})
+		t.Tell(tape.Fact{Kind: tape.FactRole, On: on, To: tape.Node(now.Role.Leader), N: uint64(now.Role.Term),
+			M: uint64(now.Role.Kind)})
 	}
 	if now.Commit != was.Commit {
 		t.Tell(tape.Fact{Kind: tape.FactCommit, On: on, N: uint64(now.Commit), M: uint64(was.Commit)})
@@ -132,14 +137,16 @@ func (t taper) put(s *Server) {
 	}
 	for i := range s.Out.Replies {
 		r := &s.Out.Replies[i]
-		t.Tell(tape.Fact{Kind: tape.FactReply, On: on, To: to(r.Conn), N: uint64(r.Pos.Index), Text: s.asked(r) + describe.Reply(r)})
+		t.Tell(tape.Fact{Kind: tape.FactReply, On: on, To: to(r.Conn), N: uint64(r.Pos.Index),
+			Text: s.asked(r) + describe.Reply(r)})
 	}
 	for i := range s.Out.Pushes {
 		p := &s.Out.Pushes[i]
 		t.Tell(tape.Fact{Kind: tape.FactPush, On: on, To: to(p.Conn), N: p.Event.N, Text: describe.Push(p)})
 	}
 	for _, e := range s.Out.Closings {
-		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, To: to(e.Conn), Text: "closes a feed: " + describe.Closings[e.Why]})
+		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, To: to(e.Conn),
+			Text: "closes a feed: " + describe.Closings[e.Why]})
 	}
 	for _, n := range s.Out.Notes {
 		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, Text: describe.Note(n)})
@@ -166,7 +173,8 @@ func (t taper) took(c *Client, in session.ClientInput) {
 	}
 	for i := range c.out.Sends {
 		s := &c.out.Sends[i]
-		t.Tell(tape.Fact{Kind: tape.FactCall, On: on, To: tape.Node(raft.ID(s.Server + 1)), N: s.DSeq, Text: t.attempt(c, s)})
+		t.Tell(tape.Fact{Kind: tape.FactCall, On: on, To: tape.Node(raft.ID(s.Server + 1)), N: s.DSeq,
+			Text: t.attempt(c, s)})
 	}
 }
 
@@ -181,7 +189,8 @@ func (t taper) device(c *Client) {
 
 func (t taper) heard(c *Client, from *stream, p *replica.Push) {
 	if t.Tape != nil {
-		t.Tell(tape.Fact{Kind: tape.FactHeard, On: tape.Client(c.Number), To: tape.Node(from.server.ID), N: p.Event.Index, Text: describe.Push(p)})
+		t.Tell(tape.Fact{Kind: tape.FactHeard, On: tape.Client(c.Number), To: tape.Node(from.server.ID),
+			N: p.Event.Index, Text: describe.Push(p)})
 		c.World.outliner.delivered(c, from.server, p)
 	}
 }
@@ -205,7 +214,8 @@ func (s *Server) asked(r *replica.Reply) string {
 		case c.Command != nil:
 			return describe.Command(c.Command) + ": "
 		case c.Pos.Epoch == r.Pos.Epoch && c.Pos.Index > r.Pos.Index:
-			return fmt.Sprintf("%s, by a client that has seen entry %d, from a state of %d entries: ", describe.Query(c.Query), c.Pos.Index, s.Status.Applied)
+			return fmt.Sprintf("%s, by a client that has seen entry %d, from a state of %d entries: ",
+				describe.Query(c.Query), c.Pos.Index, s.Status.Applied)
 		default:
 			return describe.Query(c.Query) + ": "
 		}

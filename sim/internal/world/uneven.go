@@ -8,9 +8,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Real services seldom fail for all or for none. These outages hit half of a service's users, or with an odd Arg all of them. Each user
-// recovers at another time, and the last at For. The rest of Arg chooses how the service fails. uneven_drills.go ends a world with
-// outages that last, to show that the others are served meanwhile.
+// Real services seldom fail for all or for none. These outages hit half of a service's users, or with an odd Arg all of
+// them. Each user recovers at another time, and the last at For. The rest of Arg chooses how the service fails.
+// uneven_drills.go ends a world with outages that last, to show that the others are served meanwhile.
 const (
 	providerUneven plan.FaultKind = "provider-uneven" // for some people: time-outs, invalid_grant, or another error
 	pushUneven     plan.FaultKind = "push-uneven"     // for some endpoints, in any of the ways of push-outage
@@ -32,7 +32,8 @@ type unevenOutage struct {
 // UnevenOutages is the feature of outside services that fail for some. It comes after the features that use them.
 func UnevenOutages() Feature {
 	feature := Feature{Name: "uneven outages", Mix: addUnevenOutages,
-		Marks: []plan.Mark{providerServesSome, pushServesSome, bucketServesSome, recoveredEarlier, endpointDrilled, bucketDrilled}}
+		Marks: []plan.Mark{providerServesSome, pushServesSome, bucketServesSome, recoveredEarlier,
+			endpointDrilled, bucketDrilled}}
 	for _, kind := range []plan.FaultKind{providerUneven, pushUneven, bucketUneven} {
 		spec := plan.FaultSpec{Kind: kind, Aim: nobody, ByHand: true, Mixed: true}
 		feature.Faults = append(feature.Faults, FaultType{spec, func(w *World, f plan.Fault) {
@@ -52,21 +53,26 @@ func addUnevenOutages(p *plan.Plan, r *plan.Roll) {
 		}
 		for range 1 + r.UpTo(3) {
 			id++
-			for slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.ID == id }) { // addLaterFaults has the same range
+			// addLaterFaults has the same range
+			for slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.ID == id }) {
 				id++
 			}
-			p.Faults = append(p.Faults, plan.Fault{ID: id, Kind: kind, When: when, Nth: r.LogUpTo(16), Arg: uint64(r.UpTo(120)),
-				For: plan.Span(r.Between(time.Second, time.Duration(p.Chaos)/2))})
+			p.Faults = append(p.Faults,
+				plan.Fault{ID: id, Kind: kind, When: when, Nth: r.LogUpTo(16), Arg: uint64(r.UpTo(120)),
+					For: plan.Span(r.Between(time.Second, time.Duration(p.Chaos)/2))})
 		}
 	}
-	add(slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == DoSignInCrowd }), providerUneven, codeExchanged)
+	add(slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == DoSignInCrowd }),
+		providerUneven, codeExchanged)
 	add(p.HasNotifications(), pushUneven, coverage.AlertRaised)
 	add(hasFiles(p), bucketUneven, bucketAsked)
 }
 
-// failsFor says whether an outage of this kind fails a request now, and in which of so many ways. A request has one user, or several
-// of which each outage looks at one.
-func (w *World) failsFor(kind plan.FaultKind, servesSome plan.Mark, ways uint64, users ...string) (way uint64, fails bool) {
+// failsFor says whether an outage of this kind fails a request now, and in which of so many ways. A request has one
+// user, or several of which each outage looks at one.
+func (w *World) failsFor(
+	kind plan.FaultKind, servesSome plan.Mark, ways uint64, users ...string,
+) (way uint64, fails bool) {
 	othersFail := false
 	recovered := false
 	for i := range w.uneven {

@@ -11,14 +11,16 @@ import (
 	"parley/sim/plan"
 )
 
-// A plan with an uneven outage ends with one that lasts. The drill of the provider is in package crowd, with the other sign-ins.
+// A plan with an uneven outage ends with one that lasts. The drill of the provider is in package crowd,
+// with the other sign-ins.
 
 const (
 	endpointDrilled plan.Mark = "one endpoint keeps failing while its push service must serve another"
 	bucketDrilled   plan.Mark = "bucket keeps refusing two files while it must take the others"
 )
 
-// failOneEndpoint lets the pause of one subscription grow beyond drillLimit. The others at its service must not wait for it.
+// failOneEndpoint lets the pause of one subscription grow beyond drillLimit. The others at its service
+// must not wait for it.
 func (w *World) failOneEndpoint(devices []*chatmodel.Device) {
 	const untilLongPause = 8500 * time.Millisecond // it fails after 1, 2, 4 and 8 s
 	const longestPause = 16 * time.Second
@@ -50,7 +52,8 @@ func (w *World) testTooOften(d *chatmodel.Device) {
 	}
 }
 
-// drillBucket moves all files to a new bucket, which refuses the two oldest. The others must get there, and these two once it takes them.
+// drillBucket moves all files to a new bucket, which refuses the two oldest. The others must get there, and these two
+// once it takes them.
 func (w *World) drillBucket() {
 	const refused = 2 // as many as a leader moves at once
 	files := slices.DeleteFunc(w.storedFiles(), func(f *chatmodel.File) bool { return !w.reachable(f) })

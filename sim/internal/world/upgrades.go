@@ -9,9 +9,10 @@ import (
 	"parley/sim/plan"
 )
 
-// The upgrade that every team goes through. The last release founds the cluster, and people use all its features. In the middle of
-// the chaos an operator restarts each server with the new version, and raises the level. Nothing here names a level or a feature,
-// so a new one needs no change. versions.go has the mechanism, and mixes with much older versions.
+// The upgrade that every team goes through. The last release founds the cluster, and people use all its features. In
+// the middle of the chaos an operator restarts each server with the new version, and raises the level. Nothing here
+// names a level or a feature, so a new one needs no change. versions.go has the mechanism, and mixes with much older
+// versions.
 
 const (
 	serverUpgraded plan.Mark = "server restarted by a rolling upgrade"
@@ -24,16 +25,19 @@ type release struct {
 	upgrading bool  // plan.Upgrade has struck
 }
 
-// Upgrades is the feature of clusters that an earlier release has founded. It comes last, because other features decide Plan.Newest.
+// Upgrades is the feature of clusters that an earlier release has founded. It comes last, because other
+// features decide Plan.Newest.
 func Upgrades() Feature {
-	return Feature{Name: "upgrades", Mix: addUpgrade, Marks: []plan.Mark{serverUpgraded, crowdUpgrades}, Faults: []FaultType{
+	return Feature{Name: "upgrades", Mix: addUpgrade, Marks: []plan.Mark{serverUpgraded,
+		crowdUpgrades}, Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.OldRelease, Aim: nobody, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}},
 		{plan.FaultSpec{Kind: plan.Upgrade, Aim: nobody, ByHand: true, Mixed: true}, (*World).beginUpgrade},
 	}}
 }
 
-// addUpgrade takes three in five of the plans that would begin at the newest level. Some skip a release, and a fifth leave the new
-// level to their crowds. The upgrade comes when a part of the scripts is applied, or else while some chaos is left.
+// addUpgrade takes three in five of the plans that would begin at the newest level. Some skip a release, and a fifth
+// leave the new level to their crowds. The upgrade comes when a part of the scripts is applied, or else while some
+// chaos is left.
 func addUpgrade(p *plan.Plan, r *plan.Roll) {
 	const firstID = 1<<26 + 1<<20
 	if !p.Newest || r.UpTo(5) >= 3 {
@@ -76,7 +80,8 @@ func (w *World) raiseToOldRelease(nth uint64) {
 // keepsOldLevel says that nobody has begun to upgrade a cluster of an old release.
 func (w *World) keepsOldLevel() bool { return w.release.level != 0 && !w.release.upgrading }
 
-// WantedLevel is the level that people ask for. Servers of an old release refuse the newest, but after the chaos none is left.
+// WantedLevel is the level that people ask for. Servers of an old release refuse the newest, but after
+// the chaos none is left.
 func (w *World) WantedLevel() uint8 {
 	if w.keepsOldLevel() && w.healed {
 		return w.release.level
@@ -91,8 +96,9 @@ func (w *World) beginUpgrade(f plan.Fault) {
 	}
 }
 
-// upgradeNext stops a server of the old version, unless another is still leaving. The operator is hasty, and does not wait for
-// servers that are down for other reasons. When no old server runs, the operator asks for the level until it is in force.
+// upgradeNext stops a server of the old version, unless another is still leaving. The operator is hasty, and does not
+// wait for servers that are down for other reasons. When no old server runs, the operator asks for the level until it
+// is in force.
 func (w *World) upgradeNext(f plan.Fault) {
 	servers := w.shuffled(f)
 	next := slices.IndexFunc(servers, func(s *Server) bool { return s.Up && s.levelsBehind() > 0 })
@@ -115,7 +121,8 @@ func (w *World) askLevelAtOnce(f plan.Fault) {
 	}
 }
 
-// crowdBeginsOld says that the sign-in crowd finds the level of the old release, and is to raise it in the middle of its work.
+// crowdBeginsOld says that the sign-in crowd finds the level of the old release, and is to raise it in
+// the middle of its work.
 func (w *World) crowdBeginsOld() bool {
 	old := w.release.level != 0 && w.Checks.Level() == w.release.level
 	w.MarkIf(old, crowdUpgrades, "")

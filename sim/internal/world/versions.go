@@ -12,10 +12,10 @@ import (
 	"parley/sim/plan"
 )
 
-// A rolling upgrade. Some replicas begin as an older version, which knows the levels up to chat.Rooms and says nothing of
-// levels. Half of the starts bring the new version; when all heals, the others have it, too. Meanwhile somebody asks for
-// the newest level again and again, on any server of the new version. No replica ever stops because of an entry that its
-// version does not know.
+// A rolling upgrade. Some replicas begin as an older version, which knows the levels up to chat.Rooms and says nothing
+// of levels. Half of the starts bring the new version; when all heals, the others have it, too. Meanwhile somebody asks
+// for the newest level again and again, on any server of the new version. No replica ever stops because of an entry
+// that its version does not know.
 
 // upgrades says that versions are mixed in this world.
 func (w *World) upgrades() bool { return len(w.Plan.Older) > 0 || w.mixed }
@@ -23,7 +23,8 @@ func (w *World) upgrades() bool { return len(w.Plan.Older) > 0 || w.mixed }
 // Downgrades is the feature of older versions that say which levels they know.
 func Downgrades() Feature {
 	return Feature{Name: "downgrades", Mix: retireOlder, Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.FoundedWithRooms, Once: true, Chance: 400_000, Aim: nobody}, func(*World, plan.Fault) {}},
+		{plan.FaultSpec{Kind: plan.FoundedWithRooms, Once: true, Chance: 400_000, Aim: nobody},
+			func(*World, plan.Fault) {}},
 		{plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: someServer}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up && !s.Older {
 				w.kill(s, time.Duration(f.For))
@@ -50,7 +51,8 @@ func retireOlder(p *plan.Plan, r *plan.Roll) {
 	p.Spares = 1
 	p.Older = p.Older[:1]
 	p.Faults = append(p.Faults, plan.Fault{ID: uint64(len(p.Faults) + 1), At: plan.Span(500 * time.Millisecond),
-		Kind: []plan.FaultKind{plan.ReplaceServer, plan.ReplaceServer, plan.RemoveServer}[r.UpTo(3)], On: plan.Target(fmt.Sprintf("n%d", p.Older[0]))})
+		Kind: []plan.FaultKind{plan.ReplaceServer, plan.ReplaceServer, plan.RemoveServer}[r.UpTo(3)],
+		On:   plan.Target(fmt.Sprintf("n%d", p.Older[0]))})
 }
 
 // foundedLevel is replica.Config.Level.
@@ -68,7 +70,8 @@ type downgrade struct {
 	after  int
 }
 
-// installOlder has the next life of a server be of an older version, and operators ask for the newest level from then on.
+// installOlder has the next life of a server be of an older version, and operators ask for the newest
+// level from then on.
 func (w *World) installOlder(s *Server, levels uint8) {
 	s.downgrade = downgrade{levels, s.Life}
 	w.Mark(coverage.OlderInstalled, s.Name)
@@ -78,7 +81,8 @@ func (w *World) installOlder(s *Server, levels uint8) {
 	}
 }
 
-// upgradeIfTooOld restarts a server with the newest version, if it has stopped and a leader has proposed more than it knows.
+// upgradeIfTooOld restarts a server with the newest version, if it has stopped and a leader has proposed
+// more than it knows.
 func (s *Server) upgradeIfTooOld() bool {
 	w := s.w
 	if s.downgrade.levels == 0 || max(w.Checks.LevelProposed, w.Checks.Level()) <= s.knowsLevel() {
@@ -179,8 +183,8 @@ func (w *World) demand(nth uint64) {
 	})
 }
 
-// raiseAtBirth asks for the newest level until it is in force, as the shells of a new cluster do. A fifth of these clusters
-// begin at an older level, so that those rules are tried, and upgrades meet what they have stored.
+// raiseAtBirth asks for the newest level until it is in force, as the shells of a new cluster do. A fifth of these
+// clusters begin at an older level, so that those rules are tried, and upgrades meet what they have stored.
 func (w *World) raiseAtBirth(nth uint64) {
 	w.After(200*time.Millisecond, "raise", 0, func() {
 		if w.healed || w.Checks.Ledger.Chat.Level() == chat.NewestLevel {
@@ -188,7 +192,8 @@ func (w *World) raiseAtBirth(nth uint64) {
 		}
 		r := w.dice.Roll(lifePurpose, 1<<45|nth)
 		level := chat.NewestLevel
-		if founder := w.dice.Roll(lifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 && nth < uint64(founder.UpTo(200)) {
+		if founder := w.dice.Roll(lifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 &&
+			nth < uint64(founder.UpTo(200)) {
 			level = olderLevel(uint8(founder.UpTo(2)), founder.UpTo(2) == 0)
 		}
 		w.Servers[r.UpTo(w.Plan.Voters)].Require(r, level)
@@ -202,7 +207,9 @@ func (w *World) outdated() string {
 		return ""
 	}
 	for _, s := range w.members() {
-		if s.Halted != "" && (s.Older || slices.ContainsFunc(w.standing(), func(o *Server) bool { return o.knows(s.ID).Level < chat.NewestLevel })) {
+		if s.Halted != "" && (s.Older || slices.ContainsFunc(w.standing(), func(o *Server) bool {
+			return o.knows(s.ID).Level < chat.NewestLevel
+		})) {
 			return "" // it will never say that it knows it
 		}
 	}
@@ -213,7 +220,8 @@ func (w *World) outdated() string {
 func (w *World) lagging() string {
 	for _, s := range w.standing() {
 		if s.Status.Level != chat.NewestLevel {
-			return fmt.Sprintf("n%d has feature level %d in force, the newest is %d", s.ID, s.Status.Level, chat.NewestLevel)
+			return fmt.Sprintf("n%d has feature level %d in force, the newest is %d",
+				s.ID, s.Status.Level, chat.NewestLevel)
 		}
 	}
 	return ""

@@ -77,7 +77,8 @@ func (o observed) LinkClear(from, to raft.ID, since time.Duration) bool {
 
 func (o observed) AnswersUntaken(v *view.Server, since time.Duration) bool {
 	s := o.server(v)
-	return o.w.now < o.w.greedyUntil || s.untaken >= since || slices.ContainsFunc(s.conns, func(t *stream) bool { return t.untaken > 0 })
+	return o.w.now < o.w.greedyUntil || s.untaken >= since ||
+		slices.ContainsFunc(s.conns, func(t *stream) bool { return t.untaken > 0 })
 }
 
 func (o observed) HoldsEntry(s *view.Server, i raft.Index, chain raft.Chain) bool {

@@ -11,7 +11,8 @@ import (
 	"parley/sim/internal/world"
 )
 
-// TestMain gives the tests inside the package what they cannot import. It also lets garbage gather longer: a world is soon gone.
+// TestMain gives the tests inside the package what they cannot import. It also lets garbage gather
+// longer: a world is soon gone.
 func TestMain(m *testing.M) {
 	world.Features = workload.Features()
 	world.Calm = simtest.Calm

@@ -142,7 +142,8 @@ type World struct {
 	calls       uint64        // made by server.ask
 	greedyUntil time.Duration // so long greedy connections may have reads waiting
 
-	lastHeldUp time.Duration // when a late copy, a further piece of a snapshot or a refusal for too many guesses last arrived
+	// when a late copy, a further piece of a snapshot or a refusal for too many guesses last arrived
+	lastHeldUp time.Duration
 
 	damagedDigest bool // a server with a damaged row has told its digest
 	digests       digests
@@ -166,7 +167,8 @@ type Config struct {
 
 // New makes a world in which everybody is about to begin.
 func New(p plan.Plan, o Config) *World {
-	w := &World{Plan: p, dice: plan.Dice(p.Seed), tape: taper{o.Tape}, until: o.Until, without: o.Without, chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1}
+	w := &World{Plan: p, dice: plan.Dice(p.Seed), tape: taper{o.Tape}, until: o.Until, without: o.Without,
+		chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1}
 	w.longestWait = o.LongestWait
 	w.install(o.Features)
 	w.watch(o.Checks)
@@ -214,13 +216,15 @@ func (w *World) tried() {
 // birth makes everybody and lets them begin.
 func (w *World) birth() {
 	for n := 1; n <= w.Plan.Machines(); n++ {
-		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n)), Older: slices.Contains(w.Plan.Older, n)}}
+		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n)),
+			Older: slices.Contains(w.Plan.Older, n)}}
 		s.equip()
 		w.Servers = append(w.Servers, s)
 		w.views = append(w.views, &s.Server)
 	}
 	for n := range w.Plan.Clients {
-		w.Clients = append(w.Clients, &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), script: w.Plan.Script(n), user: user{Account: n, signup: true}})
+		w.Clients = append(w.Clients, &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)),
+			script: w.Plan.Script(n), user: user{Account: n, signup: true}})
 	}
 	for _, s := range w.Servers[:w.Plan.Voters] {
 		r := w.dice.Roll(lifePurpose, uint64(s.ID))
@@ -295,7 +299,8 @@ func (w *World) fail(checker, format string, args ...any) {
 	if w.failure == nil && !slices.Contains(w.without, checker) {
 		text := fmt.Sprintf(format, args...)
 		text += w.explanation(checker, text)
-		w.failure = &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Role: w.roleIn(checker, text), Text: text, At: w.now, Event: w.stats.Events}
+		w.failure = &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Role: w.roleIn(checker, text),
+			Text: text, At: w.now, Event: w.stats.Events}
 		w.addPast(w.failure)
 		for _, s := range w.Servers {
 			if s.Up || s.member() {

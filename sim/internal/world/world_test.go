@@ -124,7 +124,8 @@ func TestABrokenInvariantIsAFailure(t *testing.T) {
 	w := start(calm(1))
 	w.After(time.Second, "test", 0, func() { panic("raft: invariant broken: planted") })
 	w.Live()
-	if r := w.Result(); r.Failure == nil || r.Failure.Checker != "invariant" || !strings.Contains(r.Failure.Text, "planted") {
+	if r := w.Result(); r.Failure == nil || r.Failure.Checker != "invariant" ||
+		!strings.Contains(r.Failure.Text, "planted") {
 		t.Errorf("%v", r.Failure)
 	}
 	defer func() {

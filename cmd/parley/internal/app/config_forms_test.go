@@ -12,7 +12,9 @@ import (
 // In the config file the case of a flag does not count, and a comment may follow any value but a path.
 func TestConfigWithCapitalsAndComments(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
-	if err := os.WriteFile(path, []byte("\ufeffTIMEOUT = '20s' # slow line\r\npassword-file = a #1\r\n"), 0o600); err != nil {
+	if err := os.WriteFile(
+		path, []byte("\ufeffTIMEOUT = '20s' # slow line\r\npassword-file = a #1\r\n"), 0o600,
+	); err != nil {
 		t.Fatal(err)
 	}
 	want := []configLine{{"timeout", "20s"}, {"password-file", "a #1"}}

@@ -28,7 +28,9 @@ func (a *App) readKeys() (k knownKeys, err error) {
 		err = json.Unmarshal(data, &k)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return knownKeys{}, problem.BadConfig("remove the file, then give parley join an invite without a code: the login stays", "%s: %v", a.keysPath(), err)
+		return knownKeys{},
+			problem.BadConfig("remove the file, then give parley join an invite without a code: the login stays",
+				"%s: %v", a.keysPath(), err)
 	}
 	return k, nil
 }
@@ -64,7 +66,8 @@ func (a *App) Trust(keys trust.ClusterKeys) {
 		known, _ := a.readKeys() // it could be read at the start
 		same := func(k trust.ClusterKeys) bool { return a.ours(k) || k.Cluster == keys.Cluster }
 		data, _ := json.Marshal(knownKeys{1, append(slices.DeleteFunc(known.Clusters, same), keys)})
-		if err := profile.ReplaceFile(a.keysPath(), append(data, '\n')); !errors.Is(err, fs.ErrNotExist) { // parley status makes no profile
+		// parley status makes no profile
+		if err := profile.ReplaceFile(a.keysPath(), append(data, '\n')); !errors.Is(err, fs.ErrNotExist) {
 			a.Warn("the servers' keys cannot be remembered", err)
 		}
 	})

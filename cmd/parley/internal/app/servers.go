@@ -11,8 +11,8 @@ import (
 	"parley/cmd/parley/internal/profile"
 )
 
-// knownServers is where the cluster of a profile is: the file PROFILE/servers. Who has said it once, at a signup or login,
-// need not say it again.
+// knownServers is where the cluster of a profile is: the file PROFILE/servers. Who has said it once, at a signup or
+// login, need not say it again.
 type knownServers struct {
 	V        int      `json:"v"`
 	Servers  []string `json:"servers"`            // as somebody named them
@@ -33,7 +33,8 @@ func (a *App) readServers() (k knownServers, err error) {
 		err = json.Unmarshal(data, &k)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return k, problem.BadConfig("parley"+a.Settings.givenFlags(false)+" --server HOST:PORT finds the cluster, and writes the file anew", "%s: %v", a.serversPath(), err)
+		return k, problem.BadConfig("parley"+a.Settings.givenFlags(false)+
+			" --server HOST:PORT finds the cluster, and writes the file anew", "%s: %v", a.serversPath(), err)
 	}
 	return k, nil
 }
@@ -78,7 +79,8 @@ func (a *App) KeepServers(login bool, members []string) error {
 		}
 		now.Members = members
 	}
-	if now.Insecure == was.Insecure && slices.Equal(now.Servers, was.Servers) && slices.Equal(now.Members, was.Members) {
+	if now.Insecure == was.Insecure && slices.Equal(now.Servers, was.Servers) &&
+		slices.Equal(now.Members, was.Members) {
 		return nil
 	}
 	data, err := json.Marshal(now)

@@ -19,8 +19,8 @@ type signalled struct{ os.Signal }
 
 func (s signalled) Error() string { return "stopped by " + s.Signal.String() }
 
-// ToldToLeave reports whether somebody ended this process in an orderly way: what runs until it is stopped has then done
-// all it was to do.
+// ToldToLeave reports whether somebody ended this process in an orderly way: what runs until it is stopped has then
+// done all it was to do.
 func ToldToLeave(ctx context.Context) bool {
 	var s signalled
 	return errors.As(context.Cause(ctx), &s) && s.Signal != os.Interrupt
@@ -62,11 +62,15 @@ func (u *Unsettled) Error() string {
 	}
 	switch n := len(u.Lines); {
 	case n > 1:
-		return fmt.Sprintf("stopped before the answer came: %d commands are kept, and take effect once, with the next parley command", n)
+		return fmt.Sprintf(
+			"stopped before the answer came: %d commands are kept, and take effect once, with the next parley command", n,
+		)
 	case last.Secret:
 		return fmt.Sprintf("stopped before the answer came: it is not known whether %s was done", what)
 	}
-	return fmt.Sprintf("stopped before the answer came: %s is kept, and takes effect once, with the next parley command", what)
+	return fmt.Sprintf(
+		"stopped before the answer came: %s is kept, and takes effect once, with the next parley command", what,
+	)
 }
 
 func (u *Unsettled) hint() string {

@@ -121,7 +121,8 @@ func Save(m event.MessageID, on bool) chat.SetChoice {
 // OnlyUnread has the list leave out what is read, or show it again.
 func OnlyUnread(on bool) chat.SetChoice { return choose("only-unread", on, 1) }
 
-// Useless gives the commands that delete the choices which have no effect any more. joined is all conversations of the account.
+// Useless gives the commands that delete the choices which have no effect any more. joined is all
+// conversations of the account.
 func (c Choices) Useless(joined []chat.Summary) (list []chat.SetChoice) {
 	useful := map[choiceKey]bool{}
 	for i := range joined {

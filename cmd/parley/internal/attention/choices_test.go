@@ -11,7 +11,8 @@ import (
 // Keys that no client of ours writes mean nothing, and stay. Those that have no effect any more are useless.
 func TestChoices(t *testing.T) {
 	var list []chat.Choice
-	for _, key := range []string{"star:1", "star:9", "star:02", "star:", "star:3:4", "closed:1", "closed:2", "opened:1", "opened:2",
+	for _, key := range []string{"star:1", "star:9", "star:02", "star:", "star:3:4", "closed:1", "closed:2",
+		"opened:1", "opened:2",
 		"saved:1:5", "saved:1", "saved:1:0", "saved:x:1", "saved:2:7", "later:1", "later"} {
 		list = append(list, chat.Choice{Key: key, Value: "4"})
 	}

@@ -74,7 +74,9 @@ func (f *Facts) SetThreads(roots []event.Event) {
 // Thread gives the activity of a thread, or nil if the account does not follow it.
 func (f *Facts) Thread(at Place) *chat.Activity {
 	list := f.threads[at.Conversation]
-	if i, found := slices.BinarySearchFunc(list, at.Root, func(t thread, root uint64) int { return cmp.Compare(t.root, root) }); found {
+	if i, found := slices.BinarySearchFunc(list, at.Root, func(t thread, root uint64) int {
+		return cmp.Compare(t.root, root)
+	}); found {
 		return list[i].Activity
 	}
 	return nil
@@ -90,8 +92,8 @@ func (f *Facts) SetMentions(list []event.Event) {
 	}
 }
 
-// MentionCheck names a conversation in whose threads a mention may wait. Only the list of mentions can tell. That must be read
-// again when a MentionCheck changes.
+// MentionCheck names a conversation in whose threads a mention may wait. Only the list of mentions can tell. That must
+// be read again when a MentionCheck changes.
 type MentionCheck struct {
 	Conversation   chat.ConversationID
 	Read, Mentions uint64 // as in its summary, if one of the mentions that the servers count may be a reply

@@ -16,8 +16,9 @@ import (
 	"parley/core/chat"
 )
 
-// The rule: a message is read when it was on the screen, and a person was there. A read mark is one number, so it stops before
-// the first message that was not shown. That also keeps a message unread that was marked so, on whichever device.
+// The rule: a message is read when it was on the screen, and a person was there. A read mark is one number, so it stops
+// before the first message that was not shown. That also keeps a message unread that was marked so, on whichever
+// device.
 
 // PresentFor is how long after a key or a click a person is taken to be still there.
 const PresentFor = time.Minute
@@ -63,7 +64,8 @@ type Visit struct {
 	resume Stop
 
 	Last uint64 // the mark goes no further
-	Here uint64 // Last, but for the replies that only their thread has shown. A script's mark goes here, whatever lies before
+	// Last, but for the replies that only their thread has shown. A script's mark goes here, whatever lies before
+	Here uint64
 }
 
 // Batch is what a Reader hands over, to move the marks.
@@ -114,8 +116,8 @@ func (r *Reader) Show(events ...event.Event) {
 	}
 }
 
-// ShowInThread notes replies that were shown as a part of their thread. The conversation's mark may pass them too, which
-// tells other devices that a mention was seen.
+// ShowInThread notes replies that were shown as a part of their thread. The conversation's mark may pass them too,
+// which tells other devices that a mention was seen.
 func (r *Reader) ShowInThread(events ...event.Event) {
 	for _, e := range events {
 		if !canBeUnread(&e) || e.Root() == 0 {
@@ -137,8 +139,8 @@ func (r *Reader) Skip(at Place, seq uint64) {
 	v.Last = max(v.Last, seq)
 }
 
-// KeepUnread notes that the person has marked a conversation as unread from a message on. The servers cannot tell of that
-// while the mark stands further back, as it does before a mention in a thread.
+// KeepUnread notes that the person has marked a conversation as unread from a message on. The servers cannot tell of
+// that while the mark stands further back, as it does before a mention in a thread.
 func (r *Reader) KeepUnread(from event.MessageID) {
 	id := from.Conversation
 	if r.kept == nil {
@@ -240,7 +242,8 @@ func (b Batch) Printed() (event.ReadMarks, event.ThreadMarks) {
 	return marks, inThreads
 }
 
-// Passes says how far a mark that stands at read may go without a look at the history. Behind that, FirstUnseen decides.
+// Passes says how far a mark that stands at read may go without a look at the history. Behind that,
+// FirstUnseen decides.
 func (v *Visit) Passes(read uint64) uint64 {
 	at := max(read, v.skipTo)
 	if v.resume.Seq == read+1 { // else somebody has moved the mark since

@@ -29,8 +29,9 @@ type Sign struct {
 
 // Lead is a way into a thread in which something waits.
 type Lead struct {
-	Root      uint64
-	Seq       uint64 // a mention in a thread that the account does not follow; 0: the thread's own mark says where to go on
+	Root uint64
+	// a mention in a thread that the account does not follow; 0: the thread's own mark says where to go on
+	Seq       uint64
 	Mentioned bool
 }
 
@@ -96,8 +97,8 @@ func (l Lead) rank() int {
 	return 1
 }
 
-// newMentions counts the mentions that the conversation shows, and lists those that wait in its threads. The servers' count
-// ignores the marks of threads.
+// newMentions counts the mentions that the conversation shows, and lists those that wait in its threads. The servers'
+// count ignores the marks of threads.
 func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThreads []message) {
 	outside = int(c.Mentions)
 	if _, needed := f.MentionCheckFor(c); !needed { // nobody has asked for them lately
@@ -129,8 +130,8 @@ func (f *Facts) IsNewMention(c *chat.Summary, e *event.Event, seen Replies) bool
 	return c.Member && f.isNewInThread(c, messageOf(e), seen)
 }
 
-// HiddenMention finds the first mention that neither the conversation nor a followed thread leads to, and that was not shown.
-// Only the conversation's mark keeps it unread, so that must stop before it.
+// HiddenMention finds the first mention that neither the conversation nor a followed thread leads to, and that was not
+// shown. Only the conversation's mark keeps it unread, so that must stop before it.
 func (f *Facts) HiddenMention(c *chat.Summary, seen Replies) (_ Lead, found bool) {
 	_, inThreads := f.newMentions(c, seen)
 	for _, m := range inThreads {

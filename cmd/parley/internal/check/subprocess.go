@@ -20,9 +20,9 @@ import (
 // apart in the environment says that this process judges for another.
 const apart = "PARLEY_CHECKS_APART"
 
-// judgeApart judges large histories in a process of its own. One that needs more memory than there is gets killed, or ends
-// in a stack trace of the runtime; the process that waits for it can say in a sentence what happened. It returns false if
-// that is not needed.
+// judgeApart judges large histories in a process of its own. One that needs more memory than there is gets killed, or
+// ends in a stack trace of the runtime; the process that waits for it can say in a sentence what happened. It returns
+// false if that is not needed.
 func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) {
 	real, ok := c.Stderr.(*os.File)
 	if !ok || runtime.GOOS == "windows" || c.Getenv(apart) != "" || !isLarge(files) {
@@ -52,7 +52,8 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 	}
 	status, _ := exit.Sys().(syscall.WaitStatus)
 	if (status.Signaled() && status.Signal() == syscall.SIGKILL) || outOfMemory.Match(crash.Bytes()) {
-		return true, &problem.Error{Exit: lin.Unknown.ExitCode(), Text: "there is not enough memory to judge " + safe.Text(strings.Join(files, ", ")),
+		return true, &problem.Error{Exit: lin.Unknown.ExitCode(),
+			Text: "there is not enough memory to judge " + safe.Text(strings.Join(files, ", ")),
 			Hint: "it needs about the size of the file; close other programs, raise the limit (ulimit -v), or take another machine"}
 	}
 	real.Write(crash.Bytes())
@@ -60,7 +61,9 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 }
 
 // outOfMemory is what the runtime says when it gets no memory, or none for the stack of a thread.
-var outOfMemory = regexp.MustCompile(`out of memory|annot allocate memory|failed to reserve|pthread_create failed|new OS thread`)
+var outOfMemory = regexp.MustCompile(
+	`out of memory|annot allocate memory|failed to reserve|pthread_create failed|new OS thread`,
+)
 
 // isLarge says that files together could take more memory than people would expect of any program. A pipe, and
 // what is packed, may have any length.

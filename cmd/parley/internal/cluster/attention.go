@@ -14,7 +14,8 @@ import (
 	"parley/core/replica"
 )
 
-// What the servers are asked for the rules of package attention. An older server lacks some of it, and gives empty answers.
+// What the servers are asked for the rules of package attention. An older server lacks some of it, and
+// gives empty answers.
 
 // unlessGone drops the refusal for a conversation or a message that is not there, or not for this account.
 func unlessGone(err error) error {
@@ -34,7 +35,9 @@ func (s *Session) SummaryOf(ctx context.Context, id chat.ConversationID) (chat.S
 }
 
 // listUntil reads a list of messages, without their quotes, to its end or until it is enough.
-func (s *Session) listUntil(ctx context.Context, kind replica.ListKind, enough func([]event.Event) bool) (list []event.Event, _ error) {
+func (s *Session) listUntil(
+	ctx context.Context, kind replica.ListKind, enough func([]event.Event) bool,
+) (list []event.Event, _ error) {
 	for q := (replica.ListMessages{Kind: kind, Limit: HistoryPage}); ; {
 		reply, err := s.askQuietly(ctx, q)
 		if err != nil || reply.Found == nil {
@@ -79,13 +82,15 @@ func (s *Session) PagesOf(ctx context.Context, gaps []attention.Gap) ([][]event.
 }
 
 func (s *Session) pageOf(ctx context.Context, g attention.Gap) ([]event.Event, error) {
-	q := replica.History{Conversation: g.Conversation, Root: g.Root, After: g.After, WithoutReplies: g.Root == 0, Limit: HistoryPage}
+	q := replica.History{Conversation: g.Conversation, Root: g.Root, After: g.After, WithoutReplies: g.Root == 0,
+		Limit: HistoryPage}
 	reply, err := s.askQuietly(ctx, q)
 	if err == nil && reply.Thread == nil && q.WithoutReplies { // such a server has no threads
 		q.WithoutReplies = false
 		reply, err = s.askQuietly(ctx, q)
 	}
-	return slices.DeleteFunc(s.PageEvents(reply), func(e event.Event) bool { return e.Seq <= max(g.After, g.Root) }), unlessGone(err)
+	return slices.DeleteFunc(s.PageEvents(reply), func(e event.Event) bool { return e.Seq <= max(g.After, g.Root) }),
+		unlessGone(err)
 }
 
 // NotifyRules asks for the account's notification settings.
@@ -144,8 +149,8 @@ func (s *Session) threadFacts(ctx context.Context, list []chat.Summary) (facts a
 	return facts, err
 }
 
-// MarkShown moves the read marks over what a person was shown, and says where they have stopped short. It first asks where each
-// mark stands, because another device may have moved it back.
+// MarkShown moves the read marks over what a person was shown, and says where they have stopped short. It first asks
+// where each mark stands, because another device may have moved it back.
 func (s *Session) MarkShown(ctx context.Context, b attention.Batch) (stops []attention.Stop, _ error) {
 	places := slices.Collect(maps.Keys(b.Visits))
 	var mu sync.Mutex
@@ -196,7 +201,8 @@ func (s *Session) markConversation(ctx context.Context, at attention.Place, b at
 // markThread also tells of a thread that the account does not follow, because that stops a push for a mention there.
 func (s *Session) markThread(ctx context.Context, at attention.Place, b attention.Batch) (attention.Stop, error) {
 	v := b.Visits[at]
-	reply, err := s.askQuietly(ctx, replica.History{Conversation: at.Conversation, Root: at.Root, Latest: true, Limit: 1})
+	reply, err := s.askQuietly(ctx,
+		replica.History{Conversation: at.Conversation, Root: at.Root, Latest: true, Limit: 1})
 	page := s.PageEvents(reply)
 	stop := attention.Stop{Place: at}
 	if len(page) > 0 && page[0].Seq == at.Root && HasNews(&page[0]) {
@@ -219,7 +225,9 @@ func before(stop, last uint64) uint64 {
 }
 
 // firstUnseen finds the message at which a mark must stop that stands at read; 0: there is none.
-func (s *Session) firstUnseen(ctx context.Context, at attention.Place, v *attention.Visit, read uint64) (uint64, error) {
+func (s *Session) firstUnseen(
+	ctx context.Context, at attention.Place, v *attention.Visit, read uint64,
+) (uint64, error) {
 	for after := v.Passes(read); after < v.Last; {
 		page, err := s.pageOf(ctx, attention.Gap{Place: at, After: after})
 		if seq := v.FirstUnseen(page); seq != 0 || len(page) == 0 {

@@ -59,7 +59,8 @@ func (s *Session) chooseAll(ctx context.Context, list []chat.SetChoice) error {
 	})
 }
 
-// AcceptRooms ends the sign of rooms to which the account was added, because a person has seen to them. A script does not.
+// AcceptRooms ends the sign of rooms to which the account was added, because a person has seen to them. A
+// script does not.
 func (s *Session) AcceptRooms(ctx context.Context, list ...chat.Summary) {
 	if !s.Painter().People || !slices.ContainsFunc(list, func(c chat.Summary) bool { return c.Added }) {
 		return
@@ -78,8 +79,8 @@ func (s *Session) Message(ctx context.Context, m event.MessageID) (event.Event, 
 	return event.Event{}, unlessGone(err)
 }
 
-// SavedMessages reads them as they are now, the one that was saved last first; limit 0 is all. Like the page, it forgets
-// those that are gone.
+// SavedMessages reads them as they are now, the one that was saved last first; limit 0 is all. Like the page, it
+// forgets those that are gone.
 func (s *Session) SavedMessages(ctx context.Context, limit int) (list []event.Event, _ error) {
 	choices, err := s.Choices(ctx)
 	if err != nil {

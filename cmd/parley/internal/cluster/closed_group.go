@@ -9,8 +9,9 @@ import (
 	"parley/core/replica"
 )
 
-// A group closes when the account of one of its people is deleted. The servers then know it only by its address, ada,bob,eve:57,
-// and refuse the plain names with E_NO_SUCH_USER. People type the plain names, so the address is looked up after that refusal.
+// A group closes when the account of one of its people is deleted. The servers then know it only by its address,
+// ada,bob,eve:57, and refuse the plain names with E_NO_SUCH_USER. People type the plain names, so the address is looked
+// up after that refusal.
 
 // closedGroups gives the addresses of the account's closed groups of these people, if err is that refusal.
 // They are several if a name was taken again and deleted again.
@@ -27,7 +28,8 @@ func (s *Session) closedGroups(ctx context.Context, name string, err error) (add
 	return addresses
 }
 
-// ExplainClosed rewords a refusal if its reason is that the named group is closed. Other errors, and nil, stay as they are.
+// ExplainClosed rewords a refusal if its reason is that the named group is closed. Other errors, and nil,
+// stay as they are.
 func (s *Session) ExplainClosed(ctx context.Context, name string, err error) error {
 	if closed := s.closedGroups(ctx, name, err); len(closed) > 0 {
 		return problem.ClosedGroup(closed...)
@@ -35,7 +37,8 @@ func (s *Session) ExplainClosed(ctx context.Context, name string, err error) err
 	return err
 }
 
-// readdressed is q for the conversation with that address. It is nil for a query that names its conversation in another way.
+// readdressed is q for the conversation with that address. It is nil for a query that names its
+// conversation in another way.
 func readdressed(q replica.Query, address string) replica.Query {
 	switch q := q.(type) {
 	case replica.ListConversations:

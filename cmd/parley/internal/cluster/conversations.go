@@ -88,7 +88,9 @@ func (s *Session) Summary(ctx context.Context, name string) (chat.Summary, error
 
 // Conversations lists the account's direct conversations, its groups and the rooms that it is a member of.
 func (s *Session) Conversations(ctx context.Context) ([]chat.Summary, error) {
-	return s.AllPages(ctx, func(last chat.Summary) replica.Query { return replica.ListConversations{After: last.ID, Groups: true} })
+	return s.AllPages(ctx, func(last chat.Summary) replica.Query {
+		return replica.ListConversations{After: last.ID, Groups: true}
+	})
 }
 
 // AllPages collects a whole listing. after makes the query for the page behind a conversation.

@@ -20,7 +20,8 @@ const (
 	displayNamesWithin = time.Second
 )
 
-// displayNames remembers the display names of authors. It goes by uid, so a namesake's name never stands over an older message.
+// displayNames remembers the display names of authors. It goes by uid, so a namesake's name never stands
+// over an older message.
 type displayNames struct {
 	mu    sync.Mutex
 	known map[chat.UID]displayName
@@ -64,7 +65,8 @@ func (c *displayNames) due(events []event.Event, now time.Time) (names []string)
 	}
 	for i := range events {
 		e := &events[i]
-		if old := c.known[chat.UID(e.From)]; e.HasText() && format.ValidName(e.Author()) && now.Sub(old.asked) > displayNameLasts {
+		if old := c.known[chat.UID(e.From)]; e.HasText() && format.ValidName(e.Author()) &&
+			now.Sub(old.asked) > displayNameLasts {
 			c.known[chat.UID(e.From)] = displayName{old.text, now}
 			names = append(names, e.Author())
 		}

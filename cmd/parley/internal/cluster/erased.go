@@ -18,8 +18,9 @@ import (
 	"parley/realnet/client"
 )
 
-// An event tells of a single message that has lost its text. For retention, deleted rooms and erased accounts the device asks: a Reader when
-// its feed begins and whenever the feed says so, and any other command once, after it has done its work.
+// An event tells of a single message that has lost its text. For retention, deleted rooms and erased accounts the
+// device asks: a Reader when its feed begins and whenever the feed says so, and any other command once, after it has
+// done its work.
 
 // erasedWithin is how long that answer may take. Without one, the next command asks.
 const erasedWithin = time.Second
@@ -33,8 +34,8 @@ type erasedNews struct {
 	pos replica.Pos
 }
 
-// askErased asks what the profile has not heard of, or with all for everything. The server that is connected answers by itself, unless
-// all is set. An older one has erased nothing.
+// askErased asks what the profile has not heard of, or with all for everything. The server that is connected answers by
+// itself, unless all is set. An older one has erased nothing.
 func (s *Session) askErased(ctx context.Context, link app.Link, uid chat.UID, all bool) (erasedNews, error) {
 	var mark profile.ErasedMark
 	if !all {
@@ -54,7 +55,9 @@ func (s *Session) askErased(ctx context.Context, link app.Link, uid chat.UID, al
 	if errors.As(err, new(*client.UnknownError)) { // a read leaves no trace
 		return erasedNews{}, context.DeadlineExceeded
 	}
-	if err = problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{}); problem.HasCode(err, string(replica.OlderServer)) {
+	if err = problem.OfOutcome(
+		client.Outcome{Reply: reply, Err: err}, problem.Details{},
+	); problem.HasCode(err, string(replica.OlderServer)) {
 		err = nil
 	}
 	return erasedNews{}, err
@@ -114,14 +117,16 @@ func (s *Session) DropErased(ctx context.Context) {
 	}
 }
 
-// DropReplaced drops the earlier text of a message that this device has just changed. A Reader that has the inbox is told by its feed.
-// was is the message, or zero if it was not looked up.
+// DropReplaced drops the earlier text of a message that this device has just changed. A Reader that has the inbox is
+// told by its feed. was is the message, or zero if it was not looked up.
 func (s *Session) DropReplaced(ctx context.Context, reply replica.Reply, was event.Event, body, removedBy string) {
 	id := event.MessageID{Conversation: reply.Result.Conversation, Seq: reply.Result.Seq}
 	if was.Date == 0 && s.Profile.HasCopies() {
 		was.Date = s.dateOf(ctx, id)
 	}
-	_, err := s.Profile.ChangeInbox(func(in *profile.Inbox) error { return in.Replace(reply.Pos.Epoch, id, body, removedBy) })
+	_, err := s.Profile.ChangeInbox(func(in *profile.Inbox) error {
+		return in.Replace(reply.Pos.Epoch, id, body, removedBy)
+	})
 	s.Warn("this profile keeps the older text", errors.Join(err, s.Profile.ReviseReceipt(reply, was.Date, body)))
 }
 
@@ -136,9 +141,9 @@ func (s *Session) dateOf(ctx context.Context, id event.MessageID) int64 {
 	return 0
 }
 
-// DropAccount drops the copies of all that an account has written. It is for the profile's own one, when that is erased from here: it can ask
-// nothing afterwards. A device that only finds its account gone drops nothing, because a plain deletion or a restore looks the same.
-// inbox is nil unless the caller has it open.
+// DropAccount drops the copies of all that an account has written. It is for the profile's own one, when that is erased
+// from here: it can ask nothing afterwards. A device that only finds its account gone drops nothing, because a plain
+// deletion or a restore looks the same. inbox is nil unless the caller has it open.
 func (s *Session) DropAccount(uid chat.UID, inbox *profile.Inbox) {
 	var x event.Erased
 	x.Add(chat.Erasures{Accounts: []chat.UID{uid}})
@@ -146,8 +151,8 @@ func (s *Session) DropAccount(uid chat.UID, inbox *profile.Inbox) {
 	s.Warn(copiesStay, errors.Join(err, s.Profile.DropSent(&x), s.Profile.DropKeys(uid)))
 }
 
-// dropErased is DropErased for a Reader, with the answer in hand. It remembers that, because events that the server read before the
-// erasure may still be on their way.
+// dropErased is DropErased for a Reader, with the answer in hand. It remembers that, because events that the server
+// read before the erasure may still be on their way.
 func (r *Reader) dropErased(news erasedNews) {
 	s := r.session
 	if news.pos.Epoch != 0 {
@@ -157,7 +162,8 @@ func (r *Reader) dropErased(news erasedNews) {
 	s.Warn(copiesStay, s.dropCopies(s.Link, s.Profile.Device.UID, news, r.Inbox))
 }
 
-// followErasures asks if the feed has said that something was erased, and takes that out of events that are not stored yet.
+// followErasures asks if the feed has said that something was erased, and takes that out of events that
+// are not stored yet.
 func (r *Reader) followErasures(ctx context.Context, events []event.Event) {
 	if s := r.session; r.erasedDue {
 		news, err := s.askErased(ctx, s.Link, s.Profile.Device.UID, false)
@@ -177,8 +183,8 @@ func (r *Reader) wasDeleted(ctx context.Context, e chat.Event) bool {
 	return reply.Erased != nil && slices.Contains(reply.Erased.Rooms, e.Conversation)
 }
 
-// erasedPart says in words how the history of a conversation begins, and up to which number that is erased. Both are empty if
-// nothing is, or no server tells.
+// erasedPart says in words how the history of a conversation begins, and up to which number that is erased. Both are
+// empty if nothing is, or no server tells.
 func (s *Session) erasedPart(ctx context.Context, in chat.Where) (words string, through uint64) {
 	reply, _ := s.askQuietly(ctx, replica.ListConversations{Only: in})
 	if reply.Listing == nil || len(reply.Listing.Conversations) == 0 || reply.Listing.Conversations[0].Erased == 0 {

@@ -128,8 +128,8 @@ func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
 	return g, err
 }
 
-// wentBack reports whether the cluster lacks the end of the inbox. A server of version 0.2 knows no anchors, and notices only that
-// the queue is too short.
+// wentBack reports whether the cluster lacks the end of the inbox. A server of version 0.2 knows no anchors, and
+// notices only that the queue is too short.
 func wentBack(err error) bool {
 	var ended *client.FeedEndedError
 	return errors.As(err, &ended) && (ended.WentBack || ended.Why == replica.OtherHistory)
@@ -146,7 +146,9 @@ func (r *Reader) Begin(ctx context.Context, g Grant) error {
 	if g.wentBack {
 		err = r.goBack(after, g.Anchor())
 	}
-	if err := errors.Join(err, r.enterEpoch(epoch, after), r.Inbox.Begin(uint64(r.session.Profile.Device.UID), after, g.Anchor())); err != nil {
+	if err := errors.Join(
+		err, r.enterEpoch(epoch, after), r.Inbox.Begin(uint64(r.session.Profile.Device.UID), after, g.Anchor()),
+	); err != nil {
 		g.Close()
 		return err
 	}
@@ -214,8 +216,8 @@ func (r *Reader) Detach() {
 // SettleWithin is how long the last word about what came here may take. Older servers need two seconds.
 const SettleWithin = 3 * time.Second
 
-// Release takes nothing more from the feed. What it returns leaves it, as soon as the cluster has decided that what came
-// is received: until then others find the queue full, and may be told that their messages were not delivered.
+// Release takes nothing more from the feed. What it returns leaves it, as soon as the cluster has decided that what
+// came is received: until then others find the queue full, and may be told that their messages were not delivered.
 func (r *Reader) Release() (leave func()) {
 	f := r.Feed
 	epoch := r.Inbox.CurrentEpoch()
@@ -233,7 +235,9 @@ func (r *Reader) Release() (leave func()) {
 		ctx, cancel := context.WithTimeout(context.Background(), SettleWithin)
 		defer cancel()
 		if err := f.SettleIn(ctx, epoch, n); errors.Is(err, context.DeadlineExceeded) {
-			r.session.Note("the servers could not note yet that these messages were received; the next parley read does it")
+			r.session.Note(
+				"the servers could not note yet that these messages were received; the next parley read does it",
+			)
 		}
 	}
 }
@@ -334,7 +338,8 @@ func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, e
 	switch kind := p.Event.Kind; {
 	case kind == 0, r.Inbox.StoredBefore(p): // of an unknown event only the number is stored
 		return nil, nil
-	case kind == chat.EditEvent && p.Message != nil && p.Message.Edited == 0: // its text is gone, and the present one is not for this account
+	case kind == chat.EditEvent && p.Message != nil && p.Message.Edited == 0:
+		// its text is gone, and the present one is not for this account
 		return nil, nil
 	case p.Message != nil && (kind == chat.MessageEvent || kind == chat.EditEvent):
 		e := r.session.Profile.Device.Event(p.Members, names, p.Pos, p.Message)
@@ -363,8 +368,10 @@ func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, e
 // roomEvent is an event of a room that is no message.
 func (r *Reader) roomEvent(kind string, p *replica.Push) event.Event {
 	id := p.Event.Conversation
-	return event.Event{N: p.Event.N, Epoch: p.Pos.Epoch, Pos: p.Event.Index, Kind: kind, Me: uint64(r.session.Profile.Device.UID),
-		Members: event.MembersOf(p.Members, id), Names: [2]string{p.Room}, Conversation: id, Seq: p.Event.From, Change: p.Event.Kind}
+	return event.Event{N: p.Event.N, Epoch: p.Pos.Epoch, Pos: p.Event.Index, Kind: kind,
+		Me:      uint64(r.session.Profile.Device.UID),
+		Members: event.MembersOf(p.Members, id), Names: [2]string{p.Room}, Conversation: id, Seq: p.Event.From,
+		Change: p.Event.Kind}
 }
 
 // erasedEvent says that the messages which p names are erased, up to a number.
@@ -419,8 +426,8 @@ func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, e
 	return events, err
 }
 
-// undeliverable tells which of one's own messages a deleted account never received. What that account wrote itself stands
-// between them: it is left out, so there may be several stretches, or none.
+// undeliverable tells which of one's own messages a deleted account never received. What that account wrote itself
+// stands between them: it is left out, so there may be several stretches, or none.
 func (r *Reader) undeliverable(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	var events []event.Event
 	me := r.session.Profile.Device.UID
@@ -455,8 +462,9 @@ func (r *Reader) messages(ctx context.Context, p *replica.Push, take func(*chat.
 			return nil
 		}
 		if reply.Thread == nil || len(reply.Thread.Messages) == 0 {
-			return &problem.Error{Exit: exit.Bug, Text: fmt.Sprintf("event %d names messages %d to %d, which are not there",
-				p.Event.N, p.Event.From, p.Event.To)}
+			return &problem.Error{Exit: exit.Bug,
+				Text: fmt.Sprintf("event %d names messages %d to %d, which are not there",
+					p.Event.N, p.Event.From, p.Event.To)}
 		}
 		for i := range reply.Thread.Messages {
 			m := &reply.Thread.Messages[i]

@@ -20,8 +20,8 @@ func (s *Session) HasKey(key string) (bool, error) { return s.outbox.HasKey(key)
 // dropWithin is how long somebody waits, after a failure, until its uploads are removed.
 const dropWithin = 2 * time.Second
 
-// DropFiles removes uploads if their message has failed for good, so that they do not count for a quota. While the message may
-// still apply, or the servers are away, they stay. They expire in any case.
+// DropFiles removes uploads if their message has failed for good, so that they do not count for a quota. While the
+// message may still apply, or the servers are away, they stay. They expire in any case.
 func (s *Session) DropFiles(ctx context.Context, files []event.File, failure error) {
 	if failure == nil || problem.From(failure).Exit == exit.Unknown || errors.As(failure, new(*app.Unsettled)) ||
 		problem.HasCode(failure, string(replica.Unavailable), string(replica.NotLeader), string(session.Timeout)) {

@@ -11,8 +11,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// ConfirmKey shows the key of a server on another machine that the profile has never spoken to, and asks whether it is right.
-// If nobody is there to ask, the hint names the parley join that does what c was to do.
+// ConfirmKey shows the key of a server on another machine that the profile has never spoken to, and asks whether it is
+// right. If nobody is there to ask, the hint names the parley join that does what c was to do.
 func (s *Session) ConfirmKey(ctx context.Context, c Login, passwordFlag string) error {
 	if s.Settings.Insecure || !slices.ContainsFunc(s.Settings.Servers, s.Keyring.Unknown) {
 		return nil

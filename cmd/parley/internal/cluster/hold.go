@@ -17,12 +17,16 @@ func (s *Session) OfferHold(ctx context.Context, name, command string) (notes []
 	defer cancel()
 	if name == "" {
 		items, _ := s.Scheduled(ctx) // only for a note
-		if !slices.ContainsFunc(items, func(it chat.Scheduled) bool { return it.Due != 0 && it.Kind != chat.StatusEnd }) {
+		if !slices.ContainsFunc(items, func(it chat.Scheduled) bool {
+			return it.Due != 0 && it.Kind != chat.StatusEnd
+		}) {
 			return nil
 		}
 	}
 	if server, err := s.AnyServerOf(ctx, s.Link); err != nil || server.Level < chat.Safeguards {
 		return nil
 	}
-	return []string{"scheduled messages will still be sent. If someone else had access, hold them for review: " + command}
+	return []string{
+		"scheduled messages will still be sent. If someone else had access, hold them for review: " + command,
+	}
 }

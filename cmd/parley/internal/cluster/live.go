@@ -8,7 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// Live changes are pushes that are no events: a message's activity, and who is typing. They are neither stored nor acknowledged.
+// Live changes are pushes that are no events: a message's activity, and who is typing. They are neither stored nor
+// acknowledged.
 
 // TakeLive gives the live changes that came with the events since the last call. Only a Reader with Live gets any.
 func (r *Reader) TakeLive() []replica.Push {

@@ -130,7 +130,8 @@ func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
 	p.Hint = "if you forgot it, ask an administrator for a reset link, and run parley reset; an imported account first needs its personal invite"
 	policy, _ := s.Policy(ctx) // the hint is of use without it
 	if policy.SignInPage != "" {
-		p.Hint = "an account with company sign-in has no password, and needs parley login --browser. Otherwise, " + p.Hint
+		p.Hint = "an account with company sign-in has no password, and needs parley login --browser. Otherwise, " +
+			p.Hint
 	}
 	if policy.Contact != "" {
 		p.Hint += ". Whom to ask: " + policy.Contact
@@ -165,7 +166,8 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 	}
 	if me, err := s.Link.Ask(ctx, replica.Whoami{}, false); err == nil && me.Code == "" && me.Identity != nil {
 		if c.Name != "" && !format.SameName(me.Identity.Name, c.Name) {
-			return reply, false, &problem.Error{Exit: exit.Refused, Text: fmt.Sprintf("an earlier command logged in as %q", me.Identity.Name),
+			return reply, false, &problem.Error{Exit: exit.Refused,
+				Text: fmt.Sprintf("an earlier command logged in as %q", me.Identity.Name),
 				Hint: "parley logout first, or use another --profile"}
 		}
 		me.Result.UID = me.Identity.UID
@@ -182,7 +184,8 @@ func (c Login) canRepeat(d *profile.Device, pending []client.PendingLine) bool {
 	if c.Browser || c.Rescue {
 		return len(pending) == 1 && pending[0].Command == c.command(d)
 	}
-	return c.Reset == slices.ContainsFunc(pending, holds[chat.UseReset]) && !slices.ContainsFunc(pending, holds[chat.SignIn])
+	return c.Reset == slices.ContainsFunc(pending, holds[chat.UseReset]) &&
+		!slices.ContainsFunc(pending, holds[chat.SignIn])
 }
 
 func holds[C chat.Command](line client.PendingLine) bool {
@@ -225,9 +228,11 @@ func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, 
 			s.Warn("keys of earlier messages are lost", s.Profile.InheritKeys(s.outbox))
 		}
 		s.Warn("the servers cannot be remembered", s.KeepServers(true, nil))
-		s.Warn("this machine cannot remember the login, "+s.Complete("parley login "+c.Name)+" repeats it", s.Profile.Save())
+		s.Warn("this machine cannot remember the login, "+s.Complete("parley login "+c.Name)+" repeats it",
+			s.Profile.Save())
 		return false, nil
-	case errors.As(err, &unknown) && unknown.Code == "E_NO_SESSION" && d.Known(): // a command before it has found the device closed
+	case errors.As(err, &unknown) && unknown.Code == "E_NO_SESSION" && d.Known():
+		// a command before it has found the device closed
 		return true, s.ForgetEnded()
 	case errors.As(err, &unknown), !errors.As(err, &p), d == nil:
 		return false, err
@@ -273,8 +278,11 @@ func (s *Session) ForgetClosed() {
 	s.Warn("this device is logged out, but its files stay", s.Forget())
 }
 
-// DeleteAccount ends the account, and may erase it. A browser can stand in for the password. gone: there was none any more.
-func (s *Session) DeleteAccount(ctx context.Context, erase bool, password string, browser bool) (reply replica.Reply, gone bool, err error) {
+// DeleteAccount ends the account, and may erase it. A browser can stand in for the password. gone: there
+// was none any more.
+func (s *Session) DeleteAccount(
+	ctx context.Context, erase bool, password string, browser bool,
+) (reply replica.Reply, gone bool, err error) {
 	request := client.Request{Command: chat.DeleteAccount{Erase: erase}, Password: password}
 	if browser {
 		request.Way = chat.ByFreshProof
@@ -292,7 +300,8 @@ func (s *Session) DeleteAccount(ctx context.Context, erase bool, password string
 			return reply, false, nil
 		case errors.As(err, &p) && p.Code == "E_NO_SESSION": // the account may well exist
 			p.Text = "nothing was deleted: " + p.Text
-			p.Hint = "parley login " + s.Profile.Device.Account + " first. If that fails, ask an administrator whether the account is suspended or gone"
+			p.Hint = "parley login " + s.Profile.Device.Account +
+				" first. If that fails, ask an administrator whether the account is suspended or gone"
 			return reply, false, p
 		case errors.As(err, &p) && p.Code == "E_NO_SUCH_USER":
 			s.ForgetClosed()

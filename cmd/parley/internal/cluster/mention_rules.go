@@ -9,7 +9,8 @@ import (
 	"parley/core/chat"
 )
 
-// Below feature level 7 only a name is a mention. @here, @channel and quotes are none, and the servers do not count them.
+// Below feature level 7 only a name is a mention. @here, @channel and quotes are none, and the servers do
+// not count them.
 
 const (
 	// levelLasts is how long an answer is used. No event tells of an upgrade.
@@ -26,7 +27,8 @@ type mentionRules struct {
 	asked     time.Time
 }
 
-// dropNewerMentions takes back the mentions that the cluster does not know yet. It asks the servers only if there is such a mention.
+// dropNewerMentions takes back the mentions that the cluster does not know yet. It asks the servers only if there is
+// such a mention.
 func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
 	for i := range events {
 		e := &events[i]

@@ -19,14 +19,17 @@ import (
 // HistoryPage is how many messages are asked for at once; the cluster may give fewer.
 const HistoryPage = 100
 
-// Messages collects pages, in the direction of q, and returns them in order. The root of a thread comes first, and does not count.
+// Messages collects pages, in the direction of q, and returns them in order. The root of a thread comes
+// first, and does not count.
 func (s *Session) Messages(ctx context.Context, q replica.History, limit int) ([]event.Event, error) {
 	list, _, err := s.pages(ctx, q, limit)
 	return list, err
 }
 
 // History is Messages for somebody who reads them. If q asks for messages that are erased, begins says so.
-func (s *Session) History(ctx context.Context, q replica.History, limit int) (list []event.Event, begins string, err error) {
+func (s *Session) History(
+	ctx context.Context, q replica.History, limit int,
+) (list []event.Event, begins string, err error) {
 	list, last, err := s.pages(ctx, q, limit)
 	reached := q.After+1 < last.First
 	if q.Before != 0 || q.Latest {
@@ -39,7 +42,9 @@ func (s *Session) History(ctx context.Context, q replica.History, limit int) (li
 }
 
 // pages is Messages, and also gives the last answer.
-func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []event.Event, last replica.Thread, _ error) {
+func (s *Session) pages(
+	ctx context.Context, q replica.History, limit int,
+) (_ []event.Event, last replica.Thread, _ error) {
 	var closed string              // the address of a closed group, whose plain name a newer group may have
 	if format.HasMembers(q.With) { // by its id, so that all pages are of one room
 		room, err := s.Summary(ctx, q.With)
@@ -136,8 +141,8 @@ func (w *wantedMessages) add(e *event.Event, seq uint64) {
 	(*w)[e.HistoryQuery()] = append((*w)[e.HistoryQuery()], seq)
 }
 
-// lookUp reads messages from the history, those that are near each other with one query. It leaves out what the account cannot
-// read. With an error it gives what it has.
+// lookUp reads messages from the history, those that are near each other with one query. It leaves out what the account
+// cannot read. With an error it gives what it has.
 func (s *Session) lookUp(ctx context.Context, wanted wantedMessages) (map[event.Place]event.Event, error) {
 	found := map[event.Place]event.Event{}
 	for q, seqs := range wanted {
@@ -165,7 +170,8 @@ func (s *Session) lookUp(ctx context.Context, wanted wantedMessages) (map[event.
 	return found, nil
 }
 
-// askQuietly is Ask for what the user did not ask for: it says nothing of --stale, and what a cluster lacks is an empty answer.
+// askQuietly is Ask for what the user did not ask for: it says nothing of --stale, and what a cluster
+// lacks is an empty answer.
 func (s *Session) askQuietly(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
 	switch {
@@ -183,8 +189,11 @@ const LastMessage = 0
 // lookBack is how many messages LastOf reads at most.
 const lookBack = 1000
 
-// LastOf finds the newest message that fits, of a conversation or, unless root is 0, of that thread. whose says in words which fit.
-func (s *Session) LastOf(ctx context.Context, name string, root uint64, whose string, fits func(*event.Event) bool) (event.Event, error) {
+// LastOf finds the newest message that fits, of a conversation or, unless root is 0, of that thread. whose says in
+// words which fit.
+func (s *Session) LastOf(
+	ctx context.Context, name string, root uint64, whose string, fits func(*event.Event) bool,
+) (event.Event, error) {
 	for _, limit := range []int{20, lookBack} {
 		list, err := s.Messages(ctx, replica.History{With: name, Root: root, Latest: true}, limit)
 		if err != nil {

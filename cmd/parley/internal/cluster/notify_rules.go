@@ -12,7 +12,8 @@ import (
 	"parley/core/replica"
 )
 
-// NotifyRules are an account's notification settings. The zero value has the defaults, which also hold below feature level 7.
+// NotifyRules are an account's notification settings. The zero value has the defaults, which also hold
+// below feature level 7.
 type NotifyRules struct {
 	chat.NotifySettings
 	levels map[chat.ConversationID]chat.NotifyLevel
@@ -32,8 +33,8 @@ func NotifyRulesOf(state *replica.NotifyState) NotifyRules {
 	return rules
 }
 
-// LoadZone finds a time zone by its IANA name. Those begin with a capital; a machine may have other files among its zones, such as
-// "localtime", which would mean something else on a server.
+// LoadZone finds a time zone by its IANA name. Those begin with a capital; a machine may have other files among its
+// zones, such as "localtime", which would mean something else on a server.
 func LoadZone(name string) (_ *time.Location, known bool) {
 	if name == "" || name[0] < 'A' || name[0] > 'Z' || name == "Local" {
 		return nil, false
@@ -63,7 +64,8 @@ func (n NotifyRules) SilentAt(now time.Time) bool {
 // Notifies reports whether an event that comes at that time calls for attention.
 func (n NotifyRules) Notifies(e *event.Event, now time.Time) bool {
 	return mayNotify(e) && !n.SilentAt(now) && n.Level(e.Conversation).Notifies(chat.Reasons{
-		InRoom: chat.IsRoom(e.Peer()), Mentioned: mentionsReader(e), Followed: e.Followed, InThread: e.Placement == chat.InThread,
+		InRoom: chat.IsRoom(e.Peer()), Mentioned: mentionsReader(e), Followed: e.Followed,
+		InThread: e.Placement == chat.InThread,
 	})
 }
 
@@ -79,8 +81,9 @@ func mayNotify(e *event.Event) bool {
 // notifyRulesWithin is how long messages wait for the account's settings.
 const notifyRulesWithin = 2 * time.Second
 
-// PrepareAlerts gives the rules for events that are about to be shown, and sets Blocked on those that would notify. It asks for the
-// settings only if the feed has said that they may have changed, so a change holds for each message that was sent after it. It needs Live.
+// PrepareAlerts gives the rules for events that are about to be shown, and sets Blocked on those that would notify. It
+// asks for the settings only if the feed has said that they may have changed, so a change holds for each message that
+// was sent after it. It needs Live.
 //
 // Without an answer the rules from before hold, but texts are hidden: that may be what has changed.
 func (r *Reader) PrepareAlerts(ctx context.Context, events []event.Event) NotifyRules {
@@ -97,7 +100,8 @@ func (r *Reader) PrepareAlerts(ctx context.Context, events []event.Event) Notify
 	blocks := blockList{session: r.session}
 	now := time.Now()
 	for i := range events {
-		if e := &events[i]; e.InRoom() && r.notify.Notifies(e, now) { // the feed brings no direct message of somebody who is blocked
+		// the feed brings no direct message of somebody who is blocked
+		if e := &events[i]; e.InRoom() && r.notify.Notifies(e, now) {
 			e.Blocked = blocks.has(ctx, e.Author())
 		}
 	}

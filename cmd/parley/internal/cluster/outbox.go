@@ -16,7 +16,8 @@ import (
 	"parley/realnet/client"
 )
 
-// EachPending yields the lines of the outbox that are not given up. It begins anew if a restore or a rollback changes their numbers meanwhile.
+// EachPending yields the lines of the outbox that are not given up. It begins anew if a restore or a rollback changes
+// their numbers meanwhile.
 func (s *Session) EachPending(yield func(client.PendingLine) bool) {
 	crossings := s.Link.Crossings()
 	for _, line := range s.Link.Pending() {
@@ -69,7 +70,8 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 			s.DropAccount(uid, nil)
 		}
 	default:
-		s.ShowDone(render.PendingObject(line, "settled"), fmt.Sprintf("%4d  %s  done", line.DSeq, safe.Text(render.Describe(line.Command))))
+		s.ShowDone(render.PendingObject(line, "settled"),
+			fmt.Sprintf("%4d  %s  done", line.DSeq, safe.Text(render.Describe(line.Command))))
 	}
 	return nil
 }

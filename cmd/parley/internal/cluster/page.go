@@ -33,7 +33,8 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 	if err != nil || t == nil {
 		return Page{}, err
 	}
-	if q.Conversation != 0 && t.Room == "" && t.Members == [2]chat.UID{} { // servers answer so for a room that one may not read
+	// servers answer so for a room that one may not read
+	if q.Conversation != 0 && t.Room == "" && t.Members == [2]chat.UID{} {
 		return Page{}, s.lostRoom(ctx, q.Conversation)
 	}
 	p := Page{Messages: s.PageEvents(reply), More: t.More, Last: t.Last}
@@ -65,7 +66,9 @@ var ErrBehind = &problem.Error{Exit: exit.NotApplied, Text: "the server is behin
 // lostRoom says why the account cannot read a room that it knows.
 func (s *Session) lostRoom(ctx context.Context, id chat.ConversationID) error {
 	if s.Settings.Stale {
-		if reply, _ := s.Link.Ask(ctx, replica.ListConversations{Only: chat.Where{ID: id}}, false); reply.Listing != nil {
+		if reply, _ := s.Link.Ask(
+			ctx, replica.ListConversations{Only: chat.Where{ID: id}}, false,
+		); reply.Listing != nil {
 			return ErrBehind
 		}
 	}

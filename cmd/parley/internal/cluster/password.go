@@ -12,8 +12,8 @@ import (
 	"parley/core/replica"
 )
 
-// WatchInvites lists the open invites before an account's password is changed. Call notes after the change: it says what has become
-// of that account's invites.
+// WatchInvites lists the open invites before an account's password is changed. Call notes after the change: it says
+// what has become of that account's invites.
 func (s *Session) WatchInvites(ctx context.Context, name string) (notes func() []string) {
 	list := func() ([]chat.OpenInvite, bool) {
 		ctx, cancel := s.Briefly(ctx)

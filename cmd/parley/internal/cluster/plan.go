@@ -26,7 +26,8 @@ type Plan struct {
 // Planner looks up what a command would erase. It changes nothing.
 type Planner func(context.Context, *Session) (Plan, error)
 
-// Make calls the planner. The plan holds only in the history in which it was asked for: a question may stay open across a restore.
+// Make calls the planner. The plan holds only in the history in which it was asked for: a question may
+// stay open across a restore.
 func (planner Planner) Make(ctx context.Context, s *Session) (Plan, error) {
 	sameHistory := s.SameHistory()
 	p, err := planner(ctx, s)
@@ -63,7 +64,8 @@ func (p Plan) Check(given Consent, canAsk bool) (ask bool, _ error) {
 	case len(p.Warning) == 0, p.Name != "" && given.Name != "", p.Name == "" && given.Yes, p.Scripted && !canAsk:
 		return false, nil
 	case !canAsk:
-		return false, &problem.Error{Exit: exit.Usage, Text: "this needs a confirmation, and there is no terminal to ask at: nothing was changed",
+		return false, &problem.Error{Exit: exit.Usage,
+			Text: "this needs a confirmation, and there is no terminal to ask at: nothing was changed",
 			Hint: "to do it, add " + flag}
 	}
 	return true, nil

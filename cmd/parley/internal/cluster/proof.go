@@ -17,8 +17,8 @@ import (
 	"parley/realnet/client"
 )
 
-// Proof is what somebody shows beside a password, or in its place. Single commands and line mode ask for it in the same way: they
-// try with what they have, and NextQuestion says what the refusal calls for.
+// Proof is what somebody shows beside a password, or in its place. Single commands and line mode ask for it in the same
+// way: they try with what they have, and NextQuestion says what the refusal calls for.
 type Proof struct {
 	Code      string             // of an app, or a recovery code
 	Enrolment *onetime.Enrolment // the app that is being added, if Code is its first
@@ -71,9 +71,11 @@ func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
 		address = servers[0]
 	}
 	e := onetime.New(policy.TeamName, onetime.Label(name, address))
-	q := &CodeQuestion{enrolment: &e, Text: []string{"Add this key to an authenticator app, and type its code:", e.Seed}}
+	q := &CodeQuestion{enrolment: &e,
+		Text: []string{"Add this key to an authenticator app, and type its code:", e.Seed}}
 	locale := strings.ToUpper(cmp.Or(s.Getenv("LC_ALL"), s.Getenv("LC_CTYPE"), s.Getenv("LANG")))
-	if dark, err := onetime.QR(e.URI); err == nil && s.CanAsk() && !s.Settings.Plain && strings.Contains(locale, "UTF") {
+	if dark, err := onetime.QR(e.URI); err == nil && s.CanAsk() && !s.Settings.Plain &&
+		strings.Contains(locale, "UTF") {
 		q.QR = render.QR(dark)
 	}
 	return q
@@ -83,7 +85,9 @@ func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
 const approveWithin = 10 * time.Minute
 
 // AwaitWith is Await for a request that needs a password, a proof, or both.
-func (s *Session) AwaitWith(ctx context.Context, r client.Request, d problem.Details, password string, p Proof) (replica.Reply, error) {
+func (s *Session) AwaitWith(
+	ctx context.Context, r client.Request, d problem.Details, password string, p Proof,
+) (replica.Reply, error) {
 	r.Password = password
 	switch {
 	case p.Browser:
@@ -98,8 +102,8 @@ func (s *Session) AwaitWith(ctx context.Context, r client.Request, d problem.Det
 	return s.Await(ctx, r, d, nil)
 }
 
-// awaitApproval waits until a browser approves the request. If the person gives up on a device that is logged in, it voids the
-// request, which would otherwise hold up all later commands.
+// awaitApproval waits until a browser approves the request. If the person gives up on a device that is logged in, it
+// voids the request, which would otherwise hold up all later commands.
 func (s *Session) awaitApproval(ctx context.Context, r client.Request, d problem.Details) (replica.Reply, error) {
 	r.Way = chat.ByApproval
 	r.Password = ""
@@ -152,7 +156,8 @@ func (s *Session) page(ctx context.Context) (page string) {
 func (s *Session) Prove(ctx context.Context, password string, p Proof) error {
 	d := s.Profile.Device
 	r := client.Request{Command: chat.Prove{}}
-	if p.Browser { // an approval makes a device fresh if it is logged in already. The browser may have taken over meanwhile
+	// an approval makes a device fresh if it is logged in already. The browser may have taken over meanwhile
+	if p.Browser {
 		r.Command = chat.SignIn{Name: d.Account, Token: d.Token(), Label: d.Label, Takeover: true}
 	}
 	_, err := s.AwaitWith(ctx, r, problem.Details{Name: d.Account}, password, p)

@@ -9,8 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// AddQuotes gives replies their quotes, from among the events or from the servers. If those do not answer, the rest goes without.
-// It also adds display names, and settles which messages are mentions.
+// AddQuotes gives replies their quotes, from among the events or from the servers. If those do not answer, the rest
+// goes without. It also adds display names, and settles which messages are mentions.
 func (s *Session) AddQuotes(ctx context.Context, events []event.Event) {
 	s.addQuotes(ctx, events, func(*event.Event) bool { return false })
 }

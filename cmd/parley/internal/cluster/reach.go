@@ -22,7 +22,8 @@ const (
 	unknownSize = math.MaxInt
 )
 
-// MentionQuestion is what to ask before a text is sent, or empty. groups are those at hand; if they are nil, a server is asked.
+// MentionQuestion is what to ask before a text is sent, or empty. groups are those at hand; if they are
+// nil, a server is asked.
 func (s *Session) MentionQuestion(ctx context.Context, to, body string, groups UserGroups) string {
 	if !MayMention(body) {
 		return ""
@@ -44,7 +45,8 @@ func (s *Session) MentionQuestion(ctx context.Context, to, body string, groups U
 	return MentionQuestionFor(c, body, people, groups)
 }
 
-// audience is the summary of a room. It is zero for a room that will refuse the message, and for any other conversation.
+// audience is the summary of a room. It is zero for a room that will refuse the message, and for any other
+// conversation.
 func (s *Session) audience(ctx context.Context, to string) chat.Summary {
 	if !chat.IsRoom(to) {
 		return chat.Summary{}
@@ -72,12 +74,14 @@ func reachesRoom(to, body string) bool {
 	return chat.IsRoom(to) && chat.ReachOf(body) != chat.ReachesNamed
 }
 
-// userGroupQuestion asks if a user group's name may be meant as a person's, or if the groups reach many people in a large room.
+// userGroupQuestion asks if a user group's name may be meant as a person's, or if the groups reach many
+// people in a large room.
 func userGroupQuestion(c chat.Summary, body string, people markup.Directory, groups UserGroups) string {
 	for _, n := range people.WithUserGroups(groups.Names("")).TypedNames(body, body) {
 		if n.UserGroup() != "" && n.Account == "" {
 			others := OneOf(n.Fits[:len(n.Fits)-1])
-			return safe.Text(fmt.Sprintf("%s mentions the user group @%s, and not %s. Send it?", n.Typed, n.UserGroup(), others))
+			return safe.Text(fmt.Sprintf("%s mentions the user group @%s, and not %s. Send it?",
+				n.Typed, n.UserGroup(), others))
 		}
 	}
 	reached := map[chat.UID]bool{}
@@ -94,5 +98,6 @@ func userGroupQuestion(c chat.Summary, body string, people markup.Directory, gro
 	if !c.Member || most <= smallRoom {
 		return ""
 	}
-	return fmt.Sprintf("%s may notify %d members of %s. Send it?", render.SomeNames(names, len(names)), most, safe.Text(c.Name))
+	return fmt.Sprintf("%s may notify %d members of %s. Send it?",
+		render.SomeNames(names, len(names)), most, safe.Text(c.Name))
 }

@@ -13,7 +13,8 @@ func TestMentionQuestion(t *testing.T) {
 	for uid := range chat.UID(21) {
 		members = append(members, chat.UserGroupMember{UID: uid})
 	}
-	groups := UserGroups{{Name: "Day", Members: members[:20]}, {Name: "day-", Members: members[20:]}, {Name: "night", Members: members[15:]}}
+	groups := UserGroups{{Name: "Day", Members: members[:20]}, {Name: "day-", Members: members[20:]},
+		{Name: "night", Members: members[15:]}}
 	for _, c := range []struct {
 		size       int
 		body, want string

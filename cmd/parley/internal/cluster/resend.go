@@ -14,8 +14,8 @@ import (
 // Resent has the new numbers of the lost messages that were sent again, by their old ones.
 type Resent map[event.MessageID]uint64
 
-// Again makes the command that sends a lost message again, to the account, room or group that it was for. A reply goes into its
-// thread. If the root is lost too and is not among resent, the reply goes into the conversation.
+// Again makes the command that sends a lost message again, to the account, room or group that it was for. A reply goes
+// into its thread. If the root is lost too and is not among resent, the reply goes into the conversation.
 func (s *Session) Again(ctx context.Context, r profile.Receipt, resent Resent) (cmd chat.Send, err error) {
 	id := chat.ConversationID(r.Conversation)
 	cmd = chat.Send{To: r.To, ToUID: chat.UID(r.Members[0]), Body: r.Body}

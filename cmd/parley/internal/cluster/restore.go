@@ -41,7 +41,8 @@ func (f Audit) String() string {
 	return text
 }
 
-// CompareReceipts looks for the chain of each receipt under its number. The receipts of erased messages are dropped first.
+// CompareReceipts looks for the chain of each receipt under its number. The receipts of erased messages
+// are dropped first.
 func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, err error) {
 	me, err := askFresh(ctx, link, replica.Whoami{})
 	if err != nil {
@@ -67,11 +68,14 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 		if err != nil {
 			return f, err
 		}
-		i := slices.IndexFunc(t.Messages, func(m chat.Message) bool { return m.Seq == r.Seq && hex.EncodeToString(m.Chain[:]) == r.Chain })
+		i := slices.IndexFunc(t.Messages, func(m chat.Message) bool {
+			return m.Seq == r.Seq && hex.EncodeToString(m.Chain[:]) == r.Chain
+		})
 		switch {
 		case i >= 0:
 			if m := t.Messages[i]; m.Edited != 0 && m.Body != r.Body { // a long queue gets no event of that
-				edited = append(edited, event.Event{Conversation: m.Conversation, Seq: m.Seq, Date: m.Date, Body: m.Body})
+				edited = append(edited,
+					event.Event{Conversation: m.Conversation, Seq: m.Seq, Date: m.Date, Body: m.Body})
 			}
 			f.standing++
 		case ((r.InRoom() && t.Room == "") || r.Seq < t.First) && stands(r.Epoch, r.Pos):
@@ -96,14 +100,16 @@ func (pages auditPages) of(ctx context.Context, link app.Link, r profile.Receipt
 	if r.InRoom() {
 		conv = replica.History{Conversation: chat.ConversationID(r.Conversation)}
 	}
-	if t := pages[conv]; t != nil && (r.Seq > t.Last || slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Seq == r.Seq })) {
+	if t := pages[conv]; t != nil &&
+		(r.Seq > t.Last || slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Seq == r.Seq })) {
 		return t, nil
 	}
 	q := conv
 	q.After = r.Seq - 1
 	q.Limit = HistoryPage
 	reply, err := askFresh(ctx, link, q)
-	if err != nil && !strings.HasPrefix(reply.Code, "E_NO_SUCH_") && reply.Code != string(chat.NotMember) && reply.Code != string(replica.OlderServer) {
+	if err != nil && !strings.HasPrefix(reply.Code, "E_NO_SUCH_") && reply.Code != string(chat.NotMember) &&
+		reply.Code != string(replica.OlderServer) {
 		return nil, err
 	}
 	pages[conv] = cmp.Or(reply.Thread, &replica.Thread{})
@@ -122,19 +128,21 @@ func askFresh(ctx context.Context, link app.Link, q replica.Query) (replica.Repl
 // mostLost is how many missing messages are shown unasked.
 const mostLost = 10
 
-// WentBack says that the cluster went back in time, and has the receipts compared. The outbox and the feed may both notice.
+// WentBack says that the cluster went back in time, and has the receipts compared. The outbox and the
+// feed may both notice.
 func (s *Session) WentBack() {
 	if now := time.Now().Unix(); now-s.toldOfRollback.Swap(now) < 60 {
 		return
 	}
-	s.Warn("the cluster went back in time", errors.New("its servers were put back to an older copy, and recent messages may be gone"))
+	s.Warn("the cluster went back in time",
+		errors.New("its servers were put back to an older copy, and recent messages may be gone"))
 	s.Note("parley audit lists those that this profile has sent; tell whoever runs the servers")
 	s.Warn("the receipts will not be compared unasked", s.Profile.SetAudited(profile.AuditIsDue))
 	s.Warn("erasures may be missed", s.Profile.SetErasedMark(profile.ErasedMark{})) // positions are used again
 }
 
-// SameHistory returns a check that fails once the device has gone on with another history. The numbers that were looked up or typed before
-// may then belong to other messages, rooms and accounts.
+// SameHistory returns a check that fails once the device has gone on with another history. The numbers that were looked
+// up or typed before may then belong to other messages, rooms and accounts.
 func (s *Session) SameHistory() (check func() error) {
 	before := s.Link.Crossings()
 	return func() error {
@@ -150,11 +158,13 @@ func (s *Session) TellOutdated(n client.Note) (told bool) {
 	if n.Kind != client.Settled || n.Reply == nil || n.Reply.Code != string(session.Outdated) {
 		return false
 	}
-	s.Warn("an earlier command ("+safe.Text(render.Describe(n.Command))+")", problem.Refusal(n.Reply.Class, n.Reply.Code, problem.Details{}))
+	s.Warn("an earlier command ("+safe.Text(render.Describe(n.Command))+")",
+		problem.Refusal(n.Reply.Class, n.Reply.Code, problem.Details{}))
 	return true
 }
 
-// RestoreNews says what was lost in a restore or a rollback, once. If that cannot be found out now, the next command tries.
+// RestoreNews says what was lost in a restore or a rollback, once. If that cannot be found out now, the
+// next command tries.
 func (s *Session) RestoreNews(link app.Link) (lines []string) {
 	s.auditing.Lock()
 	defer s.auditing.Unlock()

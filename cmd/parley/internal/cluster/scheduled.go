@@ -17,7 +17,8 @@ import (
 	"parley/realnet/client"
 )
 
-// Scheduled reads the account's scheduled messages and reminders. Those that wait for a decision come first, and then the next one due.
+// Scheduled reads the account's scheduled messages and reminders. Those that wait for a decision come first, and then
+// the next one due.
 func (s *Session) Scheduled(ctx context.Context) (all []chat.Scheduled, _ error) {
 	for q := (replica.ListScheduled{}); ; q.After = all[len(all)-1].ID {
 		page, err := s.scheduledPage(ctx, q)
@@ -68,7 +69,9 @@ func (s *Session) ScheduledLine(item render.Scheduled, state string, reply repli
 }
 
 // NewlyScheduled is ScheduledLine for a command that the cluster has accepted.
-func (s *Session) NewlyScheduled(c chat.Schedule, reply replica.Reply, zone *time.Location, files ...event.File) JobLine {
+func (s *Session) NewlyScheduled(
+	c chat.Schedule, reply replica.Reply, zone *time.Location, files ...event.File,
+) JobLine {
 	item := render.ScheduledOf(c, chat.ScheduledID(reply.Result.Seq), zone, files)
 	return s.ScheduledLine(item, item.StateWord(), reply)
 }
@@ -80,7 +83,8 @@ func (s *Session) ShowLine(line JobLine) {
 	}
 }
 
-// TellScheduled says so if a note is about something that an earlier process was to schedule. Its time may have passed in the outbox.
+// TellScheduled says so if a note is about something that an earlier process was to schedule. Its time may have passed
+// in the outbox.
 func (s *Session) TellScheduled(n client.Note) (told bool) {
 	c, isSchedule := n.Command.(chat.Schedule)
 	if n.Kind != client.Settled || n.Reply == nil || !isSchedule {
@@ -90,7 +94,8 @@ func (s *Session) TellScheduled(n client.Note) (told bool) {
 	switch err := problem.OfOutcome(client.Outcome{Reply: *n.Reply}, render.DetailsOf(c)); {
 	case err == nil:
 		s.Note("an earlier command was acknowledged: %s has the ID %d", what, n.Reply.Result.Seq)
-	case problem.HasCode(err, string(session.Window), string(session.SeqReused)): // its outcome is unknown, as for any command
+	case problem.HasCode(err, string(session.Window), string(session.SeqReused)):
+		// its outcome is unknown, as for any command
 		return false
 	case !problem.HasCode(err, "E_VOIDED"):
 		s.Warn("an earlier command ("+what+"  "+safe.Text(c.Body)+")", err)

@@ -81,7 +81,8 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 		return nil, err
 	}
 	if !s.Profile.Device.Known() {
-		return nil, &problem.Error{Exit: exit.Refused, Text: "not logged in", Hint: "parley login NAME, or parley signup NAME"}
+		return nil, &problem.Error{Exit: exit.Refused, Text: "not logged in",
+			Hint: "parley login NAME, or parley signup NAME"}
 	}
 	if err := s.Connect(); err != nil {
 		return nil, err
@@ -90,7 +91,8 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 		if line.Secret && !line.Void && !line.Withdrawn {
 			s.Close()
 			return nil, &problem.Error{Exit: exit.Unknown, Class: "unknown",
-				Text: fmt.Sprintf("an earlier command (%s) is not settled, and waits for its password", render.Describe(line.Command)),
+				Text: fmt.Sprintf("an earlier command (%s) is not settled, and waits for its password",
+					render.Describe(line.Command)),
 				Hint: "parley outbox retry asks for it, parley outbox void gives it up"}
 		}
 	}
@@ -113,11 +115,13 @@ func (s *Session) Painter() render.Painter {
 // late tells of an answer for which the command that asked did not wait.
 func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 	send, isSend := cmd.(chat.Send)
-	i := slices.IndexFunc(s.earlier, func(line client.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) }) // a restore changes numbers
+	// a restore changes numbers
+	i := slices.IndexFunc(s.earlier, func(line client.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) })
 	switch {
 	case i >= 0 && IsReadMark(s.earlier[i]):
 	case r.Code == "" && isSend:
-		s.Note("an earlier message was acknowledged: number %d in %s", r.Result.Seq, safe.Text(format.Address(render.NameIn(send.To, r))))
+		s.Note("an earlier message was acknowledged: number %d in %s",
+			r.Result.Seq, safe.Text(format.Address(render.NameIn(send.To, r))))
 		s.TellUnreached(render.NameIn(send.To, r), r.Result)
 		s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(send, *r))
 	case r.Code != "" && i >= 0 && !s.earlier[i].Void && !s.earlier[i].Withdrawn:
@@ -243,7 +247,9 @@ func (s *Session) Policy(ctx context.Context) (client.ServerPolicy, error) {
 }
 
 // Decide has the cluster decide a command. A refusal is a problem; d names what it may mention.
-func (s *Session) Decide(ctx context.Context, cmd chat.Command, d problem.Details, passwords ...string) (replica.Reply, error) {
+func (s *Session) Decide(
+	ctx context.Context, cmd chat.Command, d problem.Details, passwords ...string,
+) (replica.Reply, error) {
 	reply, err := s.Await(ctx, client.Request{Command: cmd}, d, passwords)
 	if inConversation(cmd, 0) == nil {
 		return reply, err
@@ -256,7 +262,9 @@ func (s *Session) Decide(ctx context.Context, cmd chat.Command, d problem.Detail
 }
 
 // Await is Decide for any request, such as a retry or a command with a key.
-func (s *Session) Await(ctx context.Context, r client.Request, d problem.Details, passwords []string) (replica.Reply, error) {
+func (s *Session) Await(
+	ctx context.Context, r client.Request, d problem.Details, passwords []string,
+) (replica.Reply, error) {
 	done := make(chan client.Outcome, 1)
 	r.Timeout = cmp.Or(r.Timeout, s.Timeout)
 	r.Done = func(o client.Outcome) { done <- o }
@@ -296,7 +304,8 @@ func (s *Session) Ask(ctx context.Context, q replica.Query) (replica.Reply, erro
 	}
 	var unknown *client.UnknownError
 	if errors.As(err, &unknown) { // a read leaves no trace
-		err = problem.Refusal(session.NotApplied, string(session.Timeout), problem.Details{Name: d.Name, Why: unknown.Cause})
+		err = problem.Refusal(session.NotApplied, string(session.Timeout),
+			problem.Details{Name: d.Name, Why: unknown.Cause})
 	}
 	err = problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, d)
 	if err != nil {

@@ -15,9 +15,10 @@ import (
 
 // Thread is a message and some of its replies.
 type Thread struct {
-	Root     uint64
-	Messages []event.Event // the root comes first, unless it is erased or was said before the account joined a private room
-	Erased   bool          // the root is
+	Root uint64
+	// the root comes first, unless it is erased or was said before the account joined a private room
+	Messages []event.Event
+	Erased   bool // the root is
 }
 
 // RootErased is what to say of a thread that is Erased.
@@ -25,7 +26,8 @@ func (t Thread) RootErased() string {
 	return fmt.Sprintf("message %d is erased, so its thread takes no more replies", t.Root)
 }
 
-// Thread reads the thread that begins with message q.Root, or that this message is a reply in. limit counts the replies; 0 is all.
+// Thread reads the thread that begins with message q.Root, or that this message is a reply in. limit counts the
+// replies; 0 is all.
 func (s *Session) Thread(ctx context.Context, q replica.History, limit int) (Thread, error) {
 	list, last, err := s.pages(ctx, q, limit)
 	switch {
@@ -43,8 +45,8 @@ func (s *Session) Thread(ctx context.Context, q replica.History, limit int) (Thr
 	return t, err
 }
 
-// InThread has a command about a thread decided. If root turns out to be a reply, it gives the command again for that reply's thread.
-// A refusal frees a key, so both commands can have the same one.
+// InThread has a command about a thread decided. If root turns out to be a reply, it gives the command again for that
+// reply's thread. A refusal frees a key, so both commands can have the same one.
 func InThread(root uint64, decide func(root uint64) (replica.Reply, error)) (uint64, replica.Reply, error) {
 	reply, err := decide(root)
 	if problem.HasCode(err, string(chat.IsReply)) {
@@ -55,7 +57,9 @@ func InThread(root uint64, decide func(root uint64) (replica.Reply, error)) (uin
 }
 
 // ListMessages collects pages of a list, in its order, until it has limit messages that fit; 0 is all. fits may be nil.
-func (s *Session) ListMessages(ctx context.Context, q replica.ListMessages, limit int, fits func(*event.Event) bool) (list []event.Event, _ error) {
+func (s *Session) ListMessages(
+	ctx context.Context, q replica.ListMessages, limit int, fits func(*event.Event) bool,
+) (list []event.Event, _ error) {
 	for q.Limit = HistoryPage; ; {
 		if limit > 0 && fits == nil {
 			q.Limit = min(HistoryPage, limit-len(list))
@@ -98,11 +102,13 @@ func (s *Session) ThreadsWithNews(ctx context.Context, id chat.ConversationID) (
 	return list, err
 }
 
-// MoveThreadMarks tells the cluster which replies were read. It changes nothing for a thread that the account does not follow.
+// MoveThreadMarks tells the cluster which replies were read. It changes nothing for a thread that the
+// account does not follow.
 func MoveThreadMarks(ctx context.Context, link app.Link, marks event.ThreadMarks) error {
 	roots := slices.Collect(maps.Keys(marks))
 	return Together(len(roots), func(i int) error {
-		_, err := link.Do(ctx, chat.MarkThread{In: chat.Where{ID: roots[i].Conversation}, Root: roots[i].Seq, Seq: marks[roots[i]]})
+		_, err := link.Do(ctx,
+			chat.MarkThread{In: chat.Where{ID: roots[i].Conversation}, Root: roots[i].Seq, Seq: marks[roots[i]]})
 		return err
 	})
 }

@@ -73,7 +73,9 @@ func (s *Session) mentionable(ctx context.Context) (d markup.Directory, groups U
 	return d.WithUserGroups(groups.Names("")), groups, ok
 }
 
-func (s *Session) notesOn(ctx context.Context, to string, names []markup.TypedName, groups UserGroups, hasDirectory bool) (notes []string) {
+func (s *Session) notesOn(
+	ctx context.Context, to string, names []markup.TypedName, groups UserGroups, hasDirectory bool,
+) (notes []string) {
 	var members []string
 	if hasDirectory && len(names) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
@@ -132,7 +134,8 @@ func MemberNames(ctx context.Context, link app.Link, conversation string) (names
 	if !chat.IsRoom(conversation) {
 		return strings.Split(conversation, ",")
 	}
-	if reply, err := link.Ask(ctx, replica.ListMembers{Room: chat.ParseWhere(conversation)}, true); err == nil && reply.Listing != nil {
+	if reply, err := link.Ask(ctx, replica.ListMembers{Room: chat.ParseWhere(conversation)}, true); err == nil &&
+		reply.Listing != nil {
 		for _, m := range reply.Listing.Members {
 			names = append(names, m.Name)
 		}

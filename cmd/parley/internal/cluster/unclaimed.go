@@ -10,8 +10,8 @@ import (
 	"parley/core/replica"
 )
 
-// Unclaimed returns those of the names whose people were imported, and have not signed in yet. It leaves out who is suspended, and
-// those about whom no server answers soon.
+// Unclaimed returns those of the names whose people were imported, and have not signed in yet. It leaves out who is
+// suspended, and those about whom no server answers soon.
 func (s *Session) Unclaimed(ctx context.Context, names []string) (found []string) {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(displayNamesWithin))
 	defer cancel()

@@ -15,8 +15,8 @@ import (
 	"parley/core/replica"
 )
 
-// The servers decide which text an event has when they send it. What the client adds from the history, and what waits in the inbox,
-// must follow the same rules: see "Which text is shown" in docs/reference/protocol.md.
+// The servers decide which text an event has when they send it. What the client adds from the history, and what waits
+// in the inbox, must follow the same rules: see "Which text is shown" in docs/reference/protocol.md.
 
 // Unread gives all that the inbox has to show of some conversations, or of all, with the texts that may be shown now.
 func (r *Reader) Unread(ctx context.Context, names ...string) ([]event.Event, error) {
@@ -27,8 +27,8 @@ func (r *Reader) Unread(ctx context.Context, names ...string) ([]event.Event, er
 	return events, r.Refresh(ctx, events[:earlier])
 }
 
-// Refresh brings events that have waited in the inbox up to date. A long queue gets no events of edits, so it asks the history.
-// A message that is not there keeps its text: the account has left its private room, or a restore has lost it.
+// Refresh brings events that have waited in the inbox up to date. A long queue gets no events of edits, so it asks the
+// history. A message that is not there keeps its text: the account has left its private room, or a restore has lost it.
 func (r *Reader) Refresh(ctx context.Context, events []event.Event) error {
 	err := r.refresh(ctx, events)
 	for err != nil && r.WaitForServers && ctx.Err() == nil && problem.From(err).Exit == exit.NotApplied {

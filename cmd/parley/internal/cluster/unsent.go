@@ -12,8 +12,8 @@ import (
 	"parley/realnet/client"
 )
 
-// A session can end while messages wait in the outbox. The next device has other numbers, so the cluster could not tell a repeat from
-// a new message. They are kept, and sent again only when their author says so.
+// A session can end while messages wait in the outbox. The next device has other numbers, so the cluster could not tell
+// a repeat from a new message. They are kept, and sent again only when their author says so.
 
 // ForgetEnded is Forget for a device whose session was ended from elsewhere. Its messages without an answer are kept.
 func (s *Session) ForgetEnded() error {

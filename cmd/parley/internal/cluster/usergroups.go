@@ -23,7 +23,8 @@ func (s *Session) UserGroups(ctx context.Context) (UserGroups, error) {
 	return readUserGroups(func(q replica.Query) (replica.Reply, error) { return s.Query(ctx, q, problem.Details{}) })
 }
 
-// LookUpUserGroups reads them for completion and advice. An older cluster has none. ok is false if no server has answered.
+// LookUpUserGroups reads them for completion and advice. An older cluster has none. ok is false if no
+// server has answered.
 func LookUpUserGroups(ctx context.Context, link app.Link) (_ UserGroups, ok bool) {
 	list, err := readUserGroups(func(q replica.Query) (replica.Reply, error) {
 		reply, err := link.Ask(ctx, q, true)
@@ -96,7 +97,8 @@ func (list UserGroups) About(word string) string {
 	return about
 }
 
-// TellUnreached tells a person whom the user groups of a message or an edit have missed. A script reads that in the JSON.
+// TellUnreached tells a person whom the user groups of a message or an edit have missed. A script reads
+// that in the JSON.
 func (s *Session) TellUnreached(conversation string, r chat.Result) {
 	if r.UnreachedCount > 0 && s.StdoutIsTerminal() && !s.Settings.JSON {
 		s.Note("%s", render.Unreached(conversation, r))

@@ -10,8 +10,8 @@ import (
 	"parley/realnet/client"
 )
 
-// A pending message is withdrawn by a Void under its number. The cluster applies whichever of the two reaches it first, so
-// nobody is told of a withdrawal that has not happened.
+// A pending message is withdrawn by a Void under its number. The cluster applies whichever of the two reaches it first,
+// so nobody is told of a withdrawal that has not happened.
 
 // reportLateWithdrawals tells the user if a message that an earlier process withdrew had already reached the cluster.
 func (s *Session) reportLateWithdrawals() {

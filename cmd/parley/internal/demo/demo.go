@@ -58,7 +58,8 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 		return errors.Join(err, os.RemoveAll(dir))
 	}
 	if err != nil {
-		return &problem.Error{Exit: exit.No, Text: fmt.Sprintf("the line %q broke: %s", broken, err), Hint: "data, logs and history are in " + dir}
+		return &problem.Error{Exit: exit.No, Text: fmt.Sprintf("the line %q broke: %s", broken, err),
+			Hint: "data, logs and history are in " + dir}
 	}
 	took := time.Since(d.begun)
 	err = d.say(render.DemoJSON{Line: "ok", Text: fmt.Sprintf("%.1f s", took.Seconds()), Ms: took.Milliseconds()})
@@ -155,7 +156,8 @@ func (d *demo) leader(ctx context.Context) (render.DemoJSON, error) {
 	took := time.Since(d.cluster.started)
 	d.elected = lead.name
 	return render.DemoJSON{
-		Text: fmt.Sprintf("%s, term %d, after %d ms", lead.name, lead.Term, took.Milliseconds()), Ms: took.Milliseconds(),
+		Text: fmt.Sprintf("%s, term %d, after %d ms", lead.name, lead.Term, took.Milliseconds()),
+		Ms:   took.Milliseconds(),
 	}, err
 }
 
@@ -183,13 +185,15 @@ func (d *demo) firstHalf(ctx context.Context) (render.DemoJSON, error) {
 		return render.DemoJSON{}, err
 	}
 	if lead.name != d.elected && !d.Settings.JSON {
-		d.Note("%s has taken over from %s, because the server with the lowest number is preferred", lead.name, d.elected)
+		d.Note("%s has taken over from %s, because the server with the lowest number is preferred",
+			lead.name, d.elected)
 	}
 	d.ada.startSend("bob", d.body(half))
 	if err := d.cluster.Kill(lead); err != nil {
 		return render.DemoJSON{}, err
 	}
-	return render.DemoJSON{Text: fmt.Sprintf("%d of %d acknowledged; kill -9 %s", half, d.Messages, lead.name), Count: half}, nil
+	return render.DemoJSON{Text: fmt.Sprintf("%d of %d acknowledged; kill -9 %s", half, d.Messages, lead.name),
+		Count: half}, nil
 }
 
 func (d *demo) body(i int) string { return fmt.Sprintf("message %d of %d", i+1, d.Messages) }
@@ -222,7 +226,8 @@ func (d *demo) delivery(ctx context.Context) (render.DemoJSON, error) {
 			return render.DemoJSON{}, fmt.Errorf("message %d is %q, want %q", i+1, body, d.body(i))
 		}
 	}
-	return render.DemoJSON{Text: fmt.Sprintf("%d of %d, each once, in order", len(got), d.Messages), Count: len(got)}, nil
+	return render.DemoJSON{Text: fmt.Sprintf("%d of %d, each once, in order", len(got), d.Messages), Count: len(got)},
+		nil
 }
 
 // restart stops the servers when nothing is under way any more, and compares what they hold before
@@ -257,7 +262,8 @@ func (d *demo) restart(ctx context.Context) (render.DemoJSON, error) {
 // history reads everything once more, and has the judge and Porcupine check all that was seen.
 func (d *demo) history(ctx context.Context) (render.DemoJSON, error) {
 	d.record.Phase(lin.PhaseHealed)
-	if err := errors.Join(d.ada.readAll(ctx), d.bob.readAll(ctx), d.bob.listen(ctx)); err != nil { // bob has it all, even so
+	// bob has it all, even so
+	if err := errors.Join(d.ada.readAll(ctx), d.bob.readAll(ctx), d.bob.listen(ctx)); err != nil {
 		return render.DemoJSON{}, err
 	}
 	d.record.Phase(lin.PhaseDrained)

@@ -21,7 +21,8 @@ func (e *Editor) complete() {
 		e.printAbove(explained[0])
 	}
 	switch {
-	case len(words) == 1 && !strings.HasPrefix(line.text[line.pos:], " ") && !strings.HasSuffix(word, "/"): // a folder goes on
+	case len(words) == 1 && !strings.HasPrefix(line.text[line.pos:], " ") && !strings.HasSuffix(word, "/"):
+		// a folder goes on
 		word += " "
 	case len(words) > 1 && len(word) <= line.pos-begin:
 		e.printAbove(strings.TrimSpace(inColumns(plain, e.display.width) + "\n" + strings.Join(explained, "\n")))

@@ -63,7 +63,9 @@ func TestKeysCharset(t *testing.T) {
 		{"en_US.CP1252", "\x80", "€"},
 		{"en_US.ISO-8859-1", "r\u00e9sum\u00e9", "résumé"},
 	} {
-		r := keyReader{charset: newCharset(func(name string) string { return map[string]string{"LANG": c.locale}[name] })}
+		r := keyReader{charset: newCharset(func(name string) string {
+			return map[string]string{"LANG": c.locale}[name]
+		})}
 		keys := r.feed([]byte(c.typed))
 		if len(keys) != 1 || keys[0].text != c.want {
 			t.Errorf("%s: %q gives %v, want %q", c.locale, c.typed, keys, c.want)

@@ -11,7 +11,9 @@ import (
 
 // ReadPassword asks for a password at the terminal. Nothing is echoed, also after the process was stopped and
 // goes on, and the terminal is left as it was.
-func ReadPassword(ctx context.Context, in *os.File, out io.Writer, prompt string, getenv func(string) string) (string, error) {
+func ReadPassword(
+	ctx context.Context, in *os.File, out io.Writer, prompt string, getenv func(string) string,
+) (string, error) {
 	before, err := term.MakeRaw(int(in.Fd()))
 	if err != nil {
 		return "", fmt.Errorf("open the terminal: %w", err)

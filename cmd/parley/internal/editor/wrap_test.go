@@ -34,7 +34,8 @@ func TestWrap(t *testing.T) {
 // The further rows of an item stand below its text, and those of a quote have its bar.
 func TestWrapKeepsItemsAndQuotes(t *testing.T) {
 	got := Wrap("  • one two three\n  10. one two three\n  │ one two three four five", 14, 2)
-	if want := "  • one two\n    three\n  10. one two\n      three\n  │ one two\n  │ three four\n  │ five"; got != want {
+	if want := "  • one two\n    three\n  10. one two\n      three\n  │ one two\n  │ three four\n  │ five"; got !=
+		want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

@@ -12,8 +12,8 @@ type Erased struct {
 	through  map[chat.ConversationID]uint64
 	accounts map[chat.UID]bool
 
-	// InHistory says whether the cluster's history has an entry. A restore gives the numbers of lost messages to others, whose erasure
-	// says nothing about the lost ones. Nil: it has all.
+	// InHistory says whether the cluster's history has an entry. A restore gives the numbers of lost messages to
+	// others, whose erasure says nothing about the lost ones. Nil: it has all.
 	InHistory func(epoch, pos uint64) bool
 }
 
@@ -44,7 +44,8 @@ func (x *Erased) Has(e *Event) bool {
 	return (e.Seq <= x.through[e.Conversation] || x.accounts[chat.UID(e.From)]) && x.covers(e)
 }
 
-// Blank takes all that is erased out of an event, and says whether there was any. It then shows as it would if the feed brought it now.
+// Blank takes all that is erased out of an event, and says whether there was any. It then shows as it would if the feed
+// brought it now.
 func (x *Erased) Blank(e *Event) (changed bool) {
 	if !e.HasText() {
 		return false
@@ -63,7 +64,8 @@ func (x *Erased) Blank(e *Event) (changed bool) {
 	switch {
 	case e.Quote == nil, !x.covers(e):
 		return changed
-	case e.ReplyTo <= x.through[e.Conversation], e.QuotedUID == 0 && len(x.accounts) > 0: // an older version has not noted whom it quotes
+	case e.ReplyTo <= x.through[e.Conversation], e.QuotedUID == 0 && len(x.accounts) > 0:
+		// an older version has not noted whom it quotes
 		e.Quote = nil
 	case x.accounts[chat.UID(e.QuotedUID)] && !e.Quote.AuthorErased:
 		e.Quote = &Quote{From: e.Quote.From, AuthorErased: true}
@@ -75,12 +77,13 @@ func (x *Erased) Blank(e *Event) (changed bool) {
 
 // AsErased is the event that stands in the place of e, and says that messages from…to of its conversation are erased.
 func (e *Event) AsErased(from, to uint64) Event {
-	return Event{N: e.N, Epoch: e.Epoch, Pos: e.Pos, Kind: KindSkipped, Me: e.Me, Members: e.Members, Names: e.Names, Seq: from, To: to,
+	return Event{N: e.N, Epoch: e.Epoch, Pos: e.Pos, Kind: KindSkipped, Me: e.Me, Members: e.Members,
+		Names: e.Names, Seq: from, To: to,
 		More: e.More, Conversation: e.Conversation, Former: e.Former, Erased: true}
 }
 
-// JoinErased makes one event of those that tell of neighbouring erased messages. It is for the screen: each event of the inbox
-// must still be marked as shown.
+// JoinErased makes one event of those that tell of neighbouring erased messages. It is for the screen: each event of
+// the inbox must still be marked as shown.
 func JoinErased(events []Event) (list []Event) {
 	open := map[[2]uint64]int{} // by conversation: the place in list
 	for _, e := range events {

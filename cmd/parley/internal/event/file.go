@@ -22,7 +22,8 @@ type File struct {
 // FilesOf converts the files of a message or an upload.
 func FilesOf(list ...chat.File) (files []File) {
 	for _, f := range list {
-		files = append(files, File{f.ID, f.Name, f.Size, f.Type, hex.EncodeToString(f.Sum[:]), f.Width, f.Height, f.State == chat.FileLost})
+		files = append(files, File{f.ID, f.Name, f.Size, f.Type, hex.EncodeToString(f.Sum[:]), f.Width, f.Height,
+			f.State == chat.FileLost})
 	}
 	return files
 }
@@ -47,8 +48,8 @@ func WithFiles(text string, files []File) string {
 	return chat.WithFiles(text, names...)
 }
 
-// CutFiles gives a body without the lines that name its files, and says whether it ends with them. A released client may have
-// edited them away.
+// CutFiles gives a body without the lines that name its files, and says whether it ends with them. A released client
+// may have edited them away.
 func CutFiles(body string, files []File) (text string, found bool) {
 	lines := WithFiles("", files)
 	if body == lines {

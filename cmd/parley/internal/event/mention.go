@@ -2,7 +2,8 @@ package event
 
 import "parley/core/chat"
 
-// A server says whether a message mentions its reader. Where it does not, as below feature level 10, the client guesses.
+// A server says whether a message mentions its reader. Where it does not, as below feature level 10, the
+// client guesses.
 
 // GuessMention sets Mention by the text. With onlyNames, @here and its like mention nobody.
 func (e *Event) GuessMention(account string, onlyNames bool) {

@@ -14,8 +14,10 @@ func TestTerminalReadsMentions(t *testing.T) {
 	const ada = 1
 	const bob = 2
 	for _, r := range mentiontest.Readings {
-		e := Event{Kind: KindMessage, Me: ada, From: bob, Names: [2]string{"#ops", "bob"}, Body: r.Body, Edited: r.Body == "",
-			Notice: r.Notice, MentionTold: map[string]chat.Mention{"yes": chat.Mentioned, "no": chat.NotMentioned}[r.Told]}
+		e := Event{Kind: KindMessage, Me: ada, From: bob, Names: [2]string{"#ops", "bob"}, Body: r.Body,
+			Edited:      r.Body == "",
+			Notice:      r.Notice,
+			MentionTold: map[string]chat.Mention{"yes": chat.Mentioned, "no": chat.NotMentioned}[r.Told]}
 		if r.Direct {
 			e.Names[0] = "ada"
 		}

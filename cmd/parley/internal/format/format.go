@@ -16,7 +16,8 @@ func ValidName(name string) bool {
 	return strings.IndexByte(letters, name[0]) >= 0 && strings.Trim(name, letters+"._-") == ""
 }
 
-// SameName reports whether two spellings are one name: ASCII case does not count, and nor does the form of a room's name.
+// SameName reports whether two spellings are one name: ASCII case does not count, and nor does the form
+// of a room's name.
 func SameName(a, b string) bool {
 	a = NormalRoom(a)
 	b = NormalRoom(b)

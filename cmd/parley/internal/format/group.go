@@ -14,7 +14,9 @@ func Bare(typed string) string { return strings.ReplaceAll(strings.TrimPrefix(ty
 
 // ValidGroup is the grammar of the names of groups. The servers count the people.
 func ValidGroup(name string) bool {
-	return chat.IsGroup(name) && !slices.ContainsFunc(strings.Split(name, ","), func(name string) bool { return !ValidName(name) })
+	return chat.IsGroup(name) && !slices.ContainsFunc(strings.Split(name, ","), func(name string) bool {
+		return !ValidName(name)
+	})
 }
 
 // ValidConversation reports whether name can be that of an account, a room or a group.
@@ -25,13 +27,16 @@ func ValidConversation(name string) bool {
 // HasMembers reports whether name is that of a room or a group.
 func HasMembers(name string) bool { return chat.IsRoom(name) || chat.IsGroup(name) }
 
-// WholeGroup is a group's name as the servers have it, but for its case: sorted, and with me. Other names stay as they are.
+// WholeGroup is a group's name as the servers have it, but for its case: sorted, and with me. Other names
+// stay as they are.
 func WholeGroup(name, me string) string {
 	if !ValidGroup(name) {
 		return name
 	}
 	names := append([]string{me}, strings.Split(name, ",")...)
-	slices.SortStableFunc(names, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
+	slices.SortStableFunc(names, func(a, b string) int {
+		return strings.Compare(strings.ToLower(a), strings.ToLower(b))
+	})
 	if names = slices.CompactFunc(names, SameName); len(names) < chat.MinGroup {
 		return name // it is refused as it was typed
 	}
@@ -45,7 +50,8 @@ func WithoutMe(name, me string) string {
 	if len(names) < chat.MinGroup {
 		return name
 	}
-	return strings.Join(slices.DeleteFunc(names, func(n string) bool { return SameName(n, me) }), ",") + name[len(people):]
+	return strings.Join(slices.DeleteFunc(names, func(n string) bool { return SameName(n, me) }),
+		",") + name[len(people):]
 }
 
 // IsClosedGroup reports whether name is the address of a group that is archived: ada,bob,cy:57.

@@ -15,5 +15,7 @@ func IsPersonalName(text string) bool {
 	first, _ := utf8.DecodeRuneInString(text)
 	fitsDisplayName := utf8.ValidString(text) && utf8.RuneCountInString(text) <= chat.MaxDisplayName
 	return !ValidName(text) && unicode.IsLetter(first) && fitsDisplayName &&
-		!strings.ContainsFunc(text, func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp) })
+		!strings.ContainsFunc(text, func(r rune) bool {
+			return unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+		})
 }

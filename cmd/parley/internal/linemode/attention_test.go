@@ -30,7 +30,8 @@ func TestAttentionCases(t *testing.T) {
 	settings.MultiLogin = true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings, NoSearch: true}).Upgraded()
 	startClient := func(t *testing.T, w *attentiontest.World) attentiontest.Client {
-		a := &app.App{Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Getenv: func(string) string { return "" }}
+		a := &app.App{Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard,
+			Getenv: func(string) string { return "" }}
 		device := &profile.Device{UID: w.Ada.UID, Account: w.Ada.Name}
 		s := &cluster.Session{App: a, Profile: &profile.Profile{Device: device}, Link: deviceLink{Device: w.Ada}}
 		m := newShell(t.Context(), s, AllVerbs)
@@ -130,7 +131,8 @@ func (s sitter) Sign() attentiontest.Sign {
 	signs, err := s.m.Signs(s.t.Context(), []chat.Summary{c}, s.m.dialogue.ShownReplies())
 	s.must(err)
 	got := signs[0]
-	return attentiontest.Sign{Unread: got.Unread, Mentions: got.Mentions, Threads: got.Threads, Personal: got.Personal, Added: got.Added,
+	return attentiontest.Sign{Unread: got.Unread, Mentions: got.Mentions, Threads: got.Threads,
+		Personal: got.Personal, Added: got.Added,
 		Starred: got.Starred, Unlisted: got.HiddenIfRead && !got.Waits()}
 }
 
@@ -140,7 +142,8 @@ func printedMarks(d *Dialogue) (room, thread uint64) {
 	return marks[opsRoom.ID], inThreads[event.MessageID{Conversation: opsRoom.ID, Seq: 2}]
 }
 
-// Line mode says once why a conversation stays unread, and what to type. It says so again after a history that was too short.
+// Line mode says once why a conversation stays unread, and what to type. It says so again after a history
+// that was too short.
 func TestStoppedMarkIsExplained(t *testing.T) {
 	d := atTerminal()
 	d.reading.Show(inOps(2, 5, "hi"))
@@ -148,7 +151,8 @@ func TestStoppedMarkIsExplained(t *testing.T) {
 	at := attention.Place{Conversation: opsRoom.ID}
 	unread := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 3, Left: 30}}}
 	far := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 1, Left: mostHistory + 1}}}
-	mention := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 4, Mention: 2, Clear: 5}}}
+	mention := marksMoved{batch: batch,
+		stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 4, Mention: 2, Clear: 5}}}
 	play(t, d, []exchange{
 		{unread, `-- #ops stays unread from message 3; \history #ops 30 shows it, \mark read #ops skips it`, ""},
 		{unread, "", ""},

@@ -90,7 +90,8 @@ func (d *Dialogue) History(c Call) []Action {
 			continue
 		}
 		if named {
-			return d.failure(&problem.Error{Exit: exit.Usage, Text: strconv.Quote(word) + " is not a number of messages",
+			return d.failure(&problem.Error{Exit: exit.Usage,
+				Text: strconv.Quote(word) + " is not a number of messages",
 				Hint: `\history ` + ask.with + " 50 shows the last 50"}, "")
 		}
 		ask.with = d.whole(word)
@@ -114,5 +115,6 @@ func (d *Dialogue) Notify(c Call) []Action {
 	case app.NotifyChoices[how] == "":
 		return d.Invalid(c.Line, choices)
 	}
-	return []Action{choose{how}, note{app.NotifyChoices[how]}, alert{"parley", "this is how you are told of new messages"}}
+	return []Action{choose{how}, note{app.NotifyChoices[how]},
+		alert{"parley", "this is how you are told of new messages"}}
 }

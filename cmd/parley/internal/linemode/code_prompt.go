@@ -7,8 +7,8 @@ import (
 	"parley/cmd/parley/internal/render"
 )
 
-// codeWanted answers enter in place of enterDone, if a code can help and a person is there to type it. The next line of a script
-// is never taken for a code.
+// codeWanted answers enter in place of enterDone, if a code can help and a person is there to type it. The next line of
+// a script is never taken for a code.
 type codeWanted struct {
 	login    cluster.Login // with its password
 	question *cluster.CodeQuestion

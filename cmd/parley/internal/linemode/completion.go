@@ -44,18 +44,21 @@ func wordBefore(line string, pos int) (word string, first bool) {
 	return line[begin:pos], begin == 0
 }
 
-// lead matches what stays in front of a name: a filter of a search, or signs that open something; then the other names of a group.
+// lead matches what stays in front of a name: a filter of a search, or signs that open something; then
+// the other names of a group.
 var lead = regexp.MustCompile(`^(?:(?i:from|in):|[(\["'*_~]*)(?:@?[\w.-]+,)*`)
 
 // signInSentence matches the sign of a name in full width, or right behind words of a script that has no spaces.
 var signInSentence = regexp.MustCompile(`^(.*[^\x00-\x7f]|(?:from|in):|)([@#＠＃])([^@#＠＃,]*)$`)
 
-// completions answers Tab: commands, which begin a line with \ or /, names, with an @ or without, rooms, and emoji after a colon.
+// completions answers Tab: commands, which begin a line with \ or /, names, with an @ or without, rooms, and emoji
+// after a colon.
 func (d Dialogue) completions(line string, pos int, names func(prefix string) []string) []string {
 	whole, first := wordBefore(line, pos)
 	front, mark, word := splitWord(whole)
 	var fit []string
-	inMessage := d.fullScreen && d.verbBefore(line[:pos]).Do == nil // in line mode, a leading @NAME changes the recipient
+	// in line mode, a leading @NAME changes the recipient
+	inMessage := d.fullScreen && d.verbBefore(line[:pos]).Do == nil
 	switch {
 	case mark == "" && inMessage && word != "" && !chat.IsRoom(word):
 		mark = "@"
@@ -133,7 +136,9 @@ func (d Dialogue) customEmoji(word string) []string {
 }
 
 func withPrefix(choices []string, prefix string) []string {
-	return slices.DeleteFunc(slices.Clone(choices), func(choice string) bool { return !strings.HasPrefix(choice, prefix) })
+	return slices.DeleteFunc(slices.Clone(choices), func(choice string) bool {
+		return !strings.HasPrefix(choice, prefix)
+	})
 }
 
 // vanishes says whether a line comes back as a message, and so must not stay where it was typed: the
@@ -200,8 +205,9 @@ func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) 
 	}
 }
 
-// peopleOnTab names the accounts that begin with prefix. If there are none, it names those whose display name has a word that does,
-// as far as a server tells in time. Both at once would have no beginning in common, and Tab would complete nothing.
+// peopleOnTab names the accounts that begin with prefix. If there are none, it names those whose display name has a
+// word that does, as far as a server tells in time. Both at once would have no beginning in common, and Tab would
+// complete nothing.
 func peopleOnTab(ctx context.Context, link app.Link, prefix string) (names []string) {
 	reply, err := link.Ask(ctx, replica.List{Prefix: prefix, Limit: cluster.NamesPage}, true)
 	if err == nil && reply.Page != nil && len(reply.Page.Names) > 0 {

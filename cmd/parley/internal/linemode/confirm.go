@@ -15,7 +15,9 @@ func (d *Dialogue) RunPlan(planner cluster.Planner, given cluster.Consent) []Act
 
 // RunPlanAndLeave is RunPlan for the end of a room. If it succeeds, plain lines stop going there.
 func (d *Dialogue) RunPlanAndLeave(planner cluster.Planner, given cluster.Consent) []Action {
-	return d.confirmPlan(planner, given, func(d *Dialogue, p cluster.Plan) []Action { return d.RunAndLeave(p.Do, p.Name) })
+	return d.confirmPlan(planner, given, func(d *Dialogue, p cluster.Plan) []Action {
+		return d.RunAndLeave(p.Do, p.Name)
+	})
 }
 
 // Warn calls yes. At a terminal it first shows the plan's warning, if there is one, and asks whether to go on.
@@ -34,7 +36,9 @@ func (d *Dialogue) DeleteAndErase(planner cluster.Planner, given cluster.Consent
 	})
 }
 
-func (d *Dialogue) confirmPlan(planner cluster.Planner, given cluster.Consent, yes func(*Dialogue, cluster.Plan) []Action) []Action {
+func (d *Dialogue) confirmPlan(
+	planner cluster.Planner, given cluster.Consent, yes func(*Dialogue, cluster.Plan) []Action,
+) []Action {
 	var p cluster.Plan
 	return d.work(runJob{
 		func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
@@ -74,8 +78,8 @@ func (d *Dialogue) answerPlan(line string) []Action {
 	return c.yes(d, c.plan)
 }
 
-// AskFirst holds back the work that a verb has just asked for, until the plan is confirmed. The plan needs no job. A verb that
-// has refused its line, or has a question of its own, is left alone.
+// AskFirst holds back the work that a verb has just asked for, until the plan is confirmed. The plan needs no job. A
+// verb that has refused its line, or has a question of its own, is left alone.
 func (d *Dialogue) AskFirst(planner cluster.Planner, work []Action) []Action {
 	if d.mode != busy {
 		return work

@@ -200,7 +200,9 @@ func TestNewKeysNeedRestart(t *testing.T) {
 		m := atDesk(t)
 		store := func(keys string) {
 			path := m.Dirs.File("default", "keys")
-			if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(keys), 0o600)); err != nil {
+			if err := errors.Join(
+				os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(keys), 0o600),
+			); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -25,7 +25,9 @@ type runTransfer struct{ runJob }
 func (d *Dialogue) Transfer(do cluster.Job) []Action { return d.work(runTransfer{runJob{do: do}}) }
 
 // SendFiles uploads files, and then sends them with a text to where a plain line goes.
-func (d *Dialogue) SendFiles(text string, upload func(context.Context, *cluster.Session) ([]event.File, error)) []Action {
+func (d *Dialogue) SendFiles(
+	text string, upload func(context.Context, *cluster.Session) ([]event.File, error),
+) []Action {
 	l := d.thread.place(pendingSend{to: d.to, uid: d.toUID, replyTo: d.thread.replyTo}, chat.InThread)
 	return d.work(runTransfer{runJob{
 		func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {
@@ -94,8 +96,8 @@ func (s statusLine) Write(b []byte) (int, error) {
 // statusMargin is how many columns the editor needs beside a status.
 const statusMargin = 8
 
-// CutPaths splits a line into words as a shell does, because a terminal pastes a dropped file that way. text is what follows
-// the word --. whole is false if a quote is left open.
+// CutPaths splits a line into words as a shell does, because a terminal pastes a dropped file that way. text is what
+// follows the word --. whole is false if a quote is left open.
 func CutPaths(line string) (words []string, text string, whole bool) {
 	for {
 		line = strings.TrimLeft(line, " ")

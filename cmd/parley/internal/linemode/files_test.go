@@ -20,7 +20,8 @@ func TestCutPaths(t *testing.T) {
 		`'--' ''`:              {"--", "", ""},
 		`it's`:                 nil,
 	} {
-		if words, text, whole := CutPaths(line); whole != (want != nil) || (whole && !slices.Equal(append(words, text), want)) {
+		if words, text, whole := CutPaths(line); whole != (want != nil) ||
+			(whole && !slices.Equal(append(words, text), want)) {
 			t.Errorf("%s gives %q and %q, want %q", line, words, text, want)
 		}
 	}
@@ -35,7 +36,8 @@ func TestPathsOnTab(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		`\upload ~/m`: `~/my\ files/`, `\upload a ~/my\ f`: `files/`, `\upload ~/my\ files/`: `files/sub/`, `\upload ~/my\ files/.`: `files/.hidden/`,
+		`\upload ~/m`: `~/my\ files/`, `\upload a ~/my\ f`: `files/`, `\upload ~/my\ files/`: `files/sub/`,
+		`\upload ~/my\ files/.`: `files/.hidden/`,
 	} {
 		if got := pathsOnTab(line, func(string) string { return home }); !slices.Equal(got, []string{want}) {
 			t.Errorf("%s completes to %q, want %q", line, got, want)
@@ -46,7 +48,8 @@ func TestPathsOnTab(t *testing.T) {
 // A message that is not sent after the question about @channel has its uploads removed.
 func TestDeclinedMessageDropsItsFiles(t *testing.T) {
 	d := &Dialogue{mode: atWork, me: "ada", to: "#ops", terminal: true}
-	d.membersCounted(membersCounted{pendingSend{to: "#ops", body: "@channel", files: []event.File{{ID: 7}}}, "Notify all?", nil})
+	d.membersCounted(membersCounted{pendingSend{to: "#ops", body: "@channel", files: []event.File{{ID: 7}}},
+		"Notify all?", nil})
 	acts := d.answerQuestion("n")
 	if _, drops := acts[len(acts)-1].(runJob); !drops {
 		t.Errorf("no is followed by %v", acts)

@@ -59,7 +59,8 @@ func (d *Dialogue) welcome(name string) []Action {
 	if name != "" {
 		return d.hint("You were logged in as %s: 2|%s! takes it back. help explains more.", name, name)
 	}
-	return d.hint("Welcome to Parley. To sign up as anna, type 1|anna\nhelp explains more, Ctrl+C leaves.\n%s", nameRule)
+	return d.hint("Welcome to Parley. To sign up as anna, type 1|anna\nhelp explains more, Ctrl+C leaves.\n%s",
+		nameRule)
 }
 
 // lost refuses a line at the first prompt, and says what was expected.
@@ -137,7 +138,8 @@ func (d *Dialogue) toWhom(text string) []Action {
 		text = "TEXT"
 	}
 	name := cmp.Or(d.heard, "NAME")
-	return d.Invalid(text, fmt.Sprintf("name the recipient once, and later lines go there too: %s %s", d.address(name), safe.Text(text)))
+	return d.Invalid(text, fmt.Sprintf("name the recipient once, and later lines go there too: %s %s",
+		d.address(name), safe.Text(text)))
 }
 
 func (d *Dialogue) unknownCommand(word, line string) []Action {
@@ -145,5 +147,6 @@ func (d *Dialogue) unknownCommand(word, line string) []Action {
 	if line[0] == '/' {
 		otherwise += ", // begins a text with /"
 	}
-	return d.Invalid(line, "there is no "+line[:1]+safe.Text(word)+": "+problem.DidYouMean(line[:1], suggest.BySpelling(word, d.verbs.names()), otherwise))
+	return d.Invalid(line, "there is no "+line[:1]+safe.Text(word)+": "+problem.DidYouMean(line[:1],
+		suggest.BySpelling(word, d.verbs.names()), otherwise))
 }

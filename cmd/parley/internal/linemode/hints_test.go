@@ -14,19 +14,22 @@ import (
 func TestFirstScreen(t *testing.T) {
 	d := &Dialogue{terminal: true, now: monday}
 	play(t, d, []exchange{
-		{begun{}, "-- Welcome to Parley. To sign up as anna, type 1|anna\n-- help explains more, Ctrl+C leaves.\n-- " + nameRule, askDoor},
+		{begun{}, "-- Welcome to Parley. To sign up as anna, type 1|anna\n-- help explains more, Ctrl+C leaves.\n-- " +
+			nameRule, askDoor},
 		{typed{"help"}, told(d.hint(doorHelp)), askDoor},
 		{typed{"?"}, told(d.hint(doorHelp)), askDoor},
 		{typed{"anna"}, invalidInput + "\n-- 1|anna signs up, 2|anna logs in", askDoor},
 		{typed{"1|.anna"}, invalidInput + "\n-- " + nameRule, askDoor},
 		{typed{"3|anna"}, invalidInput + "\n-- 1|NAME signs up, 2|NAME logs in", askDoor},
 		{typed{"1|anna"}, "askPolicy {}>", "busy"},
-		{policyIs{open: false}, "-- choose a password for anna, eight characters or more are better; you type it twice, unseen", askSecret},
+		{policyIs{open: false},
+			"-- choose a password for anna, eight characters or more are better; you type it twice, unseen", askSecret},
 		{typed{""}, "-- a password has at least one character", askSecret},
 		{typed{"s"}, "", askSecret},
 		{typed{"s"}, `<enter anna signup=true password="s" takeover=false>`, "busy"},
 		{enterDone{"anna", no("E_NAME_TAKEN", problem.Details{})}, nameTaken + "\n-- if it is yours: 2|anna", askDoor},
-		{typed{"1|anna"}, "-- choose a password for anna, eight characters or more are better; you type it twice, unseen", askSecret},
+		{typed{"1|anna"},
+			"-- choose a password for anna, eight characters or more are better; you type it twice, unseen", askSecret},
 		{typed{"s"}, "", askSecret},
 		{typed{"s"}, `<enter anna signup=true password="s" takeover=false>`, "busy"},
 		{enterDone{"anna", nil}, render.SignupDone + "\n" + commands + "\n" + told(d.hint(firstSteps)), ""},
@@ -43,23 +46,31 @@ func TestRefusedLoginNamesThePolicy(t *testing.T) {
 	d := &Dialogue{terminal: true, open: &open}
 	d.step(typed{"2|bob"})
 	err := no("E_LOGGED_IN_ELSEWHERE", problem.Details{Name: "bob", Label: "vm", Since: 1})
-	play(t, d, []exchange{{enterDone{"bob", err}, elsewhere + "\n-- in use on \"vm\" since " + format.Clock(1) + "; 2|bob! takes over\n-- " + OneDevice, askDoor}})
+	play(t, d, []exchange{
+		{enterDone{"bob", err}, elsewhere + "\n-- in use on \"vm\" since " + format.Clock(1) +
+			"; 2|bob! takes over\n-- " + OneDevice, askDoor},
+	})
 }
 
 // What is not understood is refused with its cause, and with what to type instead.
 func TestHintsAfterMistakes(t *testing.T) {
 	play(t, atTerminal(), []exchange{
 		{typed{""}, "", ""},
-		{typed{"hello"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @NAME hello", ""},
+		{typed{"hello"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @NAME hello",
+			""},
 		{came{from("ivan", 1, 0, "hi")}, "09:00 R[ivan] hi\n<alert ivan>", ""},
-		{typed{"hello"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @ivan hello", ""},
+		{typed{"hello"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @ivan hello",
+			""},
 		{typed{"logout"}, invalidCommand + "\n-- commands begin with \\: \\logout", ""},
-		{typed{`\hlep`}, invalidCommand + "\n-- there is no \\hlep: did you mean \\help? \\help shows all commands", ""},
+		{typed{`\hlep`}, invalidCommand + "\n-- there is no \\hlep: did you mean \\help? \\help shows all commands",
+			""},
 		{typed{`\delet`}, invalidCommand + "\n-- there is no \\delet: \\help shows all commands", ""},
 		{typed{`\nonsense`}, invalidCommand + "\n-- there is no \\nonsense: \\help shows all commands", ""},
-		{typed{`/usr/bin`}, invalidCommand + "\n-- there is no /usr/bin: \\help shows all commands, // begins a text with /", ""},
+		{typed{`/usr/bin`},
+			invalidCommand + "\n-- there is no /usr/bin: \\help shows all commands, // begins a text with /", ""},
 		{typed{`\history`}, invalidCommand + "\n-- with whom? \\history NAME", ""},
-		{typed{`\history ivan abc`}, "-- \"abc\" is not a number of messages\n-- \\history ivan 50 shows the last 50", ""},
+		{typed{`\history ivan abc`},
+			"-- \"abc\" is not a number of messages\n-- \\history ivan 50 shows the last 50", ""},
 		{typed{`\history ivan 0`}, "-- \"0\" is not a number of messages\n-- \\history ivan 50 shows the last 50", ""},
 		{typed{`\notify loud`}, invalidCommand + "\n-- \\notify off, \\notify bell or \\notify desktop", ""},
 		{typed{`\notify bell`}, "choose {bell}>\n-- new messages ring the bell\n<alert parley>", ""},
@@ -79,13 +90,15 @@ func TestPlainWordsNeverGoAstray(t *testing.T) {
 		{typed{"@ivna I love you"}, "meet {ivna}>", "busy"},
 		{met{name: "ivna", like: []string{"ivan"}, err: unknown},
 			noRecipient + "\n-- not sent to ivna: I love you\n-- there is no ivna: did you mean @ivan? \\list shows who is here", ""},
-		{typed{"really"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @NAME really", ""},
+		{typed{"really"}, invalidCommand + "\n-- name the recipient once, and later lines go there too: @NAME really",
+			""},
 		{typed{"@ivan"}, "meet {ivan}>", "busy"},
 		{met{name: "ivan", uid: 7}, "", "[@ivan] "},
 		{typed{"@müller hi"}, invalidCommand + "\n-- @NAME TEXT writes to NAME. " + nameRule, ""},
 		{typed{"@carl hi"}, "meet {carl}>", "busy"},
 		{met{name: "carl", err: no("E_UNAVAILABLE", problem.Details{})}, `<send carl "hi">`, "[@carl] "},
-		{sendDone{2, stored(0), no("E_NO_SUCH_USER", problem.Details{Name: "carl"})}, noRecipient + "\n-- not sent to carl: hi", ""},
+		{sendDone{2, stored(0), no("E_NO_SUCH_USER", problem.Details{Name: "carl"})},
+			noRecipient + "\n-- not sent to carl: hi", ""},
 		{typed{"and more"}, "-- not sent to carl: and more\n-- @NAME says who gets what you type", ""},
 	})
 	d.to = "ivan"
@@ -132,5 +145,6 @@ func TestChangePassword(t *testing.T) {
 		{ctrlC{}, "-- interrupted; yours stays as it is", ""},
 	})
 	open := true
-	play(t, &Dialogue{mode: atWork, me: "ada", open: &open}, []exchange{{typed{`\passwd`}, "-- this cluster has no passwords", ""}})
+	play(t, &Dialogue{mode: atWork, me: "ada", open: &open},
+		[]exchange{{typed{`\passwd`}, "-- this cluster has no passwords", ""}})
 }

@@ -15,8 +15,8 @@ import (
 
 // What a terminal shows beside messages: reactions and pins as they happen, and who is typing. A pipe gets none of it.
 
-// A live change has a message's whole activity. What is new follows from the one before. If that is not known, line mode can
-// tell only what the message has now.
+// A live change has a message's whole activity. What is new follows from the one before. If that is not known, line
+// mode can tell only what the message has now.
 
 // mostActivities bounds Dialogue.activities. When it is reached they are forgotten.
 const mostActivities = 10000
@@ -32,7 +32,8 @@ func (d *Dialogue) noteActivity(id event.MessageID, a chat.Activity) (before cha
 	return before, known
 }
 
-// noteActivities is noteActivity for messages of a history or a list, and for those that were sent just now, which have none.
+// noteActivities is noteActivity for messages of a history or a list, and for those that were sent just
+// now, which have none.
 func (d *Dialogue) noteActivities(events ...event.Event) {
 	for _, e := range events {
 		d.noteActivity(event.MessageID{Conversation: e.Conversation, Seq: e.Seq}, *cmp.Or(e.Activity, &chat.Activity{}))
@@ -74,7 +75,8 @@ func (m *shell) showLive() {
 		switch c, t := p.Activity, p.Typist; {
 		case d.me == "" || m.away > 0: // the messages are not on the screen yet
 		case t != nil && d.to != "":
-			m.typists = append(m.typists.without(t.Name), typist{t.Name, m.reader.NameOf(ctx, t.Conversation), t.Root, time.Now().Add(typingLasts)})
+			m.typists = append(m.typists.without(t.Name),
+				typist{t.Name, m.reader.NameOf(ctx, t.Conversation), t.Root, time.Now().Add(typingLasts)})
 			time.AfterFunc(typingLasts, func() { m.tasks.post(func() {}) }) // the loop looks at the time
 		case c != nil:
 			m.showChange(ctx, c)

@@ -9,7 +9,8 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// A deleted account's name can be taken by a stranger. At a terminal, line mode asks before such a namesake gets anything.
+// A deleted account's name can be taken by a stranger. At a terminal, line mode asks before such a
+// namesake gets anything.
 
 // question waits for y or n.
 type question struct {
@@ -43,7 +44,9 @@ func (d *Dialogue) answerQuestion(line string) []Action {
 }
 
 // RunFor is Run for a job that gives the account with a name access or rights. In a pipe nobody is looked up or asked.
-func (d *Dialogue) RunFor(name, ask string, warning cluster.Planner, job func(meant cluster.Person) cluster.Job) []Action {
+func (d *Dialogue) RunFor(
+	name, ask string, warning cluster.Planner, job func(meant cluster.Person) cluster.Job,
+) []Action {
 	if !d.terminal {
 		return d.Run(job(cluster.Person{}))
 	}
@@ -61,7 +64,8 @@ func (d *Dialogue) RunFor(name, ask string, warning cluster.Planner, job func(me
 	})
 }
 
-// writeOnce is write for \send, which leaves the prompt as it is. Somebody other than who stands there is looked up first.
+// writeOnce is write for \send, which leaves the prompt as it is. Somebody other than who stands there is
+// looked up first.
 func (d *Dialogue) writeOnce(to, text string) []Action {
 	if !d.terminal || text == "" || !format.ValidName(to) || format.SameName(to, d.to) {
 		return d.write(to, text)

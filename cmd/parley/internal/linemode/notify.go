@@ -39,7 +39,8 @@ func (m *shell) chooseNotice(how string) error {
 	return profile.ReplaceFile(m.Profile.Path(noticeFile), []byte(m.notice+"\n"))
 }
 
-// prepareAlerts brings the account's settings up to date for events that are about to be shown, if they could be told of.
+// prepareAlerts brings the account's settings up to date for events that are about to be shown, if they
+// could be told of.
 func (m *shell) prepareAlerts(events []event.Event) {
 	if m.notice == "bell" || m.notice == "desktop" {
 		m.dialogue.notify = m.reader.PrepareAlerts(m.ctx, events)

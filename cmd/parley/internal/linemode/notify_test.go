@@ -40,7 +40,8 @@ func TestAlertsFollowLevels(t *testing.T) {
 		"direct":         {direct, "xx--"},
 		"direct mention": {changed(direct, func(e *event.Event) { e.MentionTold = chat.Mentioned }), "xxx-"},
 		"user group":     {changed(plain, func(e *event.Event) { e.MentionTold = chat.Mentioned }), "xxx-"},
-		"not meant":      {changed(inOps(2, 3, "hi @ada"), func(e *event.Event) { e.MentionTold = chat.NotMentioned }), "-x--"},
+		"not meant": {changed(inOps(2, 3, "hi @ada"), func(e *event.Event) { e.MentionTold = chat.NotMentioned }),
+			"-x--"},
 		"warning":        {changed(plain, func(e *event.Event) { e.From = 0 }), "xxx-"},
 		"group":          {changed(plain, func(e *event.Event) { e.Names[0] = "ada,bob,cy" }), "xx--"},
 		"room":           {plain, "-x--"},
@@ -59,7 +60,8 @@ func TestAlertsFollowLevels(t *testing.T) {
 	} {
 		for level, want := range c.rings {
 			state := replica.NotifyState{Levels: []chat.ConversationLevel{
-				{Conversation: c.e.Conversation, Level: chat.NotifyLevel(level)}, {Conversation: 77, Level: chat.NotifyNothing}}}
+				{Conversation: c.e.Conversation, Level: chat.NotifyLevel(level)},
+				{Conversation: 77, Level: chat.NotifyNothing}}}
 			if rings := alertUnder(state, c.e) != (alert{}); rings != (want == 'x') {
 				t.Errorf("%s at level %d: rings is %t", name, level, rings)
 			}
@@ -79,7 +81,8 @@ func TestAlertsFollowPauseAndQuietHours(t *testing.T) {
 		{chat.NotifySettings{PausedUntil: monday.UnixMilli() + 1}, ""},
 		{chat.NotifySettings{PausedUntil: chat.PausedForEver}, ""},
 		{chat.NotifySettings{QuietFrom: 8 * 60, QuietTo: 10 * 60, Zone: "Europe/Berlin"}, "hi"},
-		{chat.NotifySettings{QuietFrom: 15 * 60, QuietTo: 16 * 60, Zone: "Europe/Berlin", OffsetMin: 120}, ""}, // set in summer
+		// set in summer
+		{chat.NotifySettings{QuietFrom: 15 * 60, QuietTo: 16 * 60, Zone: "Europe/Berlin", OffsetMin: 120}, ""},
 		{chat.NotifySettings{QuietFrom: 22 * 60, QuietTo: 7 * 60, Zone: "Asia/Tokyo"}, ""},
 		{chat.NotifySettings{QuietFrom: 16 * 60, QuietTo: 17 * 60, Zone: "Europe/Future", OffsetMin: 120}, ""},
 	} {
@@ -92,10 +95,13 @@ func TestAlertsFollowPauseAndQuietHours(t *testing.T) {
 // Tab offers the words that a verb takes, and still names and rooms behind their signs.
 func TestTabCompletesNotificationWords(t *testing.T) {
 	for line, want := range map[string]string{
-		`\notifications e`: "[everything]", `\notifications #o`: "[#o…]", `\notifications @b`: "[@b…]", `\notifications #ops m`: "[mentions]",
-		`\mute b`: "[b…]", `\previews `: "[on off]", `/quiet o`: "[off]", `\notify d`: "[desktop]",
+		`\notifications e`: "[everything]", `\notifications #o`: "[#o…]", `\notifications @b`: "[@b…]",
+		`\notifications #ops m`: "[mentions]",
+		`\mute b`:               "[b…]", `\previews `: "[on off]", `/quiet o`: "[off]", `\notify d`: "[desktop]",
 	} {
-		if got := fmt.Sprint(atTerminal().completions(line, len(line), func(prefix string) []string { return []string{prefix + "…"} })); got != want {
+		if got := fmt.Sprint(
+			atTerminal().completions(line, len(line), func(prefix string) []string { return []string{prefix + "…"} }),
+		); got != want {
 			t.Errorf("%q gives %s, want %s", line, got, want)
 		}
 	}

@@ -32,7 +32,8 @@ type pendingSend struct {
 }
 
 func (l pendingSend) command() chat.Send {
-	return cluster.Attach(chat.Send{To: l.to, ToUID: l.uid, Body: l.body, ReplyTo: l.replyTo, Placement: l.placement}, l.files)
+	return cluster.Attach(chat.Send{To: l.to, ToUID: l.uid, Body: l.body, ReplyTo: l.replyTo, Placement: l.placement},
+		l.files)
 }
 
 // pendingSends sees to it that each of one's own messages is shown once: when it is acknowledged here, or
@@ -156,7 +157,9 @@ func (d *Dialogue) answered(in sendDone) []Action {
 		acts = append(acts, d.settled()...)
 	case d.terminal && toOneself(r): // a note to oneself comes from the feed
 	default:
-		acts = slices.Concat(acts, d.dated(r.Date, sendLine(d.own(), l), render.SentObject(l.to, in.reply).Placed(l.replyTo, l.placement)), d.presence(l.to, r.Sent || r.Label != ""))
+		acts = slices.Concat(acts, d.dated(r.Date, sendLine(d.own(), l),
+			render.SentObject(l.to, in.reply).Placed(l.replyTo, l.placement)),
+			d.presence(l.to, r.Sent || r.Label != ""))
 	}
 	if r.Label != "" {
 		acts = append(acts, note{render.Suspended(r.Label)})

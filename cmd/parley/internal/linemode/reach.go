@@ -6,10 +6,12 @@ import (
 	"parley/cmd/parley/internal/cluster"
 )
 
-// At a terminal, typed names become those of accounts, and a large room asks before a text notifies many of its members.
+// At a terminal, typed names become those of accounts, and a large room asks before a text notifies many
+// of its members.
 
 type (
-	// countMembers asks whom a message reaches, membersCounted answers. question is empty unless there is something to ask.
+	// countMembers asks whom a message reaches, membersCounted answers. question is empty unless there is
+	// something to ask.
 	countMembers   struct{ letter pendingSend }
 	membersCounted struct {
 		letter   pendingSend

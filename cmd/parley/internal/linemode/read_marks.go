@@ -13,7 +13,8 @@ import (
 
 // When line mode moves read marks. Package attention says how far.
 
-// noteShown takes an event of the feed that is printed. Line mode shows a reply both in its conversation and in its thread.
+// noteShown takes an event of the feed that is printed. Line mode shows a reply both in its conversation
+// and in its thread.
 func (d *Dialogue) noteShown(e *event.Event) {
 	switch {
 	case d.me == "" || e.Former:
@@ -55,7 +56,8 @@ func (m *shell) markShown() <-chan struct{} {
 		default:
 			stops, err := s.MarkShown(m.ctx, batch)
 			m.tasks.post(func() {
-				if m.reader.Crossings == crossings && m.Profile.Device != nil && m.Profile.Device.UID == s.Profile.Device.UID {
+				if m.reader.Crossings == crossings && m.Profile.Device != nil &&
+					m.Profile.Device.UID == s.Profile.Device.UID {
 					m.step(marksMoved{batch, stops, err})
 				}
 			})
@@ -73,7 +75,8 @@ type marksMoved struct {
 
 func (marksMoved) isInput() {}
 
-// marksMoved says why a conversation stays unread, although its newest messages were shown: once, and after each history.
+// marksMoved says why a conversation stays unread, although its newest messages were shown: once, and
+// after each history.
 func (d *Dialogue) marksMoved(in marksMoved) (acts []Action) {
 	if in.err != nil { // people are told of an outage anyway, and the next key tries again
 		d.reading.PutBack(in.batch)
@@ -102,7 +105,8 @@ func (d *Dialogue) explain(stop attention.Stop) []Action {
 		return d.shellHint(fmt.Sprintf(`%s stays unread from message %d; \mark read %[1]s skips it, or: parley unread '%[1]s' --show`,
 			in, stop.Seq))
 	}
-	return d.hint(`%s stays unread from message %d; \history %[1]s %[3]d shows it, \mark read %[1]s skips it`, in, stop.Seq, stop.Left)
+	return d.hint(`%s stays unread from message %d; \history %[1]s %[3]d shows it, \mark read %[1]s skips it`,
+		in, stop.Seq, stop.Left)
 }
 
 // marksByKeysEvery is how often keys move the read marks. A busy room has a new message for each of them.

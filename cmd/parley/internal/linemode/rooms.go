@@ -72,8 +72,10 @@ func (d *Dialogue) roomFound(in roomFound) []Action {
 			return d.plain(text)
 		}
 		return append(d.hint("%s: %s", safe.Text(d.to), render.RoomLine(in.room)), d.recall(in.past)...)
-	case in.err != nil && !problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"), // who should get it is not known
-		in.err != nil && d.rooms[strings.ToLower(format.NormalRoom(room))]: // one was removed, or it was archived: the text is not for others
+	// who should get it is not known
+	case in.err != nil && !problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"),
+		in.err != nil && d.rooms[strings.ToLower(format.NormalRoom(room))]:
+		// one was removed, or it was archived: the text is not for others
 		d.to = ""
 		d.toUID = 0
 		return append(d.failure(in.err, ""), d.unsaid(room, text)...)
@@ -81,7 +83,8 @@ func (d *Dialogue) roomFound(in roomFound) []Action {
 		err := cmp.Or(in.err, error(problem.Refusal(0, "E_NOT_MEMBER", problem.Details{Name: room})))
 		return append(d.failure(err, ""), d.unsaid(room, text)...)
 	case in.err == nil:
-		return append(d.hint(`you are not a member of %s, so this is text for %s; \join %[1]s joins it`, room, d.to), d.plain(in.line)...)
+		return append(d.hint(`you are not a member of %s, so this is text for %s; \join %[1]s joins it`, room, d.to),
+			d.plain(in.line)...)
 	}
 	return d.plain(in.line)
 }
@@ -103,7 +106,8 @@ func (d *Dialogue) notAMention(line string) []Action {
 	case !format.HasMembers(d.to) || !format.ValidName(name) || text == "":
 		return nil
 	case d.thread.root != 0:
-		return d.hint(`this goes to %s alone; \thread %s %d @%[1]s TEXT is a mention in the thread`, name, d.address(d.to), d.thread.root)
+		return d.hint(`this goes to %s alone; \thread %s %d @%[1]s TEXT is a mention in the thread`,
+			name, d.address(d.to), d.thread.root)
 	case chat.IsGroup(d.to):
 		return d.hint("this goes to %s alone; %s @%[1]s TEXT is a mention in the group", name, d.address(d.to))
 	default:

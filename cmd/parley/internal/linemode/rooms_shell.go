@@ -14,7 +14,8 @@ import (
 
 // What the shell of line mode does for rooms.go.
 
-// startJob does a job when the read marks have moved. The feed waits meanwhile, so that the result comes before its echo.
+// startJob does a job when the read marks have moved. The feed waits meanwhile, so that the result comes
+// before its echo.
 func (m *shell) startJob(a runJob) {
 	marked := m.markShown()
 	m.working = true
@@ -30,7 +31,9 @@ func (m *shell) findRoom(ctx context.Context, line string, recall bool) roomFoun
 	name, text := CutWord(line)
 	found := roomFound{line: line}
 	if found.room, found.err = m.Summary(ctx, name); found.room.Member && recall && text == "" {
-		found.past, _ = m.Messages(ctx, replica.History{Conversation: found.room.ID, Latest: true, WithoutReplies: true}, 5) // one can write without
+		// one can write without
+		found.past, _ = m.Messages(ctx,
+			replica.History{Conversation: found.room.ID, Latest: true, WithoutReplies: true}, 5)
 		m.AcceptRooms(ctx, found.room)
 	}
 	return found
@@ -47,8 +50,8 @@ func (r readState) has(e *event.Event) bool {
 	return e.Kind == event.KindMessage && e.Seq <= r.rooms[e.Conversation] && !r.threads.Unread(e)
 }
 
-// howFarRead also gives the roots of the threads with news. It asks about rooms only if events were missed. Without an answer soon,
-// nothing counts as read.
+// howFarRead also gives the roots of the threads with news. It asks about rooms only if events were missed. Without an
+// answer soon, nothing counts as read.
 func (m *shell) howFarRead(ctx context.Context, missed bool) (_ readState, roots []event.Event) {
 	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(missedWithin))
 	defer cancel()
@@ -82,7 +85,8 @@ func (m *shell) notReadBefore(events []event.Event) (rest []event.Event) {
 		}
 	}
 	for _, room := range slices.Sorted(maps.Keys(counts)) {
-		m.tell(fmt.Sprintf(`%s: %s read elsewhere; see \history %[1]s`, safe.Text(room), format.Count(counts[room], "message")))
+		m.tell(fmt.Sprintf(`%s: %s read elsewhere; see \history %[1]s`,
+			safe.Text(room), format.Count(counts[room], "message")))
 	}
 	return rest
 }

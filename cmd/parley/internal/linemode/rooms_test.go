@@ -19,7 +19,8 @@ var opsRoom = chat.Summary{ID: 9, Name: "#ops", Member: true, Members: 2}
 func inOps(author chat.UID, seq uint64, body string) event.Event {
 	ada := profile.Device{UID: 1, Account: "ada"}
 	return ada.Event([2]chat.UID{}, [2]string{"#ops", []string{1: "ada", 2: "bob"}[author]}, replica.Pos{},
-		&chat.Message{Conversation: opsRoom.ID, Index: 100 + seq, Seq: seq, Author: author, Body: body, Date: monday.UnixMilli()})
+		&chat.Message{Conversation: opsRoom.ID, Index: 100 + seq, Seq: seq, Author: author, Body: body,
+			Date: monday.UnixMilli()})
 }
 
 // A line that begins with # goes to a room only for a member. If nobody can say, it goes nowhere.
@@ -33,9 +34,11 @@ func TestHashLineNeedsMembership(t *testing.T) {
 		{roomFound{line: line, room: chat.Summary{ID: 9}}, asText, "[@bob] "},
 		{roomFound{line: line, err: no("E_NO_SUCH_ROOM", problem.Details{})}, asText, "[@bob] "},
 		{roomFound{line: line, err: no("E_OLDER_SERVER", problem.Details{})}, asText, "[@bob] "},
-		{roomFound{line: line, err: no("E_TIMEOUT", problem.Details{})}, "-- no answer in time\n-- not sent to #ops: hi", ""},
+		{roomFound{line: line, err: no("E_TIMEOUT", problem.Details{})},
+			"-- no answer in time\n-- not sent to #ops: hi", ""},
 	} {
-		play(t, &Dialogue{mode: atWork, me: "ada", to: "bob"}, []exchange{{typed{line}, "findRoom {#ops hi}>", "busy"}, c})
+		play(t, &Dialogue{mode: atWork, me: "ada", to: "bob"},
+			[]exchange{{typed{line}, "findRoom {#ops hi}>", "busy"}, c})
 	}
 }
 
@@ -75,7 +78,9 @@ func TestLineForClosedRoomGoesNowhere(t *testing.T) {
 }
 
 func TestTabCompletesRooms(t *testing.T) {
-	for line, want := range map[string]string{"#o": "#o…", `\join `: "#…", `\join o`: "#o…", `\invite o`: "o…", `\unse`: `\unsend`} {
+	for line, want := range map[string]string{
+		"#o": "#o…", `\join `: "#…", `\join o`: "#o…", `\invite o`: "o…", `\unse`: `\unsend`,
+	} {
 		got := atTerminal().completions(line, len(line), func(prefix string) []string { return []string{prefix + "…"} })
 		if !slices.Equal(got, []string{want}) {
 			t.Errorf("%q completes to %q, want %q", line, got, want)

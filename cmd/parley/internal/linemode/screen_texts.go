@@ -17,7 +17,8 @@ func (d *Dialogue) FullScreen() bool { return d.fullScreen }
 
 var verbInText = regexp.MustCompile(`(?:^|[\s(])\\[a-z-]+`)
 
-// withSlashes writes the verbs in a text as parley tui does, with a slash. Line mode writes a backslash. Both take either.
+// withSlashes writes the verbs in a text as parley tui does, with a slash. Line mode writes a backslash.
+// Both take either.
 func (d *Dialogue) withSlashes(text string) string {
 	if !d.fullScreen {
 		return text

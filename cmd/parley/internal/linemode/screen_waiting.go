@@ -13,7 +13,8 @@ import (
 
 // Withdraw voids a pending message: see cluster.Session.Withdraw. Answered tells the outcome.
 func (s *Screen) Withdraw(c chat.Send, later int) {
-	s.Session.Warn("if you leave before the servers are back, the message is sent after all", s.Session.Withdraw(c, later))
+	s.Session.Warn("if you leave before the servers are back, the message is sent after all",
+		s.Session.Withdraw(c, later))
 }
 
 // withWaiting adds to a state what waits for the cluster, beside messages.

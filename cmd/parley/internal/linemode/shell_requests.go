@@ -83,7 +83,9 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 	case showPast:
 		var list []event.Event
 		var begins string
-		if list, begins, err = m.History(ctx, replica.History{With: a.with, Latest: true, WithoutReplies: m.Painter().People}, a.limit); begins != "" {
+		if list, begins, err = m.History(
+			ctx, replica.History{With: a.with, Latest: true, WithoutReplies: m.Painter().People}, a.limit,
+		); begins != "" {
 			acts = append(acts, note{begins})
 		}
 		if err == nil && (len(list) > 0 || begins == "") {
@@ -114,7 +116,9 @@ func (m *shell) who(ctx context.Context, name string, recall bool) met {
 	defer cancel()
 	q := replica.History{With: name, Latest: true, Limit: 5}
 	reply, err := m.Ask(ctx, q)
-	if t := reply.Thread; err == nil && t != nil && slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Placement == chat.InThread }) {
+	if t := reply.Thread; err == nil && t != nil && slices.ContainsFunc(t.Messages, func(m chat.Message) bool {
+		return m.Placement == chat.InThread
+	}) {
 		q.WithoutReplies = true // not at first: an older server would refuse it
 		reply, err = m.Ask(ctx, q)
 	}

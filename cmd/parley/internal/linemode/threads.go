@@ -60,9 +60,11 @@ func (d *Dialogue) LeaveThread() []Action {
 	return nil
 }
 
-// OpenThread looks up the thread of the message that find gives. It sends a text there once. Without a text it shows the thread,
-// and plain lines go there from then on.
-func (d *Dialogue) OpenThread(name, text string, placement chat.Placement, find func(context.Context, *cluster.Session) (uint64, error)) []Action {
+// OpenThread looks up the thread of the message that find gives. It sends a text there once. Without a text it shows
+// the thread, and plain lines go there from then on.
+func (d *Dialogue) OpenThread(
+	name, text string, placement chat.Placement, find func(context.Context, *cluster.Session) (uint64, error),
+) []Action {
 	var t cluster.Thread
 	return d.work(runJob{
 		func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {
@@ -104,7 +106,8 @@ func (d *Dialogue) OpenThread(name, text string, placement chat.Placement, find 
 	})
 }
 
-// closedThread refuses a text for a thread of a closed group. Without a text it shows the thread, and the prompt stays out of it.
+// closedThread refuses a text for a thread of a closed group. Without a text it shows the thread, and the
+// prompt stays out of it.
 func (d *Dialogue) closedThread(t cluster.Thread, text string) []Action {
 	address := t.Messages[0].Peer()
 	closed := problem.ClosedGroup(address).Local()
@@ -129,7 +132,8 @@ func (d *Dialogue) showThread(t cluster.Thread) []Action {
 	replies := t.Messages[1:]
 	acts := d.pastLines(t.Messages[:1])
 	if root.Activity != nil && root.Activity.Replies > uint64(len(replies)) {
-		acts = append(acts, d.shellHint(fmt.Sprintf("earlier replies: parley history '%s' --thread %d --limit 0", root.Peer(), t.Root))...)
+		acts = append(acts, d.shellHint(fmt.Sprintf("earlier replies: parley history '%s' --thread %d --limit 0",
+			root.Peer(), t.Root))...)
 	}
 	whole := hasAllUnread(root.Activity, replies)
 	if whole || d.terminal { // a script's mark would pass those that are left out
@@ -141,7 +145,8 @@ func (d *Dialogue) showThread(t cluster.Thread) []Action {
 	return slices.Concat(acts, d.pastLines(replies), d.hint(`what you type is a reply; \thread leaves the thread`))
 }
 
-// hasAllUnread reports whether these replies include each that is unread in their thread. a is the root's, and may be nil.
+// hasAllUnread reports whether these replies include each that is unread in their thread. a is the
+// root's, and may be nil.
 func hasAllUnread(a *chat.Activity, replies []event.Event) bool {
 	if a == nil {
 		return true
@@ -160,7 +165,8 @@ type threadLost struct{}
 
 func (threadLost) isInput() {}
 
-// threadLost has a line that is half typed go nowhere: it was meant neither for the conversation nor for another thread.
+// threadLost has a line that is half typed go nowhere: it was meant neither for the conversation nor for
+// another thread.
 func (d *Dialogue) threadLost() []Action {
 	d.toUID = 0
 	d.gone = d.to

@@ -34,7 +34,8 @@ func TestWhatGoesIntoThread(t *testing.T) {
 		for _, line := range c.lines {
 			acts = d.step(typed{line})
 		}
-		if got := acts[0].(send).letter.command(); got.Placement != c.want || (got.ReplyTo == 2) != (c.want != chat.InConversation) {
+		if got := acts[0].(send).letter.command(); got.Placement != c.want ||
+			(got.ReplyTo == 2) != (c.want != chat.InConversation) {
 			t.Errorf("%q sends %+v", c.lines, got)
 		}
 	}
@@ -53,7 +54,8 @@ func TestLargeRoomAsks(t *testing.T) {
 		{typed{"y"}, `<send #ops "hi @channel">`, "[#ops] "},
 		{membersCounted{l, "", nil}, `<send #ops "hi @channel">`, "[#ops] "},
 	})
-	play(t, &Dialogue{mode: atWork, me: "ada", to: "#ops"}, []exchange{{typed{"hi @channel"}, `<send #ops "hi @channel">`, "[#ops] "}})
+	play(t, &Dialogue{mode: atWork, me: "ada", to: "#ops"},
+		[]exchange{{typed{"hi @channel"}, `<send #ops "hi @channel">`, "[#ops] "}})
 }
 
 // People see a group without their own name, and each of its messages rings. The prompt follows a room that is renamed.
@@ -95,8 +97,12 @@ func TestFollowedThreadRings(t *testing.T) {
 func TestTabCompletesGroupsAndReactions(t *testing.T) {
 	d := atTerminal()
 	d.to = "#ops"
-	for line, want := range map[string]string{"@bob,c": "@bob,c…", `\react 2 tad`: "tada", "hi @chan": "@channel", "@her": "@here"} {
-		if got := d.completions(line, len(line), func(prefix string) []string { return []string{prefix + "…"} }); !slices.Contains(got, want) {
+	for line, want := range map[string]string{
+		"@bob,c": "@bob,c…", `\react 2 tad`: "tada", "hi @chan": "@channel", "@her": "@here",
+	} {
+		if got := d.completions(
+			line, len(line), func(prefix string) []string { return []string{prefix + "…"} },
+		); !slices.Contains(got, want) {
 			t.Errorf("%q completes to %q, want %q", line, got, want)
 		}
 	}
@@ -133,7 +139,8 @@ func TestHistoryMarksOnlyWhatItShows(t *testing.T) {
 		d := atTerminal()
 		c.show(d)
 		if room, thread := printedMarks(d); room != c.room || thread != c.thread {
-			t.Errorf("%s: the room is seen up to %d and the thread up to %d, want %d and %d", name, room, thread, c.room, c.thread)
+			t.Errorf("%s: the room is seen up to %d and the thread up to %d, want %d and %d",
+				name, room, thread, c.room, c.thread)
 		}
 	}
 }
@@ -156,8 +163,10 @@ func TestLineBeginsWithHere(t *testing.T) {
 		terminal       bool
 	}{
 		{"#ops", "@here lunch?", "countMembers {{0 #ops 0 @here lunch? false 0 0 <nil> []}}>", true},
-		{"ada,bob,cy", "@Channel: lunch?", "countMembers {{0 ada,bob,cy 0 @Channel: lunch? false 0 0 <nil> []}}>", true},
-		{"ada,bob,cy", "@everyone, lunch?", "countMembers {{0 ada,bob,cy 0 @everyone, lunch? false 0 0 <nil> []}}>", true},
+		{"ada,bob,cy", "@Channel: lunch?",
+			"countMembers {{0 ada,bob,cy 0 @Channel: lunch? false 0 0 <nil> []}}>", true},
+		{"ada,bob,cy", "@everyone, lunch?",
+			"countMembers {{0 ada,bob,cy 0 @everyone, lunch? false 0 0 <nil> []}}>", true},
 		{"#ops", "@here,bob lunch?", "meet {ada,bob,here}>", true},
 		{"bob", "@here lunch?", "meet {here}>", true},
 		{"#ops", "@here lunch?", `<send here "lunch?">`, false},

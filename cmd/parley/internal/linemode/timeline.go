@@ -174,7 +174,8 @@ func (d *Dialogue) recall(events []event.Event) []Action {
 	return acts
 }
 
-// fetched reports whether an event stands on the screen already, since recall was quicker than the feed. It leaves out threads.
+// fetched reports whether an event stands on the screen already, since recall was quicker than the feed.
+// It leaves out threads.
 func (d *Dialogue) fetched(e *event.Event) bool {
 	r := d.talks[e.Members]
 	return e.Placement != chat.InThread && r.from > 0 && r.from <= e.Seq && e.Seq <= r.to

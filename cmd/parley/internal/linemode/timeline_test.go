@@ -37,9 +37,12 @@ func from(name string, seq uint64, ago time.Duration, body string) event.Event {
 func TestTimesAndDays(t *testing.T) {
 	play(t, atTerminal(), []exchange{
 		{came{from("bob", 1, 9*time.Hour, "midnight\nsharp")}, "00:00 R[bob] midnight\n      sharp\n<alert bob>", ""},
-		{came{from("bob", 2, 9*time.Hour+time.Minute, "before")}, "-- Sunday, 20 December 2026\n23:59 R[bob] before\n<alert bob>", ""},
+		{came{from("bob", 2, 9*time.Hour+time.Minute, "before")},
+			"-- Sunday, 20 December 2026\n23:59 R[bob] before\n<alert bob>", ""},
 		{came{from("bob", 3, 0, "now")}, "-- Monday, 21 December 2026\n09:00 R[bob] now\n<alert bob>", ""},
-		{workDone{past: &past{"bob", []event.Event{from("bob", 1, 365*24*time.Hour, "a year ago"), from("bob", 3, 0, "now")}}},
+		{workDone{
+			past: &past{"bob", []event.Event{from("bob", 1, 365*24*time.Hour, "a year ago"), from("bob", 3, 0, "now")}},
+		},
 			"-- the last 2 messages with bob\n-- Sunday, 21 December 2025\n09:00 R[bob] a year ago\n" +
 				"-- Monday, 21 December 2026\n09:00 R[bob] now", ""},
 	})
@@ -58,7 +61,8 @@ func TestMissedMessagesAreCounted(t *testing.T) {
 	play(t, atTerminal(), []exchange{
 		{missed{}, "", ""},
 		{missed{[]event.Event{mine}}, "09:00 S[bob] from a script", ""},
-		{missed{[]event.Event{from("bob", 1, 0, "hi")}}, "-- 1 new message while you were away, from bob\n09:00 R[bob] hi", ""},
+		{missed{[]event.Event{from("bob", 1, 0, "hi")}},
+			"-- 1 new message while you were away, from bob\n09:00 R[bob] hi", ""},
 		{missed{[]event.Event{from("carl", 1, 0, "a"), from("bob", 2, 0, "b"), from("bob", 3, 0, "c")}},
 			"-- 3 new messages while you were away: 2 from bob, 1 from carl\n09:00 R[carl] a\n09:00 R[bob] b\n09:00 R[bob] c", ""},
 		{missed{[]event.Event{from("bob", 4, 0, "d"), from("bob", 5, 0, "e")}},
@@ -91,13 +95,15 @@ func TestOwnMessagesStandOnce(t *testing.T) {
 		{sendDone{3, sent, nil}, "-- 2 pending messages are sent", "[@bob] "},
 		{typed{"four"}, `<send bob "four">`, "[@bob] "},
 		{sendDone{4, sent, no("E_QUEUE_FULL", problem.Details{Name: "bob"})},
-			"-- the queue of \"bob\" is full\n-- it takes messages again when some are read; the setting max-queue is its length, of which one sender gets a part\n-- not sent to bob: four", "[@bob] "},
+			"-- the queue of \"bob\" is full\n-- it takes messages again when some are read; the setting max-queue is its length, of which one sender gets a part\n-- not sent to bob: four",
+			"[@bob] "},
 		{typed{"five"}, `<send bob "five">`, "[@bob] "},
 		{sendDone{5, queued, nil}, "09:00 S[bob] five\n-- bob is away, and gets it on return", "[@bob] "},
 		{typed{"six"}, `<send bob "six">`, "[@bob] "},
 		{sendDone{6, queued, nil}, "09:00 S[bob] six", "[@bob] "},
 	})
-	for line, want := range map[string]bool{"hi": true, `\\hi`: true, "": true, `\send carl hi`: true, "@carl hi": true, "one\ntwo": true,
+	for line, want := range map[string]bool{"hi": true, `\\hi`: true, "": true, `\send carl hi`: true,
+		"@carl hi": true, "one\ntwo": true,
 		`\help`: false, `\hi`: false, "@carl": false, "@": false, "@ü hi": false, strings.Repeat("x", 70000): false} {
 		if got := d.vanishes(line); got != want {
 			t.Errorf("%.20q vanishes: %t", line, got)
@@ -129,7 +135,8 @@ func TestConversationTakenUp(t *testing.T) {
 func TestCompletions(t *testing.T) {
 	names := func(prefix string) []string { return []string{prefix + "1", prefix + "2"} }
 	d := atTerminal()
-	for line, want := range map[string]string{`\hi`: `[\history]`, `/h`: `[/history /help /hook]`, "@b": "[@b1 @b2]", "@": "[@1 @2]",
+	for line, want := range map[string]string{`\hi`: `[\history]`, `/h`: `[/history /help /hook]`,
+		"@b": "[@b1 @b2]", "@": "[@1 @2]",
 		`\send b`: "[b1 b2]", "ask b": "[b1 b2]", `a \h`: "[]", "": "[]", "a ": "[]"} {
 		if got := fmt.Sprint(d.completions(line, len(line), names)); got != want {
 			t.Errorf("%q gives %s, want %s", line, got, want)
@@ -140,12 +147,16 @@ func TestCompletions(t *testing.T) {
 // Each verb is taken as the help shows it, and the verbs of released versions stay.
 func TestHelpNamesAllCommands(t *testing.T) {
 	optional := regexp.MustCompile(` \[[^]]*]+`)
-	samples := strings.NewReplacer(" on|off", " on", "#ROOM", "#ops", " NAME", " bob", "ROLE", "owner", "HOW", "bell", "WHAT", "list", " N", " 1")
+	samples := strings.NewReplacer(" on|off", " on", "#ROOM", "#ops", " NAME", " bob", "ROLE", "owner", "HOW", "bell",
+		"WHAT", "list", " N", " 1")
 	for _, v := range AllVerbs {
 		d := atTerminal()
 		d.to = "#ops"
 		line := samples.Replace(optional.ReplaceAllString(v.Usage, ""))
-		if acts := d.step(typed{line}); slices.ContainsFunc(acts, func(a Action) bool { _, bad := a.(fail); return bad }) {
+		if acts := d.step(typed{line}); slices.ContainsFunc(acts, func(a Action) bool {
+			_, bad := a.(fail)
+			return bad
+		}) {
 			t.Errorf(`%s is in the help, and refused (a new placeholder may need a sample here): %s`, line, told(acts))
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	"parley/internal/onpanic"
 )
 
-// At a terminal the shell keeps the user groups at hand, so that Tab, and a line that begins with @oncall, need not wait.
+// At a terminal the shell keeps the user groups at hand, so that Tab, and a line that begins with
+// @oncall, need not wait.
 
 // userGroups is shared by the shell and all copies of its dialogue. Only the shell's goroutine changes it.
 type userGroups struct {
@@ -41,7 +42,8 @@ func (u *userGroups) has(name string) bool {
 	return found
 }
 
-// readUserGroups reads them in the background. If no server answers, the old ones stay until the feed gives another reason.
+// readUserGroups reads them in the background. If no server answers, the old ones stay until the feed
+// gives another reason.
 func (m *shell) readUserGroups() {
 	r := m.userGroups
 	r.again = r.running

@@ -13,7 +13,8 @@ func TestLineThatBeginsWithUserGroup(t *testing.T) {
 	d := Dialogue{terminal: true, to: "#ops", userGroups: &userGroups{}}
 	d.userGroups.list.Store(&cluster.UserGroups{{Name: "etc."}, {Name: "ops-"}, {Name: "qa"}})
 	for line, want := range map[string]bool{
-		"@etc. look": true, "@etc., look": true, "@ops-: look": true, "@QA. Look": true, "@here!": true, "@etc look": false,
+		"@etc. look": true, "@etc., look": true, "@ops-: look": true, "@QA. Look": true,
+		"@here!": true, "@etc look": false,
 	} {
 		if got := d.callsMembers(line); got != want {
 			t.Errorf("%q calls members: %v, want %v", line, got, want)

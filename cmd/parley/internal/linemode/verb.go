@@ -18,9 +18,10 @@ type Verb struct {
 	Command   string                         // the single command that does the same, as in "room join"; may be empty
 	Multiline bool                           // the line may hold pasted line ends
 	RoomOnly  bool                           // only a room can follow, so Tab offers rooms
-	Emoji     bool                           // it takes an emoji, so Tab offers their names; with Words, only custom ones
-	Paths     bool                           // it takes files, so Tab offers paths; with Words, behind the first
-	Words     []string                       // it takes one of these, so Tab offers them
+	// it takes an emoji, so Tab offers their names; with Words, only custom ones
+	Emoji bool
+	Paths bool     // it takes files, so Tab offers paths; with Words, behind the first
+	Words []string // it takes one of these, so Tab offers them
 
 	NamesFollow bool // behind the first of Words, Tab offers user groups and people
 }
@@ -76,13 +77,14 @@ type Section uint8
 
 // The sections, from top to bottom.
 const (
-	InPipes        Section = iota + 1 // all that \help prints into a pipe. Scripts may compare it, so it takes no new verbs
-	ForAccount                        // about the account and this device
-	Anywhere                          // what needs no conversation in the prompt
-	InConversation                    // about the conversation in the prompt
-	InRoom                            // about the room in the prompt
-	ForList                           // stars, closed conversations and saved messages
-	ForLater                          // scheduled messages and reminders
+	// all that \help prints into a pipe. Scripts may compare it, so it takes no new verbs
+	InPipes        Section = iota + 1
+	ForAccount             // about the account and this device
+	Anywhere               // what needs no conversation in the prompt
+	InConversation         // about the conversation in the prompt
+	InRoom                 // about the room in the prompt
+	ForList                // stars, closed conversations and saved messages
+	ForLater               // scheduled messages and reminders
 	ForNotifications
 	ForAdministrators
 )

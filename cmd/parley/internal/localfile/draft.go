@@ -60,7 +60,8 @@ func (d *Draft) Save(name string) (path string, err error) {
 	}
 }
 
-// SaveAs gives the file this name in its folder. If anything has the name, even a link to nowhere, the error is fs.ErrExist.
+// SaveAs gives the file this name in its folder. If anything has the name, even a link to nowhere, the
+// error is fs.ErrExist.
 func (d *Draft) SaveAs(name string) error {
 	if err := d.file.Sync(); err != nil { // some disks say only now that they are full
 		return err

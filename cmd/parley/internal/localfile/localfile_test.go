@@ -48,7 +48,8 @@ func TestDraftReplacesNothing(t *testing.T) {
 		d.Close()
 		old, _ := os.ReadFile(filepath.Join(dir, "a.tar.gz"))
 		saved, _ := os.ReadFile(path)
-		if names := namesIn(t, dir); string(old) != "old" || string(saved) != "new" || !slices.Equal(names, []string{"a (1).tar.gz", "a (2).tar.gz", "a.tar.gz"}) {
+		if names := namesIn(t, dir); string(old) != "old" || string(saved) != "new" ||
+			!slices.Equal(names, []string{"a (1).tar.gz", "a (2).tar.gz", "a.tar.gz"}) {
 			t.Errorf("the folder has %q; the old file has %q, and %s has %q", names, old, path, saved)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 	"os"
 )
 
-// Source is something to upload. It can be read more than once, because an upload may have to start again at another server.
+// Source is something to upload. It can be read more than once, because an upload may have to start again
+// at another server.
 type Source struct {
 	*io.SectionReader
 	close func() error
@@ -44,7 +45,8 @@ type Spool struct {
 
 // Open opens a path.
 func (sp Spool) Open(ctx context.Context, path string) (*Source, error) {
-	f, err := unlessCancelled(ctx, func() (*os.File, error) { return os.Open(path) }) // a named pipe waits for its writer
+	// a named pipe waits for its writer
+	f, err := unlessCancelled(ctx, func() (*os.File, error) { return os.Open(path) })
 	if err != nil {
 		return nil, err
 	}
@@ -73,13 +75,15 @@ func (sp Spool) Read(ctx context.Context, r io.Reader) (*Source, error) {
 		return sp.copy(ctx, r)
 	}
 	at, err := f.Seek(0, io.SeekCurrent)
-	return &Source{io.NewSectionReader(unchanged{f, info}, at, max(info.Size()-at, 0)), func() error { return nil }}, err
+	return &Source{io.NewSectionReader(unchanged{f, info}, at, max(info.Size()-at, 0)), func() error { return nil }},
+		err
 }
 
 // ErrChanged says that a file was written to after it was opened.
 var ErrChanged = errors.New("the file has changed")
 
-// unchanged gives a file's last byte only if its size and its time are still those of opened. So no upload ends cut or torn.
+// unchanged gives a file's last byte only if its size and its time are still those of opened. So no
+// upload ends cut or torn.
 type unchanged struct {
 	f      *os.File
 	opened os.FileInfo
@@ -90,7 +94,8 @@ func (u unchanged) ReadAt(b []byte, at int64) (int, error) {
 	if err == nil && at+int64(n) < u.opened.Size() {
 		return n, nil
 	}
-	if now, failed := u.f.Stat(); failed == nil && (now.Size() != u.opened.Size() || !now.ModTime().Equal(u.opened.ModTime())) {
+	if now, failed := u.f.Stat(); failed == nil &&
+		(now.Size() != u.opened.Size() || !now.ModTime().Equal(u.opened.ModTime())) {
 		return 0, ErrChanged
 	}
 	return n, err

@@ -24,7 +24,8 @@ func (s sentence) aboutEmoji(code string, d Details) sentence {
 		return sentence{exit.Refused, "only administrators may add emoji here",
 			"ask one to add it, or to let members do so: parley settings add-emoji members"}
 	case limit == "emoji-file":
-		return sentence{exit.Data, "{file} is too large: an emoji may have " + value, "make the picture smaller: 128×128 pixels are enough"}
+		return sentence{exit.Data, "{file} is too large: an emoji may have " + value,
+			"make the picture smaller: 128×128 pixels are enough"}
 	case limit == "cluster-emoji":
 		return sentence{exit.Refused, "the team has " + value + " custom emoji, and can have no more",
 			"remove one first: parley emoji remove NAME"}

@@ -12,14 +12,18 @@ import (
 
 // fileSentences replace those of sentences where a file is meant.
 var fileSentences = map[string]sentence{
-	"E_EMPTY":        {exit.Data, "{file} is empty", ""},
-	"E_TOO_LARGE":    {exit.Data, "{file} is larger than the cluster takes", "the limit is the setting max-file"},
-	"E_NO_SPACE":     {exit.NotApplied, "the servers have no space left for {file}", diskRemedy + ". Messages without files may still work"},
+	"E_EMPTY":     {exit.Data, "{file} is empty", ""},
+	"E_TOO_LARGE": {exit.Data, "{file} is larger than the cluster takes", "the limit is the setting max-file"},
+	"E_NO_SPACE": {exit.NotApplied, "the servers have no space left for {file}",
+		diskRemedy + ". Messages without files may still work"},
 	"E_NO_SUCH_FILE": {exit.NoSuch, "{file} is gone, or is not for you", "its message may have been taken back"},
-	"E_FILE_LOST":    {exit.NoSuch, "{file} is lost: no server has it", "ask its sender for it, or whoever runs the servers for a backup"},
-	"E_STALLED":      {exit.NotApplied, "{file} moved too slowly, and the servers gave up", "run the command again on a faster connection"},
-	"E_DISK":         {exit.NotApplied, "the servers' disks failed for {file}", "try again later, or tell whoever runs the servers"},
-	"E_BAD_FILE":     {exit.Data, "{file} did not arrive as it was announced", "run the command again"},
+	"E_FILE_LOST": {exit.NoSuch, "{file} is lost: no server has it",
+		"ask its sender for it, or whoever runs the servers for a backup"},
+	"E_STALLED": {exit.NotApplied, "{file} moved too slowly, and the servers gave up",
+		"run the command again on a faster connection"},
+	"E_DISK": {exit.NotApplied, "the servers' disks failed for {file}",
+		"try again later, or tell whoever runs the servers"},
+	"E_BAD_FILE": {exit.Data, "{file} did not arrive as it was announced", "run the command again"},
 }
 
 // fileLimits are the sentences for limits of files, by the name in the label. {n} is the value.
@@ -32,8 +36,10 @@ var fileLimits = map[string]struct{ text, hint string }{
 		"an administrator raises the limit: parley settings file-quota-cluster SIZE"},
 	"guest-daily-files": {"no room for {file}: a guest may upload {n} in a day (limit guest-daily-files)",
 		"try again in 24 hours, or an administrator raises the limit: parley settings guest-daily-files SIZE"},
-	"cluster-files": {"no room for {file}: the cluster has {n} files, and can have no more", "a file goes when its message is taken back"},
-	"waiting-files": {"no room for {file}: you have {n} uploads that no message names", "each of them expires a day after its upload"},
+	"cluster-files": {"no room for {file}: the cluster has {n} files, and can have no more",
+		"a file goes when its message is taken back"},
+	"waiting-files": {"no room for {file}: you have {n} uploads that no message names",
+		"each of them expires a day after its upload"},
 }
 
 // aboutFile gives the sentence for a refusal of an upload or a download.
@@ -49,7 +55,8 @@ func (s sentence) aboutFile(code, label string) sentence {
 	return s
 }
 
-// OfTransfer makes a problem of an upload or a download of the file with this name. Errors of this machine stay as they are.
+// OfTransfer makes a problem of an upload or a download of the file with this name. Errors of this
+// machine stay as they are.
 func OfTransfer(err error, name string) error { return ofTransfer(err, Details{File: name}) }
 
 func ofTransfer(err error, d Details) error {
@@ -67,13 +74,16 @@ func ofTransfer(err error, d Details) error {
 	}
 	switch {
 	case errors.Is(err, client.ErrFileChanged):
-		return &Error{Exit: exit.NoInput, Text: fmt.Sprintf("%q changed while it was read", name), Hint: "send it when it is complete, or send a copy"}
+		return &Error{Exit: exit.NoInput, Text: fmt.Sprintf("%q changed while it was read", name),
+			Hint: "send it when it is complete, or send a copy"}
 	case errors.Is(err, client.ErrWrongBytes):
-		return &Error{Exit: exit.IO, Text: fmt.Sprintf("%q arrived damaged: its SHA-256 is not the one that was sent", name), Hint: "run the command again"}
+		return &Error{Exit: exit.IO, Text: fmt.Sprintf("%q arrived damaged: its SHA-256 is not the one that was sent",
+			name), Hint: "run the command again"}
 	}
 	problem := OfOutcome(client.Outcome{Err: err}, d)
 	// A majority may well be there, while the only server that has the file is not.
-	if none, ok := errors.AsType[*client.NotAppliedError](err); ok && none.Code == "E_UNAVAILABLE" && none.Cause != nil && Obstacle(none.Cause) == nil {
+	if none, ok := errors.AsType[*client.NotAppliedError](err); ok && none.Code == "E_UNAVAILABLE" &&
+		none.Cause != nil && Obstacle(none.Cause) == nil {
 		From(problem).Text = fmt.Sprintf("no server can transfer %q: %s", name, Reason(none.Cause))
 	}
 	return problem

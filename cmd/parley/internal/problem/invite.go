@@ -32,7 +32,8 @@ func InviteUnreachable(err error, servers []string) error {
 		a, err := netip.ParseAddrPort(server)
 		return err != nil || (a.Addr().IsGlobalUnicast() && !a.Addr().IsPrivate())
 	}
-	p.Hint = "the terminal connects to the servers' own port, and not to the page. So " + strings.Join(servers, ", ") + " must run, and be reachable from here. "
+	p.Hint = "the terminal connects to the servers' own port, and not to the page. So " + strings.Join(servers, ", ") +
+		" must run, and be reachable from here. "
 	if slices.ContainsFunc(servers, isPublic) {
 		p.Hint += "Ask whoever runs them to open that port, or use a browser"
 	} else {

@@ -29,7 +29,9 @@ func TestRefusalsNameTheirLimit(t *testing.T) {
 		switch {
 		case slices.Contains(settings.Describe(), s):
 			continue
-		case s.Name == "max-invites", s.Name == "contact", s.Name == "team-name", s.Name == "backup-recipient", strings.HasPrefix(s.Name, "push"): // its code is that of invites; no limits
+		case s.Name == "max-invites", s.Name == "contact", s.Name == "team-name", s.Name == "backup-recipient",
+			strings.HasPrefix(s.Name, "push"):
+			// its code is that of invites; no limits
 			continue
 		case byCode[s.Name] != "":
 			code = byCode[s.Name]
@@ -54,15 +56,18 @@ func TestRefusalsSayTheirCause(t *testing.T) {
 		exit   int
 		want   string
 	}{
-		{chat.Result{Code: chat.TooManyReactions, Label: "max-reactions=50"}, Details{Seq: 3}, 77, "50 different emoji (limit max-reactions)"},
-		{chat.Result{Code: chat.TooManyReactions, Label: "reactions-in-all=5000"}, Details{Seq: 3}, 77, "5000 reactions in all"},
+		{chat.Result{Code: chat.TooManyReactions, Label: "max-reactions=50"}, Details{Seq: 3}, 77,
+			"50 different emoji (limit max-reactions)"},
+		{chat.Result{Code: chat.TooManyReactions, Label: "reactions-in-all=5000"}, Details{Seq: 3}, 77,
+			"5000 reactions in all"},
 		{chat.Result{Code: chat.TooManyNames, Label: "old-names=20"}, Details{Room: "#ops"}, 77, "20 old names"},
 		{chat.Result{Code: chat.IsReply, Seq: 2}, Details{Name: "#ops", Seq: 5}, 65, "begins with message 2"},
 		{chat.Result{Code: chat.TooLarge, Label: "status=140"}, Details{}, 65, "a status may have 140 characters"},
 		{chat.Result{Code: chat.BadText, Label: "title=80"}, Details{}, 65, "cannot be a title"},
 		{chat.Result{Code: chat.BadTime, Label: "past"}, Details{}, 65, "this machine's clock"},
 		{chat.Result{Code: chat.BadTime, Label: "zone"}, Details{}, 65, "do not know the time zone"},
-		{chat.Result{Code: chat.TooManyScheduled, Label: "scheduled-bytes=4096000"}, Details{}, 77, "4096000 bytes in all"},
+		{chat.Result{Code: chat.TooManyScheduled, Label: "scheduled-bytes=4096000"}, Details{}, 77,
+			"4096000 bytes in all"},
 		{chat.Result{Code: chat.TooLarge, Label: "reminder=4000"}, Details{}, 65, "a reminder may have 4000 bytes"},
 		{chat.Result{Code: chat.BadGroup}, Details{Name: "bob,bob"}, 65, "3 to 9"},
 		{chat.Result{Code: chat.NotAllowed}, Details{Name: "bob,cy"}, 77, `one of "bob,cy" takes no messages`},
@@ -72,8 +77,10 @@ func TestRefusalsSayTheirCause(t *testing.T) {
 		{chat.Result{Code: chat.BadName}, Details{Room: "#ärger"}, 65, "parleyd upgrade"},
 		{chat.Result{Code: chat.BadName}, Details{Room: "#system"}, 65, "reserved"},
 	} {
-		p := From(OfOutcome(client.Outcome{Reply: replica.Reply{Class: session.Rejected, Code: string(c.result.Code), Result: c.result}}, c.d))
-		if said := p.Text + "; " + p.Hint; p.Exit != c.exit || !strings.Contains(said, c.want) || strings.Contains(said, "{") {
+		p := From(OfOutcome(client.Outcome{Reply: replica.Reply{Class: session.Rejected, Code: string(c.result.Code),
+			Result: c.result}}, c.d))
+		if said := p.Text + "; " + p.Hint; p.Exit != c.exit || !strings.Contains(said, c.want) ||
+			strings.Contains(said, "{") {
 			t.Errorf("%s about %+v: exit %d, %s; want %d and %q", c.result.Code, c.d, p.Exit, said, c.exit, c.want)
 		}
 	}

@@ -62,10 +62,13 @@ func From(err error) *Error {
 	case errors.As(err, &unknown) && unknown.Code == string(session.Outdated): // nor this one
 		return Refusal(session.Unknown, unknown.Code, Details{})
 	case errors.As(err, &unknown) && unknown.Code == string(session.NoSession):
-		return &Error{Exit: exit.Unknown, Class: "unknown", Text: "this device is not logged in any more, and " + unknown.Error(),
+		return &Error{Exit: exit.Unknown, Class: "unknown",
+			Text: "this device is not logged in any more, and " + unknown.Error(),
 			Hint: "parley login NAME; messages without an answer are kept, and shown then"}
-	case errors.As(err, &unknown) && unknown.Code == "E_BAD_PASSWORD": // a busy server has taken so long that the client asked again
-		return &Error{Exit: exit.Unknown, Class: "unknown", Text: "the password was refused, but an earlier attempt got no answer, so " + unknown.Error(),
+	case errors.As(err, &unknown) && unknown.Code == "E_BAD_PASSWORD":
+		// a busy server has taken so long that the client asked again
+		return &Error{Exit: exit.Unknown, Class: "unknown",
+			Text: "the password was refused, but an earlier attempt got no answer, so " + unknown.Error(),
 			Hint: "parley outbox retry asks for the password again, and settles it"}
 	case errors.As(err, &unknown):
 		return &Error{Exit: exit.Unknown, Class: "unknown", Text: unknown.Error(),
@@ -79,7 +82,8 @@ func From(err error) *Error {
 	case errors.As(err, &ended):
 		return &Error{Exit: exit.Refused, Class: "rejected", Text: ended.Error(), Hint: "parley login NAME"}
 	case errors.Is(err, context.DeadlineExceeded):
-		return &Error{Exit: exit.NotApplied, Class: "not applied", Text: "no answer in time", Hint: "parley status shows all servers"}
+		return &Error{Exit: exit.NotApplied, Class: "not applied", Text: "no answer in time",
+			Hint: "parley status shows all servers"}
 	case errors.Is(err, context.Canceled):
 		return &Error{Exit: exit.Interrupted, Text: "interrupted", Quiet: true}
 	}

@@ -99,7 +99,8 @@ func Obstacle(err error) *Error {
 		p.Hint = "parley status shows all servers"
 		return p
 	case errors.As(err, &leader):
-		p.Text = fmt.Sprintf("the servers name %s as their leader, and it cannot be reached from here: %s", leader.Server, Reason(leader.Err))
+		p.Text = fmt.Sprintf("the servers name %s as their leader, and it cannot be reached from here: %s",
+			leader.Server, Reason(leader.Err))
 		p.Hint = "clients must reach each server at the address that the cluster has for it; parley status shows all servers"
 		return p
 	default:

@@ -43,7 +43,9 @@ func TestTroubles(t *testing.T) {
 		}
 		c.Close()
 	}
-	silent := errors.New("error reading server preface: raw-read tcp 127.0.0.1:50610->127.0.0.1:2056: use of closed network connection")
+	silent := errors.New(
+		"error reading server preface: raw-read tcp 127.0.0.1:50610->127.0.0.1:2056: use of closed network connection",
+	)
 	if got := Reason(silent); got != "no answer" {
 		t.Errorf("a server that hangs: %s", got)
 	}

@@ -14,7 +14,8 @@ var userGroupSentences = map[string]sentence{
 	"E_NO_SUCH_USER_GROUP": {exit.NoSuch, "no such user group @{group}", sentences["E_NO_SUCH_USER_GROUP"].hint},
 	"E_NAME_TAKEN":         {exit.Taken, "an account or a user group has the name {name}", "choose another one"},
 	"E_NO_SUCH_USER":       {exit.NoSuch, "no such user {label}: nothing was changed", "parley list shows all names"},
-	"E_NOT_ALLOWED":        {exit.Refused, "you may not change the members of @{group}", "parley usergroup show {group} says who may"},
+	"E_NOT_ALLOWED": {exit.Refused, "you may not change the members of @{group}",
+		"parley usergroup show {group} says who may"},
 }
 
 // aboutUserGroup puts a refusal into the words of a command that changes a user group.

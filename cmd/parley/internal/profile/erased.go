@@ -15,12 +15,12 @@ import (
 	"parley/realnet/client"
 )
 
-// A text that the cluster has replaced or erased must leave these files, too: the receipts, the inbox, and the lines that were typed.
-// Each is written anew and renamed, in its usual format. What says that this is done is written last, so after a crash it is done again.
-// The outbox drops the texts of settled commands by itself.
+// A text that the cluster has replaced or erased must leave these files, too: the receipts, the inbox, and the lines
+// that were typed. Each is written anew and renamed, in its usual format. What says that this is done is written last,
+// so after a crash it is done again. The outbox drops the texts of settled commands by itself.
 
-// ErasedMark says up to which position of the cluster's log the copies of erased messages are dropped. The inbox has a position of its own,
-// because another process may have it open.
+// ErasedMark says up to which position of the cluster's log the copies of erased messages are dropped. The inbox has a
+// position of its own, because another process may have it open.
 type ErasedMark struct {
 	UID      chat.UID `json:"uid"`
 	Epoch    uint64   `json:"epoch"`
@@ -57,11 +57,13 @@ func exists(path string) bool {
 // DropSent drops the copies of erased messages that were sent from here.
 func (p *Profile) DropSent(x *event.Erased) error {
 	return p.rewriteReceipts(nil, func(r Receipt) bool {
-		return x.Has(&event.Event{Epoch: r.Epoch, Pos: r.Pos, Conversation: chat.ConversationID(r.Conversation), Seq: r.Seq, From: r.From})
+		return x.Has(&event.Event{Epoch: r.Epoch, Pos: r.Pos, Conversation: chat.ConversationID(r.Conversation),
+			Seq: r.Seq, From: r.From})
 	})
 }
 
-// ChangeInbox opens the inbox for a process that does not read the feed. It does nothing while another one does, and done is false.
+// ChangeInbox opens the inbox for a process that does not read the feed. It does nothing while another one does, and
+// done is false.
 func (p *Profile) ChangeInbox(change func(*Inbox) error) (done bool, err error) {
 	if !exists(p.Path("inbox")) {
 		return true, nil
@@ -109,10 +111,11 @@ func (p *Profile) locked(what string, do func() error) error {
 	return do()
 }
 
-// DropKeys removes what is kept for the next device of an account, which will have none. A damaged outbox stays: it may have texts
-// that were never sent.
+// DropKeys removes what is kept for the next device of an account, which will have none. A damaged outbox stays: it may
+// have texts that were never sent.
 func (p *Profile) DropKeys(uid chat.UID) error {
-	return errors.Join(removeFiles(p.Path("uploads"), fmt.Sprintf("%d-*", uid)), removeFiles(p.Path(""), fmt.Sprintf("*.of-%d", uid)))
+	return errors.Join(removeFiles(p.Path("uploads"), fmt.Sprintf("%d-*", uid)),
+		removeFiles(p.Path(""), fmt.Sprintf("*.of-%d", uid)))
 }
 
 // removeFiles removes the files and folders of a directory whose names match a pattern.
@@ -135,7 +138,8 @@ func replaceCopies(path string, data []byte) error {
 	return ReplaceFile(path, data)
 }
 
-// dropTyped removes the lines that have sent one of these texts from those that line mode recalls: the text alone, or behind a name or a verb.
+// dropTyped removes the lines that have sent one of these texts from those that line mode recalls: the text alone, or
+// behind a name or a verb.
 func (p *Profile) dropTyped(texts map[string]bool) error {
 	if len(texts) == 0 {
 		return nil

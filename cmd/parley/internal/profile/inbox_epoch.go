@@ -7,9 +7,9 @@ import (
 	"parley/realnet/client"
 )
 
-// A restored cluster gives the numbers of lost events to new ones, and its cursor for this device is an older one. So the inbox
-// goes back to that cursor, and leaves out the events that it had before. After a rollback nobody knows which those are, so it leaves
-// out none.
+// A restored cluster gives the numbers of lost events to new ones, and its cursor for this device is an older one. So
+// the inbox goes back to that cursor, and leaves out the events that it had before. After a rollback nobody knows which
+// those are, so it leaves out none.
 
 // inboxEpoch says what the cursor of an inbox counts.
 type inboxEpoch struct {
@@ -26,8 +26,8 @@ type inboxEpoch struct {
 // CurrentEpoch is the epoch of the cursor, counted from 1.
 func (e inboxEpoch) CurrentEpoch() uint64 { return max(e.Epoch, 1) }
 
-// StoredBefore tells whether an event was stored before the restore. The cluster may have gone back in time before that, unseen by
-// this device, and given its numbers to later events. So only a message that is old enough counts.
+// StoredBefore tells whether an event was stored before the restore. The cluster may have gone back in time before
+// that, unseen by this device, and given its numbers to later events. So only a message that is old enough counts.
 func (e inboxEpoch) StoredBefore(p *replica.Push) bool {
 	old := e.HadUntil == 0 || (p.Event.Kind == chat.MessageEvent && p.Message != nil && p.Message.Date <= e.HadUntil)
 	return p.Event.N <= e.Had && p.Event.Index <= e.Kept && old
@@ -45,7 +45,8 @@ func (in *Inbox) Start(d *Device, epoch uint64) client.WatchFrom {
 	return from
 }
 
-// EnterEpoch has the inbox go on behind an event of another epoch. kept gives the last log entry that stays of an earlier one.
+// EnterEpoch has the inbox go on behind an event of another epoch. kept gives the last log entry that
+// stays of an earlier one.
 func (in *Inbox) EnterEpoch(d *Device, epoch, after uint64, kept func(epoch uint64) uint64) error {
 	next := inboxEpoch{Epoch: epoch}
 	if in.uid == uint64(d.UID) {

@@ -24,8 +24,8 @@ import (
 //   - A section for each conversation has its unread events. The index says how long each is.
 //   - The tail has what came since: events, positions, and notes that events have been shown.
 //
-// The first two are only ever replaced as a whole. A torn last line is what a crash left, and was not acknowledged. Versions 0.1
-// and 0.2 take all of it for a tail, and write no index.
+// The first two are only ever replaced as a whole. A torn last line is what a crash left, and was not acknowledged.
+// Versions 0.1 and 0.2 take all of it for a tail, and write no index.
 
 type inboxFile struct {
 	path   string
@@ -70,7 +70,8 @@ func (s *section) mayBe(name string) bool {
 	return slices.ContainsFunc(s.Names, func(own string) bool { return format.SameName(own, name) })
 }
 
-// inboxShown says that an event has been shown. In a file without an index it has no Members, and may name the first few instead.
+// inboxShown says that an event has been shown. In a file without an index it has no Members, and may
+// name the first few instead.
 type inboxShown struct {
 	First   int        `json:"first,omitempty"`
 	N       uint64     `json:"n,omitempty"`
@@ -159,7 +160,8 @@ func (in *Inbox) readIndex() error {
 	return nil
 }
 
-// sortUnindexed takes the lines of a file that an earlier version wrote. Its notes do not say which conversation they mean.
+// sortUnindexed takes the lines of a file that an earlier version wrote. Its notes do not say which
+// conversation they mean.
 func (in *Inbox) sortUnindexed(lines []inboxLine) {
 	var unread []*entry
 	byNumbers := map[[2]uint64][]*entry{}
@@ -226,7 +228,9 @@ func (in *Inbox) load(f *folder) error {
 	if err != nil {
 		return err
 	}
-	if torn || slices.ContainsFunc(lines, func(l inboxLine) bool { return l.Event == nil || l.Event.Members != f.Members }) {
+	if torn || slices.ContainsFunc(lines, func(l inboxLine) bool {
+		return l.Event == nil || l.Event.Members != f.Members
+	}) {
 		return in.damaged(errors.New("its index does not fit"))
 	}
 	for _, l := range append(lines, f.later...) {
@@ -279,14 +283,16 @@ func (in *Inbox) rewrite() error {
 	return errors.Join(err, in.openFile(in.packed))
 }
 
-// isReplaced says whether the path leads to another file than the open one. A replacement can fail after that, when it syncs.
+// isReplaced says whether the path leads to another file than the open one. A replacement can fail after
+// that, when it syncs.
 func (f *inboxFile) isReplaced() bool {
 	open, err1 := f.file.Stat()
 	named, err2 := os.Stat(f.path)
 	return err1 == nil && err2 == nil && !os.SameFile(open, named)
 }
 
-// writeSection writes the unread events of a folder. A section that is not read is copied, unless some of it has been shown.
+// writeSection writes the unread events of a folder. A section that is not read is copied, unless some of
+// it has been shown.
 func (in *Inbox) writeSection(out io.Writer, f *folder) error {
 	if slices.ContainsFunc(f.later, func(l inboxLine) bool { return l.Shown != nil }) {
 		if err := in.load(f); err != nil {

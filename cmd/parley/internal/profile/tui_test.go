@@ -32,7 +32,9 @@ func TestKeysFile(t *testing.T) {
 	if text != "" || err != nil {
 		t.Fatalf("without a file: %q, %v", text, err)
 	}
-	for _, saved := range []string{"a=b\n", "\ufeffa=b\r\n", "a=b\r", "\xff\xfea\x00=\x00b\x00\r\x00\n\x00", "\x00a\x00=\x00b\x00\n"} {
+	for _, saved := range []string{
+		"a=b\n", "\ufeffa=b\r\n", "a=b\r", "\xff\xfea\x00=\x00b\x00\r\x00\n\x00", "\x00a\x00=\x00b\x00\n",
+	} {
 		writeFile(t, path, saved)
 		if _, text, err := p.KeysFile(); text != "a=b\n" || err != nil {
 			t.Errorf("%q: got %q, %v", saved, text, err)

@@ -17,13 +17,16 @@ import (
 	"parley/realnet/client"
 )
 
-// UploadRecord remembers the files of the message that has a key. The outbox knows only that message, which names them by id.
-// With the record, a later run can tell whether it has the same bytes, and give the same message without an upload.
+// UploadRecord remembers the files of the message that has a key. The outbox knows only that message, which names them
+// by id. With the record, a later run can tell whether it has the same bytes, and give the same message without an
+// upload.
 //
-// It is a file in the profile's folder uploads. One process at a time has it open, so runs with the same key take turns.
+// It is a file in the profile's folder uploads. One process at a time has it open, so runs with the same
+// key take turns.
 type UploadRecord struct {
-	Files []event.File `json:"files"` // without ids until all are uploaded. The file has hashes in place of their names: see Holds
-	Keys  []uint64     `json:"keys"`  // of their uploads
+	// without ids until all are uploaded. The file has hashes in place of their names: see Holds
+	Files []event.File `json:"files"`
+	Keys  []uint64     `json:"keys"` // of their uploads
 
 	TypedAt int64 `json:"typed_at,omitempty"` // of a scheduled message: the date from which its typed time counts
 
@@ -89,8 +92,8 @@ func (r *UploadRecord) Holds(files []event.File) bool {
 	return true
 }
 
-// Save puts the record on the disk. It writes in place, because the file is also the lock. A crash may tear it, so save only
-// while the key is free: then nothing depends on it.
+// Save puts the record on the disk. It writes in place, because the file is also the lock. A crash may tear it, so save
+// only while the key is free: then nothing depends on it.
 func (r *UploadRecord) Save() error {
 	stored := UploadRecord{Files: slices.Clone(r.Files), Keys: r.Keys, TypedAt: r.TypedAt}
 	for i, f := range stored.Files {

@@ -14,7 +14,8 @@ import (
 	"parley/realnet/emoji"
 )
 
-// Emoji gives the emoji that a word stands for: itself, tada, :tada: or :+1::skin-tone-3:. It is empty for an unknown name.
+// Emoji gives the emoji that a word stands for: itself, tada, :tada: or :+1::skin-tone-3:. It is empty
+// for an unknown name.
 func Emoji(word string) string {
 	if !safe.PlainASCII(word) {
 		return word // the servers say whether it is one
@@ -42,7 +43,8 @@ func (p Painter) inThread(root uint64, q *event.Quote) string {
 // activityMark begins the row below a message. The further rows of a text are indented more, so none can pose as it.
 const activityMark = "   + "
 
-// ActivityRow is the row that people get below a message with a thread, a pin or reactions. It is empty for other messages.
+// ActivityRow is the row that people get below a message with a thread, a pin or reactions. It is empty
+// for other messages.
 func (p Painter) ActivityRow(e *event.Event) string {
 	text := ActivityText(e)
 	if text == "" || !p.People {
@@ -95,18 +97,23 @@ func someNames(names []string, count int) string {
 	return strings.Join(names, ", ")
 }
 
-// ActivityNews says what others have attached to a message since before, a line each. Of somebody else's message it tells only
-// the first use of each emoji, so a large room does not fill the screen.
+// ActivityNews says what others have attached to a message since before, a line each. Of somebody else's message it
+// tells only the first use of each emoji, so a large room does not fill the screen.
 func (p Painter) ActivityNews(e *event.Event, before chat.Activity) (lines []string) {
 	tell := func(words string) {
-		lines = append(lines, fmt.Sprintf("%s: %s message %d (%s)", p.Address(e.Peer()), safe.Text(words), e.Seq, p.quote(e.AsQuote())))
+		lines = append(lines, fmt.Sprintf("%s: %s message %d (%s)",
+			p.Address(e.Peer()), safe.Text(words), e.Seq, p.quote(e.AsQuote())))
 	}
 	for _, r := range e.Activity.Reactions {
 		var had []string
-		if i := slices.IndexFunc(before.Reactions, func(old chat.Reaction) bool { return old.Emoji == r.Emoji }); i >= 0 {
+		if i := slices.IndexFunc(before.Reactions, func(old chat.Reaction) bool {
+			return old.Emoji == r.Emoji
+		}); i >= 0 {
 			had = before.Reactions[i].Names
 		}
-		names := slices.DeleteFunc(slices.Clone(r.Names), func(name string) bool { return name == p.Me || slices.Contains(had, name) })
+		names := slices.DeleteFunc(slices.Clone(r.Names), func(name string) bool {
+			return name == p.Me || slices.Contains(had, name)
+		})
 		if len(names) > 0 && (had == nil || e.Own()) {
 			tell(someNames(names, len(names)) + " reacted " + r.Emoji + " to")
 		}
@@ -121,10 +128,13 @@ func (p Painter) ActivityNews(e *event.Event, before chat.Activity) (lines []str
 	return lines
 }
 
-// ActivityNow says which pin and reactions a message has, after a change of which no more is known. e must have an activity.
+// ActivityNow says which pin and reactions a message has, after a change of which no more is known. e
+// must have an activity.
 func (p Painter) ActivityNow(e *event.Event) string {
 	has := " has no pin and no reactions"
-	if text := ActivityText(&event.Event{Activity: &chat.Activity{PinnedBy: e.Activity.PinnedBy, Reactions: e.Activity.Reactions}}); text != "" {
+	if text := ActivityText(
+		&event.Event{Activity: &chat.Activity{PinnedBy: e.Activity.PinnedBy, Reactions: e.Activity.Reactions}},
+	); text != "" {
 		has = ": " + text
 	}
 	return fmt.Sprintf("%s: message %d (%s) now%s", p.Address(e.Peer()), e.Seq, p.quote(e.AsQuote()), has)

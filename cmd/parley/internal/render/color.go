@@ -38,8 +38,9 @@ func (p Painter) short(name string) string {
 // displayRunes is how much of a display name is shown.
 const displayRunes = 40
 
-// Author is who wrote a message. Anybody can take any display name, so the account's name stands behind it. A display name cannot
-// close the brackets that it stands in, or pose as a room before the author. People also see that a program wrote it.
+// Author is who wrote a message. Anybody can take any display name, so the account's name stands behind it. A display
+// name cannot close the brackets that it stands in, or pose as a room before the author. People also see that a program
+// wrote it.
 func (p Painter) Author(e *event.Event) string {
 	mark := ""
 	if e.Program && p.People && !strings.HasSuffix(e.Author(), programMark) { // a webhook's name has it already
@@ -53,7 +54,8 @@ func (p Painter) Author(e *event.Event) string {
 		shown = `"` + shown + `"`
 	}
 	name := p.Name(e.Author())
-	if strings.EqualFold(e.Author(), "bot") || strings.EqualFold(e.Author(), "deleted") { // in brackets, these would look like marks
+	// in brackets, these would look like marks
+	if strings.EqualFold(e.Author(), "bot") || strings.EqualFold(e.Author(), "deleted") {
 		name = "@" + name
 	}
 	return shown + " (" + name + ")" + mark

@@ -47,7 +47,8 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "delete-account" + word(c.Erase, " --erase", ""), problem.Details{}
 	case chat.Send:
 		if c.Placement != chat.InConversation {
-			return fmt.Sprintf("send %s --thread %d%s", c.To, c.ReplyTo, word(c.Placement == chat.InBoth, " --also", "")), problem.Details{Name: c.To, Seq: c.ReplyTo}
+			return fmt.Sprintf("send %s --thread %d%s", c.To, c.ReplyTo,
+				word(c.Placement == chat.InBoth, " --also", "")), problem.Details{Name: c.To, Seq: c.ReplyTo}
 		}
 		return "send " + c.To, problem.Details{Name: c.To}
 	case chat.Schedule:
@@ -93,11 +94,14 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.MarkThread:
 		return fmt.Sprintf("mark read %s --thread %d", c.In.Name, c.Root), problem.Details{Name: c.In.Name, Seq: c.Root}
 	case chat.React:
-		return fmt.Sprintf("react %s %d %s%s", c.In.Name, c.Seq, c.Emoji, word(c.Remove, " --remove", "")), problem.Details{Name: c.In.Name, Seq: c.Seq}
+		return fmt.Sprintf("react %s %d %s%s", c.In.Name, c.Seq, c.Emoji, word(c.Remove, " --remove", "")),
+			problem.Details{Name: c.In.Name, Seq: c.Seq}
 	case chat.Pin:
-		return fmt.Sprintf("%s %s %d", word(c.Remove, "unpin", "pin"), c.In.Name, c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq}
+		return fmt.Sprintf("%s %s %d", word(c.Remove, "unpin", "pin"), c.In.Name, c.Seq),
+			problem.Details{Name: c.In.Name, Seq: c.Seq}
 	case chat.Follow:
-		return fmt.Sprintf("%s %s %d", word(c.Stop, "unfollow", "follow"), c.In.Name, c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq}
+		return fmt.Sprintf("%s %s %d", word(c.Stop, "unfollow", "follow"), c.In.Name, c.Seq),
+			problem.Details{Name: c.In.Name, Seq: c.Seq}
 	case chat.SetProfile:
 		return "me", problem.Details{}
 	case chat.SetPhoto:
@@ -111,7 +115,8 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.SetNotifyLevel:
 		return "notifications " + c.In.Name + " " + NotifyLevel(c.Level), problem.Details{Name: c.In.Name, Notify: true}
 	case chat.RemoveMessage:
-		return fmt.Sprintf("remove %s %d", cmp.Or(c.In.Name, "message"), c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq, Removes: true}
+		return fmt.Sprintf("remove %s %d", cmp.Or(c.In.Name, "message"), c.Seq),
+			problem.Details{Name: c.In.Name, Seq: c.Seq, Removes: true}
 	case chat.ReportMessage:
 		return fmt.Sprintf("report %s %d", c.In.Name, c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq}
 	case chat.DismissReport:
@@ -129,7 +134,8 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.CreateBot:
 		return "bot create " + c.Name, problem.Details{Name: c.Name, Bot: true}
 	case chat.SetBotToken:
-		return "bot " + word(c.Hash == chat.InviteHash{}, "revoke ", "token ") + c.Name, problem.Details{Name: c.Name, Bot: true}
+		return "bot " + word(c.Hash == chat.InviteHash{}, "revoke ", "token ") + c.Name,
+			problem.Details{Name: c.Name, Bot: true}
 	case chat.SetBotOption:
 		return "bot set " + c.Name, problem.Details{Name: c.Name, Bot: true}
 	case chat.ChangeUserGroup:
@@ -143,7 +149,8 @@ func about(cmd chat.Command) (string, problem.Details) {
 	}
 	info := chat.InfoOf(cmd)
 	if info.NeedsMessage {
-		return fmt.Sprintf("%s %s %d", info.Name, info.In.Name, info.Seq), problem.Details{Name: info.In.Name, Seq: info.Seq}
+		return fmt.Sprintf("%s %s %d", info.Name, info.In.Name, info.Seq),
+			problem.Details{Name: info.In.Name, Seq: info.Seq}
 	}
 	return info.Name, problem.Details{}
 }
@@ -166,7 +173,8 @@ func describeNotify(c chat.SetNotify) string {
 }
 
 // NotifyLevels are the words for what notifies in a conversation, by chat.NotifyLevel.
-var NotifyLevels = []string{chat.NotifyDefault: "default", chat.NotifyEverything: "everything", chat.NotifyMentions: "mentions", chat.NotifyNothing: "nothing"}
+var NotifyLevels = []string{chat.NotifyDefault: "default", chat.NotifyEverything: "everything",
+	chat.NotifyMentions: "mentions", chat.NotifyNothing: "nothing"}
 
 // NotifyLevel is the word for a level, also for one of a later version.
 func NotifyLevel(level chat.NotifyLevel) string {
@@ -185,7 +193,8 @@ func word(holds bool, then, otherwise string) string {
 
 // roomSettings names the changes of a room's name and settings.
 var roomSettings = map[chat.ConfigureOp]string{
-	chat.RenameRoom: "rename", chat.FreeRoomName: "free", chat.UnarchiveRoom: "unarchive", chat.ShareHistory: "share", chat.HideHistory: "unshare",
+	chat.RenameRoom: "rename", chat.FreeRoomName: "free", chat.UnarchiveRoom: "unarchive", chat.ShareHistory: "share",
+	chat.HideHistory: "unshare",
 }
 
 // roomChanges names the changes of a room.

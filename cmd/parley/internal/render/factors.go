@@ -8,8 +8,8 @@ const AskCode = "Code: "
 // RecoveryNote stands above new recovery codes.
 const RecoveryNote = "Keep these recovery codes away from your phone. Each replaces the app's code once, and they are shown only now:"
 
-// QR draws two rows of a QR code in each line, for light text on a dark screen. Half of the quiet zone is left out, so that it fits
-// a small terminal.
+// QR draws two rows of a QR code in each line, for light text on a dark screen. Half of the quiet zone is left out, so
+// that it fits a small terminal.
 func QR(dark [][]bool) (lines []string) {
 	const crop = 2
 	blocks := map[[2]bool]string{{false, false}: "█", {false, true}: "▀", {true, false}: "▄", {true, true}: " "}

@@ -9,7 +9,8 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// Body is Text for a message that may have files. People get each file with its size, and programs get the body as it is.
+// Body is Text for a message that may have files. People get each file with its size, and programs get
+// the body as it is.
 func (p Painter) Body(body string, files []event.File) string { return p.withFiles(body, files, false) }
 
 func (p Painter) withFiles(body string, files []event.File, stressed bool) string {

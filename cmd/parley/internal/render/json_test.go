@@ -22,8 +22,9 @@ var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
 
 // The JSON of every type, byte for byte: a contract.
 func TestJSONGolden(t *testing.T) {
-	theirs := event.Event{N: 4, Pos: 10234, Kind: event.KindMessage, Me: 2, Members: [2]uint64{1, 2}, Names: [2]string{"alice", "bob"},
-		Seq: 17, From: 1, Date: 1795341662345, Body: "hi"}
+	theirs := event.Event{N: 4, Pos: 10234, Kind: event.KindMessage, Me: 2, Members: [2]uint64{1, 2},
+		Names: [2]string{"alice", "bob"},
+		Seq:   17, From: 1, Date: 1795341662345, Body: "hi"}
 	hostile := theirs
 	hostile.Body = "<a>&\"\\ \x1b[2J \u009b \u202e \u2028\n世界\x7f"
 	hostile.ReplyTo = 3
@@ -33,7 +34,8 @@ func TestJSONGolden(t *testing.T) {
 	lost := theirs
 	lost.Kind = event.KindUndeliverable
 	lost.To = 19
-	sent := replica.Reply{Pos: replica.Pos{Epoch: 1, Index: 77}, Result: chat.Result{Seq: 5, Date: 1795341662345, Sent: true, Chain: chat.Chain{1, 2, 3}}}
+	sent := replica.Reply{Pos: replica.Pos{Epoch: 1, Index: 77},
+		Result: chat.Result{Seq: 5, Date: 1795341662345, Sent: true, Chain: chat.Chain{1, 2, 3}}}
 	queued := sent
 	queued.Result.Sent = false
 	reply := inOps(2, 3, "yes @ada")
@@ -57,19 +59,25 @@ func TestJSONGolden(t *testing.T) {
 		PendingObject(client.PendingLine{DSeq: 8, Command: chat.Send{To: "bob", Body: "wait"}}, "pending"),
 		PendingObject(client.PendingLine{DSeq: 9, Command: chat.Logout{}}, "voided"),
 		AccountJSON{V: 1, T: "account", Name: "ada"},
-		AccountJSON{V: 1, T: "account", Name: "ada", UID: 11, State: "logged in", Label: "laptop", Device: "00ff", Queued: 3},
+		AccountJSON{V: 1, T: "account", Name: "ada", UID: 11, State: "logged in", Label: "laptop",
+			Device: "00ff", Queued: 3},
 		ConnectionObject(client.Note{Kind: client.ServerLost, Server: "n1", Trying: []string{"n2", "n3"}}),
 		ConnectionObject(client.Note{Kind: client.ServerBack, Server: "n2"}),
 		ConnectionObject(client.Note{Kind: client.NoMajority, Kept: 2}),
-		StatusObject(&client.ServerStatus{Address: "127.0.0.1:2056", Node: 1, Role: "leader", Leader: 1, Term: 3, Applied: 9, Cluster: "home", Version: "0.1.0"}),
+		StatusObject(&client.ServerStatus{Address: "127.0.0.1:2056", Node: 1, Role: "leader", Leader: 1, Term: 3,
+			Applied: 9, Cluster: "home", Version: "0.1.0"}),
 		StatusObject(&client.ServerStatus{Address: "127.0.0.1:3056", Err: os.ErrDeadlineExceeded}),
 		ProblemObject(problem.Refusal(session.Rejected, "E_NO_SUCH_USER", problem.Details{Name: "bob"})),
 		VersionJSON{1, "version", "0.1.0", "go1.26"},
 		ReportJSON{1, "history", "h.jsonl", lin.Report{Verdict: lin.Illegal, Findings: []lin.Finding{
-			{Verdict: lin.Illegal, Rule: lin.RuleLostAck, Ops: []uint64{4, 3}, Pos: 13, Text: "a read ends too early"}}}},
-		DemoJSON{1, "demo", "failover", "n2 leads term 2; 140 ms from the kill to the next acknowledgement", 140, 0, nil},
-		EventObject(&reply), EventObject(&unsent), EventObject(&notice), EventObject(&promoted), RoomObject(opsRoom), MemberJSON{1, "member", "#ops", "ada", 1, "owner", false, false},
-		PorcupineJSON{1, "porcupine", "h.jsonl", crosscheck.Report{Verdict: lin.Illegal, Findings: []lin.Finding{}, Counts: counts}},
+			{Verdict: lin.Illegal, Rule: lin.RuleLostAck, Ops: []uint64{4, 3}, Pos: 13,
+				Text: "a read ends too early"}}}},
+		DemoJSON{1, "demo", "failover",
+			"n2 leads term 2; 140 ms from the kill to the next acknowledgement", 140, 0, nil},
+		EventObject(&reply), EventObject(&unsent), EventObject(&notice), EventObject(&promoted), RoomObject(opsRoom),
+		MemberJSON{1, "member", "#ops", "ada", 1, "owner", false, false},
+		PorcupineJSON{1, "porcupine", "h.jsonl",
+			crosscheck.Report{Verdict: lin.Illegal, Findings: []lin.Finding{}, Counts: counts}},
 		DemoJSON{1, "demo", "history", "linearizable", 0, 9, &counts},
 	} {
 		if err := PrintJSON(&out, v); err != nil {
@@ -93,8 +101,9 @@ func TestJSONGolden(t *testing.T) {
 
 // The sample of the manual.
 func TestJSONSample(t *testing.T) {
-	e := event.Event{Pos: 10234, Kind: event.KindMessage, Me: 2, Members: [2]uint64{1, 2}, Names: [2]string{"alice", "bob"},
-		Seq: 17, From: 1, Date: 1795341662345, Body: "hi"}
+	e := event.Event{Pos: 10234, Kind: event.KindMessage, Me: 2, Members: [2]uint64{1, 2},
+		Names: [2]string{"alice", "bob"},
+		Seq:   17, From: 1, Date: 1795341662345, Body: "hi"}
 	var out bytes.Buffer
 	if err := PrintJSON(&out, EventObject(&e)); err != nil {
 		t.Fatal(err)

@@ -23,7 +23,8 @@ func (p Painter) Line(e *event.Event) string {
 	case e.Kind == event.KindUndeliverable && e.Seq == e.To:
 		return fmt.Sprintf("-- not delivered to %s: message %d; the account was deleted", p.Name(e.Peer()), e.Seq)
 	case e.Kind == event.KindUndeliverable:
-		return fmt.Sprintf("-- not delivered to %s: messages %d to %d; the account was deleted", p.Name(e.Peer()), e.Seq, e.To)
+		return fmt.Sprintf("-- not delivered to %s: messages %d to %d; the account was deleted",
+			p.Name(e.Peer()), e.Seq, e.To)
 	case e.Kind == event.KindMembership && e.Erased:
 		return "-- " + p.Conversation(e.Peer()) + " was deleted, with all its messages"
 	case e.Erased && e.Seq == e.To:
@@ -31,17 +32,20 @@ func (p Painter) Line(e *event.Event) string {
 	case e.Erased:
 		return fmt.Sprintf("-- %s: messages %d to %d are erased", p.Address(e.Peer()), e.Seq, e.To)
 	case e.Kind == event.KindEdit && e.RemovedBy != "":
-		return fmt.Sprintf("-- %s: %s removed message %d of %s", p.Address(e.Peer()), p.Name(e.RemovedBy), e.Seq, p.Author(e))
+		return fmt.Sprintf("-- %s: %s removed message %d of %s",
+			p.Address(e.Peer()), p.Name(e.RemovedBy), e.Seq, p.Author(e))
 	case e.Kind == event.KindEdit && e.AuthorErased:
 		return fmt.Sprintf("-- %s: message %d of %s is erased", p.Address(e.Peer()), e.Seq, p.Author(e))
 	case e.Kind == event.KindMembership:
 		return "-- " + membershipChanges[e.Change].text + " " + p.Conversation(e.Peer())
 	case e.Kind == event.KindSkipped:
-		return fmt.Sprintf("-- messages %d to %d are left out: parley read '%s' --since %d%s", e.Seq, e.To, safe.Text(e.Peer()), e.Seq-1, p.Flags)
+		return fmt.Sprintf("-- messages %d to %d are left out: parley read '%s' --since %d%s",
+			e.Seq, e.To, safe.Text(e.Peer()), e.Seq-1, p.Flags)
 	case e.Kind == event.KindEdit && e.Unsent():
 		return fmt.Sprintf("-- %s: %s took back message %d", p.Address(e.Peer()), p.Author(e), e.Seq)
 	case e.Kind == event.KindEdit:
-		return fmt.Sprintf("-- %s: %s edited message %d: %s", p.Address(e.Peer()), p.Author(e), e.Seq, p.Body(e.Body, e.Files))
+		return fmt.Sprintf("-- %s: %s edited message %d: %s",
+			p.Address(e.Peer()), p.Author(e), e.Seq, p.Body(e.Body, e.Files))
 	case e.Notice && e.Unsent():
 		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.short(e.Peer())), p.Author(e), p.body(e))
 	case e.Notice:
@@ -94,12 +98,14 @@ func (p Painter) Warning(e *event.Event) string {
 	return p.Recreated(e.Peer(), e.Recreated)
 }
 
-// Recreated is the warning that goes with the first message to or from a name that was another's until date; 0: it was not.
+// Recreated is the warning that goes with the first message to or from a name that was another's until
+// date; 0: it was not.
 func (p Painter) Recreated(name string, date int64) string {
 	if date == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s is a new account: an earlier one of that name was deleted on %s", p.Name(name), format.Day(date))
+	return fmt.Sprintf("%s is a new account: an earlier one of that name was deleted on %s",
+		p.Name(name), format.Day(date))
 }
 
 // ConnectionLine is news of the connection for people; empty: not for them.
@@ -147,8 +153,8 @@ func (p Painter) HistoryLine(e *event.Event) string {
 // quoteRunes is how much of a quote is shown.
 const quoteRunes = 40
 
-// InReplyTo is what stands before the text of a reply to message seq; q is nil if that cannot be read. Scripts get a reply in a
-// thread as one that quotes the root.
+// InReplyTo is what stands before the text of a reply to message seq; q is nil if that cannot be read. Scripts get a
+// reply in a thread as one that quotes the root.
 func (p Painter) InReplyTo(seq uint64, placement chat.Placement, q *event.Quote) string {
 	switch {
 	case seq == 0:
@@ -185,7 +191,8 @@ func RoomLine(c chat.Summary) string {
 	for _, fact := range []struct {
 		holds bool
 		word  string
-	}{{c.Private, "private"}, {c.SharedHistory, "shared history"}, {c.OwnersOnly, "only owners begin messages"}, {c.AutoJoin, "newcomers join"},
+	}{{c.Private, "private"}, {c.SharedHistory, "shared history"}, {c.OwnersOnly, "only owners begin messages"},
+		{c.AutoJoin, "newcomers join"},
 		{c.Archived, "archived"}, {c.Owner, "you own it"}, {c.Member && !c.Owner, "joined"}} {
 		if fact.holds {
 			text += ", " + fact.word
@@ -212,7 +219,8 @@ func StatusLine(s *client.ServerStatus) string {
 	if s.Leader != 0 {
 		leader = format.Node(s.Leader) + " leads"
 	}
-	return fmt.Sprintf("%-21s  %s  %-9s  %s, term %d, applied %d", s.Address, format.Node(s.Node), safe.Text(s.Role), leader, s.Term, s.Applied)
+	return fmt.Sprintf("%-21s  %s  %-9s  %s, term %d, applied %d",
+		s.Address, format.Node(s.Node), safe.Text(s.Role), leader, s.Term, s.Applied)
 }
 
 // PendingLine is a line of the outbox.

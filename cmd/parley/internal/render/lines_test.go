@@ -16,8 +16,9 @@ var opsRoom = chat.Summary{ID: 9, Name: "#ops", Member: true, Members: 2}
 
 // inOps is a message of #ops as ada gets it; she is author 1, bob is 2.
 func inOps(author, seq uint64, body string) event.Event {
-	return event.Event{Kind: event.KindMessage, Pos: 100 + seq, Me: 1, Members: [2]uint64{0, 9}, Conversation: opsRoom.ID,
-		Names: [2]string{"#ops", []string{1: "ada", 2: "bob"}[author]}, Seq: seq, From: author, Body: body,
+	return event.Event{Kind: event.KindMessage, Pos: 100 + seq, Me: 1, Members: [2]uint64{0, 9},
+		Conversation: opsRoom.ID,
+		Names:        [2]string{"#ops", []string{1: "ada", 2: "bob"}[author]}, Seq: seq, From: author, Body: body,
 		Date: time.Date(2026, 12, 21, 14, 0, 0, 0, time.UTC).UnixMilli(), Mention: strings.Contains(body, "@ada")}
 }
 
@@ -32,7 +33,9 @@ func TestRoomTextsAreSafe(t *testing.T) {
 	notice.Notice = true
 	edit.Kind = event.KindEdit
 	var p Painter
-	for _, text := range []string{p.Line(&reply), p.Line(&notice), p.Line(&edit), RoomLine(chat.Summary{Topic: hostile})} {
+	for _, text := range []string{
+		p.Line(&reply), p.Line(&notice), p.Line(&edit), RoomLine(chat.Summary{Topic: hostile}),
+	} {
 		if !strings.Contains(text, `\x1b[2J`) || strings.Contains(text, "\nR[") {
 			t.Errorf("shown as %q", text)
 		}
@@ -56,7 +59,8 @@ func TestActivityIsSafe(t *testing.T) {
 // Each reaction to one's own message is told, and of another's only the first of each emoji.
 func TestActivityNews(t *testing.T) {
 	before := chat.Activity{Reactions: []chat.Reaction{{Emoji: "🎉", Names: []string{"cy"}}}}
-	now := chat.Activity{Reactions: []chat.Reaction{{Emoji: "🎉", Names: []string{"cy", "dee"}}, {Emoji: "👀", Names: []string{"ada", "eve"}}}}
+	now := chat.Activity{Reactions: []chat.Reaction{{Emoji: "🎉", Names: []string{"cy", "dee"}},
+		{Emoji: "👀", Names: []string{"ada", "eve"}}}}
 	for author, want := range map[uint64]string{
 		1: `#ops: dee reacted 🎉 to message 2 (ada: "yes")` + "\n" + `#ops: eve reacted 👀 to message 2 (ada: "yes")`,
 		2: `#ops: eve reacted 👀 to message 2 (bob: "yes")`,
@@ -70,7 +74,8 @@ func TestActivityNews(t *testing.T) {
 }
 
 func TestOnlyServerIsLost(t *testing.T) {
-	if got, want := ConnectionLine(client.Note{Kind: client.ServerLost, Server: "a:1"}), "a:1 lost; trying again"; got != want {
+	if got, want := ConnectionLine(client.Note{Kind: client.ServerLost, Server: "a:1"}),
+		"a:1 lost; trying again"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -15,7 +15,8 @@ func TestProgramsAreMarked(t *testing.T) {
 		{"echo", "Ada", "Ada (echo) (bot)"},
 		{"alerts (bot)", "", "alerts (bot)"},
 	} {
-		e := &event.Event{Kind: event.KindMessage, Me: 1, From: 2, Names: [2]string{"#ops", c.name}, DisplayName: c.displayName, Body: "hi", Program: true}
+		e := &event.Event{Kind: event.KindMessage, Me: 1, From: 2, Names: [2]string{"#ops", c.name},
+			DisplayName: c.displayName, Body: "hi", Program: true}
 		if got := (Painter{}).ForPeople().Line(e); got != "R[#ops "+c.people+"] hi" {
 			t.Errorf("people see %q", got)
 		}

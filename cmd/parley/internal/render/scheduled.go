@@ -15,7 +15,8 @@ import (
 	"parley/core/session"
 )
 
-// Scheduled is a scheduled message, a reminder or the end of a status, as it is shown. The texts of its methods are safe.
+// Scheduled is a scheduled message, a reminder or the end of a status, as it is shown. The texts of its
+// methods are safe.
 type Scheduled struct {
 	chat.Scheduled
 	Zone  *time.Location // in which its times are written
@@ -24,7 +25,8 @@ type Scheduled struct {
 
 // ScheduledOf is the item that a command makes. files are those that it names.
 func ScheduledOf(c chat.Schedule, id chat.ScheduledID, zone *time.Location, files []event.File) Scheduled {
-	item := chat.Scheduled{ID: id, Kind: c.Kind, State: chat.Pending, Due: c.Due, Repeat: c.Repeat, To: c.To, Body: c.Body,
+	item := chat.Scheduled{ID: id, Kind: c.Kind, State: chat.Pending, Due: c.Due, Repeat: c.Repeat,
+		To: c.To, Body: c.Body,
 		ReplyTo: c.ReplyTo, Placement: c.Placement, About: c.About, AboutSeq: c.AboutSeq}
 	s := Scheduled{Scheduled: item, Zone: zone}
 	s.SetFiles(files)
@@ -38,8 +40,9 @@ func (s *Scheduled) SetFiles(files []event.File) {
 		s.Files = &chat.Attachments{}
 	}
 	for _, f := range files {
-		s.Files.List = append(s.Files.List, chat.File{ID: f.ID, Name: f.Name, Size: f.Size, Type: f.Type, Sum: f.Key().Sum,
-			Width: f.Width, Height: f.Height})
+		s.Files.List = append(s.Files.List,
+			chat.File{ID: f.ID, Name: f.Name, Size: f.Size, Type: f.Type, Sum: f.Key().Sum,
+				Width: f.Width, Height: f.Height})
 	}
 }
 
@@ -90,7 +93,8 @@ func (s Scheduled) What(me string) string {
 	case s.AboutSeq != 0 && s.About.Name == "":
 		return "reminder about a message that you cannot read any more"
 	case s.AboutSeq != 0:
-		return fmt.Sprintf("reminder about message %d in %s", s.AboutSeq, safe.Text(format.Address(format.WithoutMe(s.About.Name, me))))
+		return fmt.Sprintf("reminder about message %d in %s",
+			s.AboutSeq, safe.Text(format.Address(format.WithoutMe(s.About.Name, me))))
 	case s.IsOwnReminder():
 		return "reminder"
 	case s.Kind == chat.Reminder:
@@ -120,9 +124,11 @@ func (s Scheduled) Why() string {
 }
 
 var (
-	scheduledKinds  = map[chat.ScheduledKind]string{chat.ScheduledMessage: "message", chat.Reminder: "reminder", chat.StatusEnd: "status"}
+	scheduledKinds = map[chat.ScheduledKind]string{chat.ScheduledMessage: "message", chat.Reminder: "reminder",
+		chat.StatusEnd: "status"}
 	scheduledStates = map[chat.ScheduledState]string{
-		chat.Pending: "scheduled", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded", chat.SentLate: "sent late",
+		chat.Pending: "scheduled", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded",
+		chat.SentLate: "sent late",
 	}
 )
 
@@ -195,7 +201,8 @@ type repeatJSON struct {
 
 // Object is the item as JSON, in a state.
 func (s Scheduled) Object(state string) ScheduledJSON {
-	o := ScheduledJSON{V: 1, T: "scheduled", ID: s.ID, Kind: cmp.Or(scheduledKinds[s.Kind], "unknown"), State: state, Reply: s.ReplyTo,
+	o := ScheduledJSON{V: 1, T: "scheduled", ID: s.ID, Kind: cmp.Or(scheduledKinds[s.Kind], "unknown"),
+		State: state, Reply: s.ReplyTo,
 		Also: s.Placement == chat.InBoth, Body: s.Body, Files: s.FileList(), AboutSeq: s.AboutSeq, Quote: s.Quote}
 	if state == s.StateWord() {
 		o.Code = string(s.Cause)
@@ -241,7 +248,8 @@ func aboutSchedule(c chat.Schedule) (string, problem.Details) {
 }
 
 var scheduledOps = map[chat.ScheduledOp]string{
-	chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send", chat.PutOffReminder: "put-off", chat.ReminderDone: "done",
+	chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send", chat.PutOffReminder: "put-off",
+	chat.ReminderDone: "done",
 }
 
 // BodyOf is the text that would be lost with a command of the outbox. Most have none.

@@ -1,6 +1,7 @@
 package render
 
-// A message's text at a terminal. All that people wrote passes safe.Text, and the only sequences added are those for attributes.
+// A message's text at a terminal. All that people wrote passes safe.Text, and the only sequences added
+// are those for attributes.
 
 import (
 	"strings"
@@ -52,7 +53,8 @@ func (p Painter) linkedText(body string, stressed bool, link Linker) string {
 			rows = append(rows, marker(l)+paintSpans(l.Spans, stressed, link))
 		}
 	}
-	if first := lines[0]; len(rows) > 1 && (first.Kind != markup.Text || (len(first.Spans) == 0 && lines[1].Kind == markup.Code)) {
+	if first := lines[0]; len(rows) > 1 &&
+		(first.Kind != markup.Text || (len(first.Spans) == 0 && lines[1].Kind == markup.Code)) {
 		return safe.Continuation + strings.Join(rows, safe.Continuation) // so the first row is aligned with the others
 	}
 	return strings.Join(rows, safe.Continuation)
@@ -100,7 +102,8 @@ func paintSpans(spans []markup.Span, stressed bool, link Linker) string {
 		case markup.Link:
 			b.WriteString(link(paint(style+linkText, span.Text), span.Target))
 		case markup.Label:
-			b.WriteString(paint(style, span.Text+" (") + link(paint(style+linkText, span.Target), span.Target) + paint(style, ")"))
+			b.WriteString(paint(style, span.Text+" (") + link(paint(style+linkText, span.Target), span.Target) +
+				paint(style, ")"))
 		case markup.Name:
 			b.WriteString(paint(style+nameText, span.Text))
 		case markup.Emoji:

@@ -67,8 +67,10 @@ func TestOnlyTerminalsFormat(t *testing.T) {
 		env      string
 		formats  bool
 	}{
-		{"auto", true, "LANG=de_DE.UTF-8", true}, {"always", true, "NO_COLOR=1", true}, {"always", false, "", false}, {"never", true, "", false},
-		{"auto", true, "NO_COLOR=1", false}, {"auto", true, "TERM=dumb", false}, {"auto", true, "LC_ALL=de_DE.ISO-8859-1", false},
+		{"auto", true, "LANG=de_DE.UTF-8", true}, {"always", true, "NO_COLOR=1", true}, {"always", false, "", false},
+		{"never", true, "", false},
+		{"auto", true, "NO_COLOR=1", false}, {"auto", true, "TERM=dumb", false},
+		{"auto", true, "LC_ALL=de_DE.ISO-8859-1", false},
 	} {
 		name, value, _ := strings.Cut(c.env, "=")
 		p := NewPainter(c.color, c.terminal, func(asked string) string { return map[string]string{name: value}[asked] })
@@ -101,10 +103,15 @@ func TestLinesAreFormatted(t *testing.T) {
 	}
 }
 
-// Whatever is typed, a terminal gets only our attributes, each ended in its row, and no row that could pose as a line of ours.
+// Whatever is typed, a terminal gets only our attributes, each ended in its row, and no row that could
+// pose as a line of ours.
 func FuzzTextIsSafe(f *testing.F) {
-	for _, form := range []string{"%s", "*%s*", "`%s`", "```%s\n%[1]s\n```", "[%s](http://a/%[1]s)", "> %s", "- %s", ":%s:", "http://a/%s"} {
-		for _, hostile := range []string{"\x1b[31mx\x1b[0m", "\u009b2J\u202e", "a\rR[eve]\x9b", "\x1b]8;;x\a", "\nR[eve] hi"} {
+	for _, form := range []string{
+		"%s", "*%s*", "`%s`", "```%s\n%[1]s\n```", "[%s](http://a/%[1]s)", "> %s", "- %s", ":%s:", "http://a/%s",
+	} {
+		for _, hostile := range []string{
+			"\x1b[31mx\x1b[0m", "\u009b2J\u202e", "a\rR[eve]\x9b", "\x1b]8;;x\a", "\nR[eve] hi",
+		} {
 			f.Add(fmt.Sprintf(form, hostile))
 		}
 	}
@@ -134,7 +141,8 @@ func BenchmarkHardTexts(b *testing.B) {
 
 // A quote drops the formatting, but what was struck must not read as meant.
 func TestExcerptKeepsStrikes(t *testing.T) {
-	if got, want := (Painter{formats: true}).Excerpt("*so* ~not `at` all~ approved ~3~"), "so ~not at all~ approved ~3~"; strings.TrimSpace(got) != want {
+	if got, want := (Painter{formats: true}).Excerpt("*so* ~not `at` all~ approved ~3~"),
+		"so ~not at all~ approved ~3~"; strings.TrimSpace(got) != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -42,7 +42,8 @@ func UnreachedOf(r chat.Result) UnreachedFields {
 	return UnreachedFields{commaList(r.Unreached), r.UnreachedCount}
 }
 
-// Unreached is the same for people. It names the conversation, because the answer may come long after the message was written.
+// Unreached is the same for people. It names the conversation, because the answer may come long after the
+// message was written.
 func Unreached(conversation string, r chat.Result) string {
 	place := safe.Text(conversation)
 	if !chat.IsRoom(conversation) {
@@ -61,8 +62,10 @@ func commaList(text string) []string {
 
 // userGroupChanges names the changes of a user group by their commands.
 var userGroupChanges = map[chat.UserGroupOp]string{
-	chat.CreateUserGroup: "create", chat.RenameUserGroup: "rename", chat.DescribeUserGroup: "describe", chat.DeleteUserGroup: "delete",
-	chat.SetUserGroupManagers: "managers", chat.AddToUserGroup: "add", chat.RemoveFromUserGroup: "remove", chat.SetUserGroupMembers: "set",
+	chat.CreateUserGroup: "create", chat.RenameUserGroup: "rename", chat.DescribeUserGroup: "describe",
+	chat.DeleteUserGroup:      "delete",
+	chat.SetUserGroupManagers: "managers", chat.AddToUserGroup: "add", chat.RemoveFromUserGroup: "remove",
+	chat.SetUserGroupMembers: "set",
 }
 
 func aboutUserGroup(c chat.ChangeUserGroup) (string, problem.Details) {

@@ -58,7 +58,8 @@ type withoutDisk struct{ servers }
 
 func (withoutDisk) save([]profile.SavedPlace) error { return nil }
 
-// watcher is the full screen on a real server, for a case. It has room for one pane, so a thread covers its conversation.
+// watcher is the full screen on a real server, for a case. It has room for one pane, so a thread covers its
+// conversation.
 type watcher struct {
 	*team
 	world   *attentiontest.World
@@ -87,7 +88,8 @@ func (w watcher) Hear(seq uint64, changed bool) {
 		news.Events[0].Kind = event.KindEdit
 	}
 	if a := w.message(w.world.Root).Activity; a != nil && seq == 0 {
-		news.Live = append(news.Live, replica.Push{Activity: &replica.ActivityChange{Conversation: id, Seq: w.world.Root, Activity: *a}})
+		news.Live = append(news.Live,
+			replica.Push{Activity: &replica.ActivityChange{Conversation: id, Seq: w.world.Root, Activity: *a}})
 	}
 	w.tell(news)
 }
@@ -101,7 +103,9 @@ func (w watcher) OpenThread() {
 // MarkUnread does what the shell would for /mark unread.
 func (w watcher) MarkUnread(seq uint64) {
 	id := w.world.Conversation
-	if _, err := w.world.Ada.Do(w.Context(), chat.MarkRead{In: chat.Where{ID: id}, Seq: seq - 1, Back: true}); err != nil {
+	if _, err := w.world.Ada.Do(
+		w.Context(), chat.MarkRead{In: chat.Where{ID: id}, Seq: seq - 1, Back: true},
+	); err != nil {
 		w.Fatal(err)
 	}
 	w.tell(linemode.Printed{UnreadFrom: event.MessageID{Conversation: id, Seq: seq}})
@@ -113,7 +117,8 @@ func (w watcher) WalkAway() { w.walkAway() }
 
 func (w watcher) Sign() attentiontest.Sign {
 	s := w.in().sign
-	return attentiontest.Sign{Unread: s.Unread, Mentions: s.Mentions, Threads: s.Threads, Personal: s.Personal, Added: s.Added,
+	return attentiontest.Sign{Unread: s.Unread, Mentions: s.Mentions, Threads: s.Threads,
+		Personal: s.Personal, Added: s.Added,
 		Starred: s.Starred, Unlisted: !slices.Contains(w.m.shown(), w.in())}
 }
 
@@ -126,9 +131,12 @@ func (w *team) hasRead(id chat.ConversationID, want uint64) {
 	}
 }
 
-// Only what a person does shows that they are there. What has come meanwhile stays in view, and only that much is read then.
+// Only what a person does shows that they are there. What has come meanwhile stays in view, and only that
+// much is read then.
 func TestOnlyAPersonReads(t *testing.T) {
-	for _, sign := range []tea.Msg{keyOf("left"), tea.FocusMsg{}, tea.PasteMsg{Content: "a"}, tea.MouseClickMsg{}, keyOf("^k")} {
+	for _, sign := range []tea.Msg{
+		keyOf("left"), tea.FocusMsg{}, tea.PasteMsg{Content: "a"}, tea.MouseClickMsg{}, keyOf("^k"),
+	} {
 		w := newTeam(t).start(80, 24)
 		w.walkAway()
 		w.chatter(general, 50)
@@ -167,12 +175,14 @@ func TestEndReadsWhatWasMarkedUnread(t *testing.T) {
 	w.hasRead(general, 2)
 }
 
-// The key for the next unread one leads to each mention in a thread, also far up in a long one of the open conversation.
+// The key for the next unread one leads to each mention in a thread, also far up in a long one of the open
+// conversation.
 func TestNextUnreadLeadsToMentionsInThreads(t *testing.T) {
 	w := newTeam(t)
 	w.chatter(general, 1)
 	for i := range 100 {
-		w.post(general, "bob", event.Event{Body: fmt.Sprintf("reply %d.", i), ReplyTo: 1, Placement: chat.InThread, Mention: i%50 == 10})
+		w.post(general, "bob",
+			event.Event{Body: fmt.Sprintf("reply %d.", i), ReplyTo: 1, Placement: chat.InThread, Mention: i%50 == 10})
 	}
 	w.chatter(withBob, 1)
 	w.start(60, 24).sees("mention in a thread", 1)

@@ -9,7 +9,8 @@ import (
 	"parley/cmd/parley/internal/linemode"
 )
 
-// The keys for stars, closed conversations, saved messages and "mark as unread". The verbs do the work, and say what came of it.
+// The keys for stars, closed conversations, saved messages and "mark as unread". The verbs do the work,
+// and say what came of it.
 
 func (m *model) isMember() bool { return m.main.in.Member && m.main.in.ID != 0 }
 
@@ -31,8 +32,8 @@ func (m *model) toggleClosed() {
 	}
 }
 
-// leaveClosed goes on after /close, to a conversation in which nothing waits, so that nothing is read unasked. A late result must
-// not change where the person's next words go.
+// leaveClosed goes on after /close, to a conversation in which nothing waits, so that nothing is read unasked. A late
+// result must not change where the person's next words go.
 func (m *model) leaveClosed(p linemode.Printed) {
 	isClose := p.Ends != nil && !p.Failed && strings.TrimSpace(p.Ends.Line[1:]) == "close"
 	if !isClose || p.Ends.Place != m.active.forShell() || m.hasTyped() || m.dialog() != nil {
@@ -64,7 +65,8 @@ func (m *model) toggleSaved(e event.Event) {
 func (m *model) showSaved() {
 	d := &dialog{kind: choice, title: "Saved"}
 	m.push(d)
-	m.fill(d, &hits{}, "Nothing is saved. Select a message, and press "+m.keys.spelled("save-for-later")+".", m.backend.savedMessages)
+	m.fill(d, &hits{}, "Nothing is saved. Select a message, and press "+m.keys.spelled("save-for-later")+".",
+		m.backend.savedMessages)
 }
 
 func (m *model) markUnread(e event.Event) {

@@ -20,8 +20,8 @@ func (m *model) command(line string) {
 	m.backend.Do(c)
 }
 
-// parseDraft tells a command from a message. Pasted code often begins with a slash or two. So several lines are a message as they
-// stand, unless their first word means send, with its marks. submit asks about the other verbs.
+// parseDraft tells a command from a message. Pasted code often begins with a slash or two. So several lines are a
+// message as they stand, unless their first word means send, with its marks. submit asks about the other verbs.
 func (m *model) parseDraft(text string) (_ string, isCommand bool) {
 	word, _ := linemode.CutWord(text)
 	switch {
@@ -53,7 +53,8 @@ func (m *model) verbBeforeLines(text string) string {
 	return ""
 }
 
-// askTextOrCommand is for several lines that begin with a verb. They may be pasted text, or a command whose words are private.
+// askTextOrCommand is for several lines that begin with a verb. They may be pasted text, or a command
+// whose words are private.
 func (m *model) askTextOrCommand(p *pane, d *draft) {
 	verb := m.verbBeforeLines(d.Text())
 	send := func() { m.sendText(p, d.Text()) }
@@ -62,7 +63,8 @@ func (m *model) askTextOrCommand(p *pane, d *draft) {
 		return
 	}
 	// As for a dropped file, Enter twice or typing on sends the text.
-	m.push(&dialog{kind: choice, title: "These lines begin with /" + verb, height: 2, typingAccepts: true, items: []item{
+	m.push(&dialog{kind: choice, title: "These lines begin with /" +
+		verb, height: 2, typingAccepts: true, items: []item{
 		{left: "send them as a message to " + p.in.label, choose: send},
 		{left: "do the command", choose: func() { m.typedCommand(d) }},
 	}})

@@ -80,7 +80,8 @@ func (c *completion) next() {
 	}
 }
 
-// view is the row of words, from the one that Tab has put in. A user group has its size, and the first word says who is in it.
+// view is the row of words, from the one that Tab has put in. A user group has its size, and the first
+// word says who is in it.
 func (c *completion) view(groups cluster.UserGroups) string {
 	const most = 20
 	if len(c.words) == 0 {

@@ -27,7 +27,8 @@ type conversation struct {
 	lost     error          // why the account may not read it any more; nil if it may
 }
 
-// unread counts the messages behind the read mark, whether they wait or not. It leaves out those that only threads show.
+// unread counts the messages behind the read mark, whether they wait or not. It leaves out those that
+// only threads show.
 func (c *conversation) unread() uint64 { return c.Unread - min(c.Unread, c.UnreadReplies) }
 
 // recipient is chat.Send.ToUID.
@@ -121,7 +122,8 @@ func (m *model) takeOverview(due stale, o overview) {
 // startsOffline reports whether the first list is not to be expected soon.
 func (m *model) startsOffline() bool { return !m.list.loaded && m.state.Trouble != "" }
 
-// takeSummaries also notices the conversations that the account has lost without an event. all says that the list is whole.
+// takeSummaries also notices the conversations that the account has lost without an event. all says that
+// the list is whole.
 func (m *model) takeSummaries(list []chat.Summary, all bool) {
 	named := map[chat.ConversationID]bool{} // false: the account may not see it
 	for _, s := range list {
@@ -294,12 +296,15 @@ func (m *model) openNamed(name string, open func(*conversation)) {
 	})
 }
 
-// openThread shows a thread of the open conversation, at the first reply that waits. a is the root's activity, and may be nil.
+// openThread shows a thread of the open conversation, at the first reply that waits. a is the root's
+// activity, and may be nil.
 func (m *model) openThread(root uint64, a *chat.Activity) {
 	c := m.main.in
 	m.thread = &pane{place: place{c, root}}
 	a = cmp.Or(a, m.list.facts.Thread(m.thread.forMarks()), &chat.Activity{})
-	if i := slices.IndexFunc(c.sign.Leads, func(lead attention.Lead) bool { return lead.Root == root && lead.Seq != 0 }); i >= 0 {
+	if i := slices.IndexFunc(c.sign.Leads, func(lead attention.Lead) bool {
+		return lead.Root == root && lead.Seq != 0
+	}); i >= 0 {
 		m.thread.enter(c.sign.Leads[i].Seq-1, true)
 	} else {
 		m.thread.enter(max(a.Read, root), a.Unread > 0)

@@ -28,8 +28,8 @@ type desktop interface {
 	// These return at once.
 	Withdraw(c chat.Send, later int)
 	areFiles(paths []string) bool
-	// runEditor gives the terminal to the person's editor. If the program ends meanwhile, the next start finds the saved text,
-	// as the draft of at, behind at.Draft.
+	// runEditor gives the terminal to the person's editor. If the program ends meanwhile, the next start finds the
+	// saved text, as the draft of at, behind at.Draft.
 	runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd
 
 	// These wait.

@@ -10,8 +10,8 @@ import (
 	"parley/cmd/parley/internal/linemode"
 )
 
-// A terminal pastes the path of a file that is dropped on it, or types it. People also paste paths as text, so the field
-// keeps the path, and sending asks which is meant.
+// A terminal pastes the path of a file that is dropped on it, or types it. People also paste paths as text, so the
+// field keeps the path, and sending asks which is meant.
 
 // dropped is a part of a draft that names files of this machine.
 type dropped struct {

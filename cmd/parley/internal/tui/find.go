@@ -147,7 +147,9 @@ func (m *model) showThreads() {
 func (m *model) showList(title, empty string, kind replica.ListKind) {
 	d := &dialog{kind: choice, title: title}
 	m.push(d)
-	m.fill(d, &hits{threads: kind == replica.FollowedThreads}, empty, func() ([]event.Event, error) { return m.backend.list(kind) })
+	m.fill(d, &hits{threads: kind == replica.FollowedThreads}, empty, func() ([]event.Event, error) {
+		return m.backend.list(kind)
+	})
 }
 
 // hitRow is a message that was found, with its text as the list shows it.

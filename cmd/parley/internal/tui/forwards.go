@@ -1,8 +1,8 @@
 package tui
 
-// A forward is a link to a message of this cluster, alone in a line. The screen asks for that message, the original, with the
-// reader's own rights, and draws it in the link's place. The original of a link within a line stands below the text.
-// The page's chat/own_links.js and chat/linked.js follow the same rules.
+// A forward is a link to a message of this cluster, alone in a line. The screen asks for that message, the original,
+// with the reader's own rights, and draws it in the link's place. The original of a link within a line stands below the
+// text. The page's chat/own_links.js and chat/linked.js follow the same rules.
 
 import (
 	"fmt"
@@ -31,7 +31,8 @@ const (
 	originalBar    = "┃ "
 )
 
-// forwards holds the originals that the panes show. Drawing adds those that are wanted, and loadOriginals asks for them.
+// forwards holds the originals that the panes show. Drawing adds those that are wanted, and loadOriginals
+// asks for them.
 type forwards struct {
 	site      *site // nil until a server has told it
 	siteDue   bool
@@ -112,7 +113,9 @@ func mayRefer(e *event.Event) bool { return !e.Notice && strings.Contains(e.Body
 // referencesIn lists the messages that a text links to, each once.
 func (s *site) referencesIn(text string) (list []reference) {
 	for _, line := range markup.Parse(text) {
-		spans := slices.DeleteFunc(line.Spans, func(span markup.Span) bool { return strings.TrimSpace(span.Text) == "" })
+		spans := slices.DeleteFunc(line.Spans, func(span markup.Span) bool {
+			return strings.TrimSpace(span.Text) == ""
+		})
 		for _, span := range spans {
 			id, ok := s.messageAt(span.Target)
 			if !ok {
@@ -189,7 +192,8 @@ func (m *model) drawOriginal(o *original, isForward bool, width, depth int) stri
 	}
 	at := m.timeOf(o.Date)
 	origin := fmt.Sprintf(" %s · %s, %s", whereSaid(&o.Event), m.day(at), at.Format("15:04"))
-	return lead + throughout(boldOn, m.paint.Author(&o.Event)) + faint(origin) + "\n" + m.bodyWithOriginals(&o.Event, width, depth-1)
+	return lead + throughout(boldOn, m.paint.Author(&o.Event)) + faint(origin) + "\n" +
+		m.bodyWithOriginals(&o.Event, width, depth-1)
 }
 
 func whereSaid(e *event.Event) string {
@@ -269,7 +273,8 @@ func (m *model) loadSite() {
 	})
 }
 
-// followOriginals takes what the backend tells, so that no original outlasts an edit, an erasure or the reader's rights.
+// followOriginals takes what the backend tells, so that no original outlasts an edit, an erasure or the
+// reader's rights.
 func (m *model) followOriginals(msg tea.Msg) {
 	f := &m.forwards
 	if f.originals == nil {
@@ -358,7 +363,8 @@ func (m *model) originalItems(e *event.Event) (items []item) {
 		label := "the message of " + oneLine(o.Author()) + " " + whereSaid(&o)
 		items = append(items, item{left: label, choose: func() { m.openMessage(o, false) }})
 		for _, f := range o.Files {
-			items = append(items, item{left: "↓ " + render.FileName(f), right: render.FileSize(f), choose: func() { m.openFile(f) }})
+			items = append(items,
+				item{left: "↓ " + render.FileName(f), right: render.FileSize(f), choose: func() { m.openFile(f) }})
 		}
 		for _, l := range linksOf(&o) {
 			items = append(items, item{left: l.shown, choose: func() { m.openLink(l) }})
@@ -380,7 +386,9 @@ func (m *model) filesToSave(e *event.Event) (items []item) {
 		}
 		if hasFiles(&o) {
 			label := "the files of " + oneLine(o.Author()) + " " + whereSaid(&o)
-			items = append(items, item{left: label, choose: func() { m.command(fmt.Sprintf(`\download %s %d`, in, o.Seq)) }})
+			items = append(items, item{left: label, choose: func() {
+				m.command(fmt.Sprintf(`\download %s %d`, in, o.Seq))
+			}})
 		}
 	}
 	return items

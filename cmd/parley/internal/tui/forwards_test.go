@@ -37,13 +37,15 @@ const forwardOfPlan = "https://elsewhere.example/?cluster=5f3a09c1#/c/2/1"
 // withForward opens #general, where bob says a text. The first message of #ops is cy's plan, with a file.
 func withForward(t *testing.T, text string) *team {
 	w := newTeam(t)
-	w.post(ops, "cy", event.Event{Body: chat.WithFiles("the *plan*", "map.png"), Files: []event.File{{Name: "map.png", Size: 2048}}})
+	w.post(ops, "cy", event.Event{Body: chat.WithFiles("the *plan*", "map.png"),
+		Files: []event.File{{Name: "map.png", Size: 2048}}})
 	w.post(general, "bob", event.Event{Body: text})
 	w.m.first = "#general"
 	return w.start(100, 24)
 }
 
-// A link to a message of this cluster shows that message, whatever the address. Only a link that has a line to itself is hidden.
+// A link to a message of this cluster shows that message, whatever the address. Only a link that has a
+// line to itself is hidden.
 func TestForwardShowsItsOriginal(t *testing.T) {
 	for text, want := range map[string]struct{ originals, addresses int }{
 		"look\n" + forwardOfPlan:                         {1, 0},
@@ -93,7 +95,9 @@ func TestForwardFollowsItsOriginal(t *testing.T) {
 	w.sees("another idea", 1)
 
 	w.room(ops).refusal = errors.New("there is no such room")
-	w.tell(linemode.Received{Events: []event.Event{{Kind: event.KindMembership, Conversation: ops, Change: chat.RemovedEvent}}})
+	w.tell(linemode.Received{
+		Events: []event.Event{{Kind: event.KindMembership, Conversation: ops, Change: chat.RemovedEvent}},
+	})
 	w.sees("another idea", 0)
 	w.sees("you cannot read this message", 1)
 

@@ -143,7 +143,9 @@ func (m *model) showMatch(p *pane) {
 		return
 	}
 	first := p.rowOf(p.selected)
-	i := slices.IndexFunc(p.rows[first:p.rowOf(p.selected+1)], func(r row) bool { return strings.Contains(r.text, reverseOn) })
+	i := slices.IndexFunc(p.rows[first:p.rowOf(p.selected+1)], func(r row) bool {
+		return strings.Contains(r.text, reverseOn)
+	})
 	if i >= 0 && first+i >= p.offset+p.height {
 		p.scrollTo(first + i - p.height/2)
 	}

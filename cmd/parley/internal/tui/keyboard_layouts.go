@@ -8,8 +8,8 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// A terminal with the keyboard protocol of kitty or xterm reports Ctrl+й where a Latin keyboard has Ctrl+Q. Some add the
-// Latin key. For the others, and for keys without Ctrl, a table says where the letters of a script are.
+// A terminal with the keyboard protocol of kitty or xterm reports Ctrl+й where a Latin keyboard has Ctrl+Q. Some add
+// the Latin key. For the others, and for keys without Ctrl, a table says where the letters of a script are.
 
 const latinKeys = "qwertyuiopasdfghjklzxcvbnm"
 
@@ -29,8 +29,8 @@ var keyboardLayouts = []string{
 // signsAtLetters has the ASCII signs that Greek and Hebrew put in the places of Latin letters.
 var signsAtLetters = map[rune]rune{';': 'q', '/': 'q', '\'': 'w'}
 
-// latinKey gives the key of a Latin keyboard in the place of the one that was pressed. It is 0 if that is not known, and if the
-// key counts by its own label: Dvorak's Ctrl+' is not Ctrl+Q.
+// latinKey gives the key of a Latin keyboard in the place of the one that was pressed. It is 0 if that is not known,
+// and if the key counts by its own label: Dvorak's Ctrl+' is not Ctrl+Q.
 func latinKey(k tea.Key) rune {
 	switch {
 	case k.Code <= unicode.MaxASCII && signsAtLetters[k.Code] != k.BaseCode:
@@ -47,7 +47,8 @@ func latinKey(k tea.Key) rune {
 }
 
 // keyNames lists what a key may be meant as. Its own label comes first, so Dvorak's Ctrl+K is where its K is.
-// In a question a letter without Ctrl counts only as itself: the Russian word for no begins with the letter in the place of Y.
+// In a question a letter without Ctrl counts only as itself: the Russian word for no begins with the
+// letter in the place of Y.
 func keyNames(k tea.Key, isQuestion bool) []string {
 	names := []string{k.Text}
 	if k.Text == "" || k.Text == " " {
@@ -74,7 +75,8 @@ func isInUnknownLayout(k tea.Key) bool {
 	return k.Mod.Contains(tea.ModCtrl) && isForeign && latinKey(k) == 0
 }
 
-// usePlainKeys turns both keyboard protocols off. The terminal knows the layout, and then sends Ctrl+K as it always has.
+// usePlainKeys turns both keyboard protocols off. The terminal knows the layout, and then sends Ctrl+K as
+// it always has.
 func (m *model) usePlainKeys() {
 	m.cmds = append(m.cmds, tea.Raw(ansi.KittyKeyboard(0, 1)+ansi.ResetModifyOtherKeys))
 	m.brief("Press it again. " + m.keys.spelled("new-line") + " begins a line, and Shift+Enter may send.")

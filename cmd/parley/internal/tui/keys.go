@@ -96,7 +96,8 @@ func helpSection(where scope) int {
 	return 0
 }
 
-var helpTitles = []string{"Anywhere (^ is Ctrl)", "While you write", "With a message selected", "In any field", "In a list or prompt"}
+var helpTitles = []string{"Anywhere (^ is Ctrl)", "While you write", "With a message selected", "In any field",
+	"In a list or prompt"}
 
 func (m *model) showHelp() {
 	m.output = output{isHelp: true}
@@ -110,7 +111,8 @@ func (m *model) showHelp() {
 		m.print("")
 	}
 	if m.keys.path != "" {
-		m.print("Action names are in brackets. To change a key, add a line such as go-to = alt+k to " + safe.Text(m.keys.path))
+		m.print("Action names are in brackets. To change a key, add a line such as go-to = alt+k to " +
+			safe.Text(m.keys.path))
 	}
 	m.print(`/help lists the commands. Hold Shift to select text with the mouse.`)
 }

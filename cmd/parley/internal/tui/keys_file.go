@@ -58,7 +58,9 @@ func parseKeys(text string) (k keymap, faults []string) {
 	for _, b := range changed {
 		for _, other := range k.bindings {
 			had := len(other.bound)
-			other.bound = slices.DeleteFunc(other.bound, func(key string) bool { return other.line == 0 && b.takes(key, other) })
+			other.bound = slices.DeleteFunc(other.bound, func(key string) bool {
+				return other.line == 0 && b.takes(key, other)
+			})
 			if had > 0 && len(other.bound) == 0 {
 				const fault = "line %d takes the last key of %[2]s; add %[2]s = KEY, or %[2]s = none"
 				faults = append(faults, fmt.Sprintf(fault, b.line, other.name))
@@ -140,8 +142,8 @@ func (earlier bindings) admit(b *binding) error {
 	return nil
 }
 
-// takes reports whether another action must do without a key that b was given. An action for more places keeps its default
-// for the rest of them: with reply = ctrl+k, that key still is go-to in the field.
+// takes reports whether another action must do without a key that b was given. An action for more places keeps its
+// default for the rest of them: with reply = ctrl+k, that key still is go-to in the field.
 func (b *binding) takes(key string, other *binding) bool {
 	isNarrower := b.where&^other.where == 0 && b.where != other.where
 	keepsDefault := isNarrower && !slices.Contains(other.added, key)
@@ -150,9 +152,12 @@ func (b *binding) takes(key string, other *binding) bool {
 
 var (
 	modifierNames = []string{"ctrl", "alt", "shift", "super"} // in the order of Bubble Tea
-	namedKey      = regexp.MustCompile(`^((pg)?(up|down)|left|right|home|end|enter|tab|esc|space|backspace|delete|insert|f[1-9]|f1\d)$`)
+	namedKey      = regexp.MustCompile(
+		`^((pg)?(up|down)|left|right|home|end|enter|tab|esc|space|backspace|delete|insert|f[1-9]|f1\d)$`,
+	)
 	otherSpelling = map[string]string{
-		"control": "ctrl", "option": "alt", "meta": "alt", "cmd": "super", "escape": "esc", "return": "enter", "del": "delete",
+		"control": "ctrl", "option": "alt", "meta": "alt", "cmd": "super", "escape": "esc",
+		"return": "enter", "del": "delete",
 		"pageup": "pgup", "pagedown": "pgdown", "pgdn": "pgdown", "↑": "up", "↓": "down", "←": "left", "→": "right",
 	}
 	shortModifier = regexp.MustCompile(`^(\^|⇧|C-|M-|(?i:ctrl-|alt-|shift-))(.+)$`)
@@ -194,7 +199,8 @@ func parseKey(word string) (string, error) {
 	}
 	key += name
 	if sameBytes[key] != "" {
-		return "", fmt.Errorf("most terminals cannot tell %s from %s; choose another key", longLabel(key), sameBytes[key])
+		return "", fmt.Errorf("most terminals cannot tell %s from %s; choose another key",
+			longLabel(key), sameBytes[key])
 	}
 	return key, nil
 }

@@ -30,10 +30,12 @@ func TestActionTable(t *testing.T) {
 // A key can be written as F1, tmux or a keyboard's labels have it.
 func TestSpellingsOfKeys(t *testing.T) {
 	for written, want := range map[string]string{
-		"Alt+K": "alt+k", "^V": "ctrl+v", "C-v M-k": "ctrl+v alt+k", "Ctrl-V": "ctrl+v", "shift+ctrl+F2": "ctrl+shift+f2",
-		"Ctrl + V": "ctrl+v", `"f2", "f4"`: "f2 f4", "Alt+↑ ⇧Tab PgDn": "alt+up shift+tab pgdown",
+		"Alt+K": "alt+k", "^V": "ctrl+v", "C-v M-k": "ctrl+v alt+k", "Ctrl-V": "ctrl+v",
+		"shift+ctrl+F2": "ctrl+shift+f2",
+		"Ctrl + V":      "ctrl+v", `"f2", "f4"`: "f2 f4", "Alt+↑ ⇧Tab PgDn": "alt+up shift+tab pgdown",
 		"alt++": "alt++", "alt+, alt+=": "alt+, alt+=",
-		"f2 # f4": "f2", "f2 F2": "f2", "None": "", "j J shift+k *": "j J K *", "ctrl+space": "ctrl+space", "ctrl+Ы": "ctrl+ы",
+		"f2 # f4": "f2", "f2 F2": "f2", "None": "", "j J shift+k *": "j J K *", "ctrl+space": "ctrl+space",
+		"ctrl+Ы": "ctrl+ы",
 	} {
 		k, faults := parseKeys("  PIN\t= " + written)
 		if got := strings.Join(k.named("pin").bound, " "); got != want || faults != nil {
@@ -71,7 +73,8 @@ func TestWrongLinesOfKeys(t *testing.T) {
 // Changed keys give their actions, the old ones do not, and the screen names the new ones.
 func TestChangedKeys(t *testing.T) {
 	w := sampleTeam(t)
-	w.m.useKeys("tui-keys", "go-to = ctrl+p\npin = p\nsend = ctrl+j\nnew-line = enter\nreply = ctrl+f\nleave = alt+q\nnonsense")
+	w.m.useKeys("tui-keys",
+		"go-to = ctrl+p\npin = p\nsend = ctrl+j\nnew-line = enter\nreply = ctrl+f\nleave = alt+q\nnonsense")
 	w.start(100, 60).sees(`line 7: "nonsense"`, 1)
 	w.sees("^P go to", 1)
 	w.press("esc ^c")
@@ -84,7 +87,8 @@ func TestChangedKeys(t *testing.T) {
 	w.press("p y esc ^p bob enter a enter b ^j f1")
 	w.sees("^P       go to a conversation", 1)
 	w.sees("Ctrl+↑   recall earlier input", 1)
-	if !slices.Equal(w.did, []string{`#general 0 \pin 4`}) || len(w.sent) != 1 || w.sent[0].To != "bob" || w.sent[0].Body != "a\nb" {
+	if !slices.Equal(w.did, []string{`#general 0 \pin 4`}) || len(w.sent) != 1 || w.sent[0].To != "bob" ||
+		w.sent[0].Body != "a\nb" {
 		t.Errorf("did %q, and sent %+v", w.did, w.sent)
 	}
 }
@@ -97,7 +101,8 @@ func TestKeyboardLayouts(t *testing.T) {
 		}
 	}
 	for _, k := range []tea.Key{
-		{Code: 'л'}, {Code: 'Л'}, {Code: 'K'}, {Code: 'κ'}, {Code: 'ל'}, {Code: 'ن'}, {Code: 'า'}, {Code: 'ㅏ'}, {Code: 'კ'},
+		{Code: 'л'}, {Code: 'Л'}, {Code: 'K'}, {Code: 'κ'}, {Code: 'ל'}, {Code: 'ن'}, {Code: 'า'},
+		{Code: 'ㅏ'}, {Code: 'კ'},
 		{Code: 'н', BaseCode: 'k'}, {Code: 'k', BaseCode: 'v'},
 	} {
 		w := newTeam(t).start(80, 24)
@@ -113,7 +118,8 @@ func TestKeyboardLayouts(t *testing.T) {
 		t.Errorf("the first letter of нет agreed to %q", w.did)
 	}
 	w.press("^d")
-	w.tell(tea.KeyPressMsg{Code: 'н', Mod: tea.ModCtrl}, keyOf("л"), tea.KeyPressMsg{Code: 'ф', Mod: tea.ModCtrl}, keyOf("о"))
+	w.tell(tea.KeyPressMsg{Code: 'н', Mod: tea.ModCtrl}, keyOf("л"),
+		tea.KeyPressMsg{Code: 'ф', Mod: tea.ModCtrl}, keyOf("о"))
 	if got := w.m.draft().Text(); !slices.Equal(w.did, []string{"revise #general 4"}) || got != "ол" {
 		t.Errorf("did %q, and typed %q", w.did, got)
 	}
@@ -144,7 +150,8 @@ func TestPreviousConversationAndHiddenList(t *testing.T) {
 // Dvorak's signs count as themselves, and those of Greek and Hebrew as the letters in their places.
 func TestSignsInThePlacesOfLetters(t *testing.T) {
 	for signAndPlace, want := range map[string]string{
-		"'q": "ctrl+'", ";z": "ctrl+;", ",w": "ctrl+,", ";q": "ctrl+; ctrl+q", "/q": "ctrl+/ ctrl+q", "'w": "ctrl+' ctrl+w",
+		"'q": "ctrl+'", ";z": "ctrl+;", ",w": "ctrl+,", ";q": "ctrl+; ctrl+q", "/q": "ctrl+/ ctrl+q",
+		"'w": "ctrl+' ctrl+w",
 	} {
 		k := tea.Key{Code: rune(signAndPlace[0]), BaseCode: rune(signAndPlace[1]), Mod: tea.ModCtrl}
 		if got := strings.Join(keyNames(k, false), " "); got != want {

@@ -80,7 +80,8 @@ var (
 	timesToRemind = []string{"in 20 minutes", "in 1 hour", "in 3 hours", "tomorrow 9:00", "next week"}
 )
 
-// askForTime shows what it understands while the person types. then gets a TIME for a verb that means just what was shown.
+// askForTime shows what it understands while the person types. then gets a TIME for a verb that means
+// just what was shown.
 func (m *model) askForTime(title string, offers []string, mayRepeat bool, then func(at string)) {
 	_, noZone := m.later.zone()
 	m.fail(noZone)
@@ -129,7 +130,8 @@ func (m *model) readTime(text string, mayRepeat bool) (_ when.Time, refusal stri
 	return due, ""
 }
 
-// sendLater asks when the draft shall be sent. Paths that were dropped into it stand for their files only if the person says so.
+// sendLater asks when the draft shall be sent. Paths that were dropped into it stand for their files only
+// if the person says so.
 func (m *model) sendLater() {
 	p := m.active
 	d := m.draft()
@@ -147,7 +149,9 @@ func (m *model) sendLater() {
 	default:
 		m.push(&dialog{kind: choice, title: "Send later to " + p.in.label, height: 2, items: []item{
 			{left: "its path, as text", choose: func() { m.scheduleDraft(p, " -- "+text) }},
-			{left: "the file itself: " + files.label(), choose: func() { m.scheduleDraft(p, " --file "+files.quoted()+" -- "+caption) }},
+			{left: "the file itself: " + files.label(), choose: func() {
+				m.scheduleDraft(p, " --file "+files.quoted()+" -- "+caption)
+			}},
 		}})
 	}
 }
@@ -181,9 +185,11 @@ func (m *model) sendFileLater() {
 	})
 }
 
-// commandFromDraft does a verb that has the draft's text, and empties the draft. If the verb is refused, the draft comes back.
+// commandFromDraft does a verb that has the draft's text, and empties the draft. If the verb is refused,
+// the draft comes back.
 func (m *model) commandFromDraft(p *pane, line string) {
-	// The outbox gets a command only after the one before it, and after its uploads. Until then a crash would lose the text.
+	// The outbox gets a command only after the one before it, and after its uploads. Until then a crash
+	// would lose the text.
 	isAway := m.state.Trouble != ""
 	if isAway && (m.state.Busy != "" || strings.Contains(line, " --file ")) {
 		m.print("This has to wait until the servers are back. The draft stays.")
@@ -259,8 +265,12 @@ func isFor(item chat.Scheduled, at place) bool {
 
 // scheduledBelow is the sign below a pane for what waits there. It may be empty.
 func (m *model) scheduledBelow(p *pane) string {
-	waiting := count(m.later.items, func(item chat.Scheduled) bool { return isFor(item, p.place) && item.State == chat.Pending })
-	stuck := count(m.later.items, func(item chat.Scheduled) bool { return isFor(item, p.place) && m.scheduled(item).IsStuck() })
+	waiting := count(m.later.items, func(item chat.Scheduled) bool {
+		return isFor(item, p.place) && item.State == chat.Pending
+	})
+	stuck := count(m.later.items, func(item chat.Scheduled) bool {
+		return isFor(item, p.place) && m.scheduled(item).IsStuck()
+	})
 	key := faint(" " + m.keys.spelled("later") + " ")
 	switch {
 	case stuck > 0:
@@ -293,7 +303,8 @@ func (m *model) showLater() {
 func (m *model) fillLater(d *dialog) {
 	d.items = nil
 	d.height = min(len(m.later.items), longList)
-	d.note = "Nothing is scheduled. " + m.keys.spelled("send-later") + " sends a draft later, and /remind sets a reminder."
+	d.note = "Nothing is scheduled. " + m.keys.spelled("send-later") +
+		" sends a draft later, and /remind sets a reminder."
 	switch {
 	case m.later.failure != nil:
 		d.note = safe.Text(problem.From(m.later.failure).Text)
@@ -309,7 +320,8 @@ func (m *model) fillLater(d *dialog) {
 		if s.State != chat.Pending {
 			right = urgent(s.StateWord())
 		}
-		d.items = append(d.items, item{bold(s.What(m.paint.Me)) + "  " + oneLine(s.Body), right, func() { m.offerActions(one) }})
+		d.items = append(d.items,
+			item{bold(s.What(m.paint.Me)) + "  " + oneLine(s.Body), right, func() { m.offerActions(one) }})
 	}
 }
 
@@ -336,7 +348,9 @@ func (m *model) offerActions(one chat.Scheduled) {
 	offer(s.About.Name != "", faint("…"), func() {
 		m.openMessageAt(event.MessageID{Conversation: s.About.ID, Seq: s.AboutSeq})
 	})
-	offer(hasCome, "snooze it", func() { m.askForTime("Again: when?", timesToRemind, false, func(at string) { verb("put-off", at) }) })
+	offer(hasCome, "snooze it", func() {
+		m.askForTime("Again: when?", timesToRemind, false, func(at string) { verb("put-off", at) })
+	})
 	offer(hasCome, "done", func() { verb("done", "") })
 	offer(!isOver, "change the time", func() {
 		offers := timesToSend
@@ -347,7 +361,9 @@ func (m *model) offerActions(one chat.Scheduled) {
 	})
 	offer(!isOver && s.Kind != chat.StatusEnd, "change the text", func() { m.askForText(s.ID, s.Text()) })
 	offer(!hasCome && s.Kind != chat.StatusEnd, "send it now", func() { verb("send", "") })
-	offer(!isOver, "cancel it", func() { m.confirm("Delete it, with its text and its files?", func() { verb("cancel", "") }) })
+	offer(!isOver, "cancel it", func() {
+		m.confirm("Delete it, with its text and its files?", func() { verb("cancel", "") })
+	})
 	d.height = len(d.items)
 	m.push(d)
 	if s.About.Name != "" {
@@ -364,7 +380,8 @@ func (m *model) openMessageAt(id event.MessageID) {
 		switch {
 		case e.Seq == 0:
 			m.fail(cmp.Or(err, errors.New("that message is erased, or you may not read it any more")))
-		case m.active.place == from && m.dialog() == nil: // a late answer must not change where the person's next words go
+		case m.active.place == from && m.dialog() == nil:
+			// a late answer must not change where the person's next words go
 			m.openMessage(e, false)
 		}
 	})

@@ -31,7 +31,8 @@ func (w *team) hasScheduled(list ...chat.Scheduled) {
 
 var tomorrow = noon.Add(24 * time.Hour).UnixMilli()
 
-// A draft is scheduled only for a time that the screen has shown. If that is refused, the draft comes back with its quote.
+// A draft is scheduled only for a time that the screen has shown. If that is refused, the draft comes
+// back with its quote.
 func TestSendDraftLater(t *testing.T) {
 	w := newTeam(t)
 	w.chatter(general, 1)
@@ -88,13 +89,17 @@ func TestScheduledTextIsKept(t *testing.T) {
 	w.sees("second", 1)
 }
 
-// The conversation and the sidebar say what waits, and the list leads to each action. A new row does not take the choice.
+// The conversation and the sidebar say what waits, and the list leads to each action. A new row does not
+// take the choice.
 func TestListOfScheduled(t *testing.T) {
 	w := newTeam(t).start(100, 30)
-	waits := chat.Scheduled{ID: 7, Kind: chat.ScheduledMessage, State: chat.Pending, Due: tomorrow, To: "#general", ToUID: 1, Body: "a\nb"}
-	failed := chat.Scheduled{ID: 8, Kind: chat.ScheduledMessage, State: chat.Failed, LastDue: 1, To: "#general", ToUID: 1,
+	waits := chat.Scheduled{ID: 7, Kind: chat.ScheduledMessage, State: chat.Pending, Due: tomorrow, To: "#general",
+		ToUID: 1, Body: "a\nb"}
+	failed := chat.Scheduled{ID: 8, Kind: chat.ScheduledMessage, State: chat.Failed, LastDue: 1,
+		To: "#general", ToUID: 1,
 		Body: hostile, Cause: chat.NotMember}
-	elsewhere := chat.Scheduled{ID: 9, Kind: chat.ScheduledMessage, State: chat.Pending, Due: tomorrow, To: "cy", ToUID: 1, Body: "c"}
+	elsewhere := chat.Scheduled{ID: 9, Kind: chat.ScheduledMessage, State: chat.Pending, Due: tomorrow,
+		To: "cy", ToUID: 1, Body: "c"}
 	w.hasScheduled(waits, elsewhere)
 	w.sees("1 scheduled Alt+A", 1)
 	w.press("alt+a")
@@ -121,7 +126,8 @@ func TestRemindOfMessage(t *testing.T) {
 	w.start(100, 30).press("up alt+r enter")
 	w.hasDone("#general 0 /remind-about 1 in 20 minutes")
 	w.post(general, "parley", event.Event{Body: "Reminder"})
-	w.hasScheduled(chat.Scheduled{ID: 7, Kind: chat.Reminder, State: chat.Reminded, LastDue: 1, SentIn: general, SentSeq: 2,
+	w.hasScheduled(chat.Scheduled{ID: 7, Kind: chat.Reminder, State: chat.Reminded, LastDue: 1,
+		SentIn: general, SentSeq: 2,
 		About: chat.Where{ID: ops, Name: "#ops"}, AboutSeq: 1})
 	w.sees("done, or snooze", 1)
 	w.press("up alt+r down enter down enter up alt+r down down enter")

@@ -64,8 +64,8 @@ func asHyperlink(painted, target string) string {
 	return ansi.SetHyperlink(uri, fmt.Sprintf("id=%x", crc32.ChecksumIEEE([]byte(uri)))) + painted + linkEnd
 }
 
-// linked adds the hyperlinks to a safe text that is shown with its marks, and may have styles. It passes over all that stands
-// before a link, because a label or code may contain the same address as part of another.
+// linked adds the hyperlinks to a safe text that is shown with its marks, and may have styles. It passes over all that
+// stands before a link, because a label or code may contain the same address as part of another.
 func linked(text string) string {
 	plain := ansi.Strip(text)
 	if !strings.ContainsAny(plain, ":.") {
@@ -163,7 +163,8 @@ func (m *model) openLinkOrFile(e event.Event) {
 		items = append(items, item{left: l.shown, choose: func() { m.openLink(l) }})
 	}
 	for _, f := range e.Files {
-		items = append(items, item{left: "↓ " + render.FileName(f), right: render.FileSize(f), choose: func() { m.openFile(f) }})
+		items = append(items,
+			item{left: "↓ " + render.FileName(f), right: render.FileSize(f), choose: func() { m.openFile(f) }})
 	}
 	m.offer("Open", items)
 }
@@ -179,7 +180,8 @@ func (m *model) copyLinkOf(e event.Event) {
 // shortestToken tells the words of an output that people want to copy: a parley:// link, a token, a path.
 const shortestToken = 30
 
-// showLinks offers the links in sight, from the bottom up. Only so can one reach those of a topic or of a command's output.
+// showLinks offers the links in sight, from the bottom up. Only so can one reach those of a topic or of a
+// command's output.
 func (m *model) showLinks() {
 	printed := ansi.Strip(strings.Join(m.output.lines, "\n"))
 	links := linksIn(printed)
@@ -222,25 +224,29 @@ func (m *model) openLink(l link) {
 	m.do(func() error { return m.backend.openLink(l.uri()) }, func(err error) {
 		if err != nil {
 			m.cmds = append(m.cmds, tea.SetClipboard(l.target))
-			m.print("The link does not open here: "+oneLine(problem.From(err).Text), "It is copied, if the terminal allows that.")
+			m.print("The link does not open here: "+oneLine(problem.From(err).Text),
+				"It is copied, if the terminal allows that.")
 		}
 	})
 }
 
-// onlyShown has the endings of the files that a desktop only shows or plays. Others may be run, or hold scripts or macros.
+// onlyShown has the endings of the files that a desktop only shows or plays. Others may be run, or hold
+// scripts or macros.
 var onlyShown = strings.Fields(`.png .jpg .jpeg .gif .webp .avif .heic .bmp .tif .tiff .pdf .txt .log .md .json .diff .patch
 	.mp3 .m4a .ogg .opus .wav .flac .mp4 .m4v .mov .webm .mkv`)
 
 func (m *model) openFile(f event.File) {
 	name := render.FileName(f)
 	if ending := strings.ToLower(path.Ext(safename.Of(f.Name))); !slices.Contains(onlyShown, ending) {
-		m.print(name + " is not opened, because such a file may run a program. " + m.keys.spelled("save-files") + " saves it.")
+		m.print(name + " is not opened, because such a file may run a program. " +
+			m.keys.spelled("save-files") + " saves it.")
 		return
 	}
 	m.brief("Opening " + name)
 	m.change(&change{what: "open " + name}, func() error { return m.backend.openFile(f) }, func(err error) {
 		if err != nil {
-			m.print(name+" does not open here: "+oneLine(problem.From(err).Text), m.keys.spelled("save-files")+" saves it.")
+			m.print(name+" does not open here: "+oneLine(problem.From(err).Text),
+				m.keys.spelled("save-files")+" saves it.")
 		}
 	})
 }

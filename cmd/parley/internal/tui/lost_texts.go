@@ -9,8 +9,8 @@ import (
 	"parley/core/chat"
 )
 
-// A text that the account may not read any more leaves the screen. It may stand in a pane, in the quote above a field, in a list
-// of messages, or in what a command has printed.
+// A text that the account may not read any more leaves the screen. It may stand in a pane, in the quote above a field,
+// in a list of messages, or in what a command has printed.
 
 // lose empties a conversation that cannot be read, and says why.
 func (m *model) lose(c *conversation, why error) {
@@ -26,7 +26,9 @@ func (m *model) lose(c *conversation, why error) {
 			p.failure = why
 		}
 	}
-	m.list.directory = slices.DeleteFunc(slices.Clone(m.list.directory), func(l listed) bool { return l.name == c.FullName() })
+	m.list.directory = slices.DeleteFunc(slices.Clone(m.list.directory), func(l listed) bool {
+		return l.name == c.FullName()
+	})
 	if c.ID != 0 {
 		m.takeOff(func(id event.MessageID) bool { return id.Conversation == c.ID }, true)
 	}
@@ -64,7 +66,8 @@ func (m *model) edited(e event.Event) {
 	m.reviseLists(hit)
 }
 
-// takeOff takes messages away outside the panes. If it is not certain that they are gone, it asks again for those that it can.
+// takeOff takes messages away outside the panes. If it is not certain that they are gone, it asks again
+// for those that it can.
 func (m *model) takeOff(hit func(event.MessageID) bool, certain bool) {
 	m.closeOutput(hit)
 	m.reviseLists(hit)
@@ -94,8 +97,8 @@ func (m *model) checkQuote(d *draft) {
 	})
 }
 
-// reviseQuote takes the present state of the message that a draft is about, which is zero if that is gone. What the person has
-// written stays.
+// reviseQuote takes the present state of the message that a draft is about, which is zero if that is gone. What the
+// person has written stays.
 func (m *model) reviseQuote(d *draft, now event.Event) {
 	old, _ := event.CutFiles(d.about.Body, d.about.Files)
 	isGone := now.Seq == 0
@@ -139,8 +142,8 @@ func (m *model) closeOutput(hit func(event.MessageID) bool) {
 	}
 }
 
-// reviseLists empties the rows of these messages in the open lists, and asks what they say now. No row moves, because the
-// person may be about to press Enter.
+// reviseLists empties the rows of these messages in the open lists, and asks what they say now. No row moves, because
+// the person may be about to press Enter.
 func (m *model) reviseLists(hit func(event.MessageID) bool) {
 	for _, d := range m.dialogs {
 		for i, id := range d.listed {

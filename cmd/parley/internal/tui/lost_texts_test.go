@@ -18,7 +18,8 @@ func (w *team) loseOps(deleted, told bool) {
 	w.room(ops).Member = false
 	if told {
 		w.down = true // the event is enough
-		removal := event.Event{Kind: event.KindMembership, Conversation: ops, Change: chat.RemovedEvent, Erased: deleted}
+		removal := event.Event{Kind: event.KindMembership, Conversation: ops,
+			Change: chat.RemovedEvent, Erased: deleted}
 		w.tell(linemode.Received{Events: []event.Event{removal}})
 	}
 }
@@ -55,7 +56,8 @@ func TestLostTextLeavesTheScreen(t *testing.T) {
 		"list":         func(w *team) { w.press("^g") },
 		"earlier pane": func(w *team) { w.press("^k gen enter") },
 		"output": func(w *team) {
-			w.tell(linemode.Printed{Lines: []string{"R[#ops bob] secret", ""}, Quoted: []linemode.Quoted{{In: "#ops", Seq: 1}}})
+			w.tell(linemode.Printed{Lines: []string{"R[#ops bob] secret", ""},
+				Quoted: []linemode.Quoted{{In: "#ops", Seq: 1}}})
 		},
 	}
 	for lossName, loss := range losses {
@@ -100,7 +102,9 @@ func TestPreviewNoticesThatItIsLost(t *testing.T) {
 	w.sees("line 1.", 0)
 	w.room(ops).refusal = nil
 	w.room(ops).Member = true
-	w.tell(linemode.Received{Events: []event.Event{{Kind: event.KindMembership, Conversation: ops, Change: chat.JoinedEvent}}})
+	w.tell(linemode.Received{
+		Events: []event.Event{{Kind: event.KindMembership, Conversation: ops, Change: chat.JoinedEvent}},
+	})
 	w.sees("line 1.", 1)
 	w.sees("Message #ops", 1)
 }

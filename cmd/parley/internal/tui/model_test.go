@@ -36,9 +36,12 @@ func sampleTeam(t testing.TB) *team {
 		Date: noon.AddDate(0, 0, -1).UnixMilli(), Activity: &chat.Activity{Replies: 1, Repliers: []string{"cy"},
 			Reactions: []chat.Reaction{{Emoji: "❤️", Count: 2, Mine: true}, {Emoji: "👍🏽", Count: 1}}}})
 	w.post(general, "cy", event.Event{Body: "今日は 👩‍👧 🇨🇭", ReplyTo: 1, Placement: chat.InThread})
-	w.post(general, "cy", event.Event{Body: "@ada the log", Mention: true, Files: []event.File{{Name: "a.log", Size: 2048}}})
-	w.post(general, "ada", event.Event{Body: "thanks", Edited: true, ReplyTo: 3, Quote: &event.Quote{From: "cy", Body: "the log"}})
-	w.post(ops, hostile, event.Event{Body: hostile, DisplayName: hostile, Mention: true, Files: []event.File{{Name: hostile}}})
+	w.post(general, "cy",
+		event.Event{Body: "@ada the log", Mention: true, Files: []event.File{{Name: "a.log", Size: 2048}}})
+	w.post(general, "ada",
+		event.Event{Body: "thanks", Edited: true, ReplyTo: 3, Quote: &event.Quote{From: "cy", Body: "the log"}})
+	w.post(ops, hostile,
+		event.Event{Body: hostile, DisplayName: hostile, Mention: true, Files: []event.File{{Name: hostile}}})
 	w.chatter(withBob, 2)
 	return w
 }
@@ -50,7 +53,8 @@ func TestGoldenScreens(t *testing.T) {
 		width, height int
 		keys          string
 	}{
-		{120, 36, "up up up enter"}, {80, 24, ""}, {80, 24, "up up up enter @b"}, {40, 16, "up up up enter"}, {80, 24, "^k"},
+		{120, 36, "up up up enter"}, {80, 24, ""}, {80, 24, "up up up enter @b"},
+		{40, 16, "up up up enter"}, {80, 24, "^k"},
 		{80, 24, "^n"}, {80, 24, "^g"}, {80, 24, "up"}, {80, 24, "f1"}, {40, 16, "hello enter"}, {19, 5, ""},
 		{80, 8, "up up up enter f1"}, {55, 12, ""},
 	} {
@@ -279,7 +283,8 @@ func TestPanicRestoresTerminal(t *testing.T) {
 	taken := make(chan struct{})
 	ended := make(chan struct{})
 	out := &signalling{taken: sync.OnceFunc(func() { close(taken) })}
-	term := newTerminal(newTeam(t).m, func() { close(ended) }, tea.WithInput(nil), tea.WithOutput(out), tea.WithWindowSize(80, 24))
+	term := newTerminal(newTeam(t).m, func() { close(ended) }, tea.WithInput(nil), tea.WithOutput(out),
+		tea.WithWindowSize(80, 24))
 	term.Open()
 	<-taken
 	term.Tell(answer(func() { panic("planted by the test") }))

@@ -118,7 +118,8 @@ func (m *model) drawOutput(width, height int) []string {
 	o.offset = max(0, min(o.offset, o.hidden))
 	title := m.keys.spelled("back") + " closes"
 	if o.hidden > 0 {
-		title += fmt.Sprintf(" · %s and %s scroll · %d more", m.keys.spelled("page-up"), m.keys.spelled("page-down"), o.hidden-o.offset)
+		title += fmt.Sprintf(" · %s and %s scroll · %d more",
+			m.keys.spelled("page-up"), m.keys.spelled("page-down"), o.hidden-o.offset)
 	}
 	return m.ruler.box(faint(title), o.rows[o.offset:o.offset+len(o.rows)-o.hidden], width, faint)
 }

@@ -9,7 +9,8 @@ import (
 	"parley/core/chat"
 )
 
-// people is what the sidebar says of those in sight: their display names, and whether they are online. No event tells of either.
+// people is what the sidebar says of those in sight: their display names, and whether they are online. No
+// event tells of either.
 type people struct {
 	known    map[string]person // by the name of the account
 	inSight  []string          // set by sidebarEntries
@@ -91,12 +92,13 @@ func (p *people) follow(directory []listed) {
 	}
 }
 
-// shownName is a person's display name. Anybody can take any, so the account's name stands in for one that could be mistaken
-// for somebody else, for a room, or for the signs beside it.
+// shownName is a person's display name. Anybody can take any, so the account's name stands in for one that could be
+// mistaken for somebody else, for a room, or for the signs beside it.
 func (p *people) shownName(name string) string {
 	known := p.known[name]
 	bearer, taken := p.bearers[known.key]
-	if known.displayName == "" || (taken && bearer != name) || strings.ContainsAny(known.displayName, "#@,"+onlineSign) {
+	if known.displayName == "" || (taken && bearer != name) ||
+		strings.ContainsAny(known.displayName, "#@,"+onlineSign) {
 		return name
 	}
 	return known.displayName
@@ -104,11 +106,13 @@ func (p *people) shownName(name string) string {
 
 const onlineSign = "●"
 
-// nameInList names a person or a group for the sidebar. A group has only first names, or few of its people would be in sight.
+// nameInList names a person or a group for the sidebar. A group has only first names, or few of its
+// people would be in sight.
 func (m *model) nameInList(c *conversation) (name string, online bool) {
 	p := &m.people
 	names := strings.Split(format.WithoutMe(c.Name, m.paint.Me), ",")
-	if c.Archived || slices.ContainsFunc(names, func(name string) bool { return !format.ValidName(name) }) { // as "eve (deleted)"
+	// as "eve (deleted)"
+	if c.Archived || slices.ContainsFunc(names, func(name string) bool { return !format.ValidName(name) }) {
 		return c.label, false
 	}
 	p.inSight = append(p.inSight, names...)

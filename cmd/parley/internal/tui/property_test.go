@@ -30,7 +30,9 @@ func TestAnySession(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := session{sampleTeam(t), rand.New(rand.NewPCG(uint64(seed), 0)), map[rune]chat.Send{}}
 			s.chatter(ops, 400)
-			s.scheduled = []chat.Scheduled{{ID: 1, Kind: chat.Reminder, State: chat.Held, To: "#general", Body: s.text()}}
+			s.scheduled = []chat.Scheduled{
+				{ID: 1, Kind: chat.Reminder, State: chat.Held, To: "#general", Body: s.text()},
+			}
 			s.start(100, 24)
 			if seed%4 == 3 {
 				s.update(tea.ModeReportMsg{Mode: ansi.ModeUnicodeCore, Value: ansi.ModeReset})
@@ -58,7 +60,8 @@ var (
 	anyKeys = strings.Fields(`enter enter enter enter esc esc esc tab up up up down left backspace pgup pgdown end f1
 		alt+up alt+down ^k ^n ^f ^g ^t ^o ^x ^j ^c ^y ^w ^r ^e ^d ^s ^p ^_ ^u alt+w alt+n alt+p alt+u alt+l alt+o
 		alt+e alt+r alt+a y + q @b \`)
-	anyTexts = []string{hostile, "❤️ ", "👩‍👧", "🇨🇭", "1️⃣", "👍🏽", "東京", "e\u0301", "\u0301", "\u200d", "\t", "\n", "\n> ",
+	anyTexts = []string{hostile, "❤️ ", "👩‍👧", "🇨🇭", "1️⃣", "👍🏽", "東京", "e\u0301", "\u0301",
+		"\u200d", "\t", "\n", "\n> ",
 		"```", "*bold words* ", "https://example.com/" + strings.Repeat("x", 50), "some words "}
 )
 
@@ -126,7 +129,8 @@ func (s session) happen() {
 		s.down = s.IntN(4) == 0
 	case 7:
 		news := []tea.Msg{tea.BlurMsg{}, tea.FocusMsg{}, linemode.Attached{}, linemode.Restored{},
-			linemode.Printed{Lines: []string{safe.Text(s.text())}}, linemode.Printed{Prompt: "Password: ", Secret: true}}
+			linemode.Printed{Lines: []string{safe.Text(s.text())}},
+			linemode.Printed{Prompt: "Password: ", Secret: true}}
 		s.update(news[s.IntN(len(news))])
 	default:
 		s.update(tick(s.m.now.Add(time.Second)))

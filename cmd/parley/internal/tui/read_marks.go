@@ -5,7 +5,8 @@ import (
 	"parley/cmd/parley/internal/event"
 )
 
-// The view says what was on the screen while a person was there. Package attention decides how far that moves the read marks.
+// The view says what was on the screen while a person was there. Package attention decides how far that
+// moves the read marks.
 
 // readMarks is what the servers have not heard of yet.
 type readMarks struct {
@@ -55,8 +56,8 @@ func (p *pane) hasUnreadAbove() bool {
 	return unread != 0 && (p.endsAboveView(unread) || (p.hasOlder && p.messages[0].Seq > p.read+1))
 }
 
-// noteShown reports the messages whose last row is in view, each once in a visit. So a message that is marked as unread stays so.
-// It waits while an unread message lies above the view, unless the person has skipped to the end.
+// noteShown reports the messages whose last row is in view, each once in a visit. So a message that is marked as unread
+// stays so. It waits while an unread message lies above the view, unless the person has skipped to the end.
 func (m *model) noteShown(p *pane) {
 	present := m.presence.IsPresent(m.now)
 	if !present && p.firstUnread() != 0 && p.passing == passesNothing {
@@ -170,7 +171,9 @@ func (m *model) sendMarks() {
 	}
 	batch := r.Take()
 	r.sending = batch
-	ask(m, func() ([]attention.Stop, error) { return m.backend.markShown(batch) }, func(stops []attention.Stop, err error) {
+	ask(m, func() ([]attention.Stop, error) { return m.backend.markShown(batch) }, func(
+		stops []attention.Stop, err error,
+	) {
 		r.requests.running = false
 		r.sending = attention.Batch{}
 		if err != nil {

@@ -111,7 +111,8 @@ func (m *model) addMessage(p *pane, previous, msg *message, isNew bool) {
 	if between != "" {
 		p.rows = append(p.rows, row{text: between, seq: msg.Seq})
 	}
-	if s := (shape{m.ruler, p.width - 2, !continues, p.root != 0, m.searchThatFound(&msg.Event)}); msg.rows == nil || msg.shape != s {
+	if s := (shape{m.ruler, p.width - 2, !continues, p.root != 0, m.searchThatFound(&msg.Event)}); msg.rows == nil ||
+		msg.shape != s {
 		msg.rows = m.draw(&msg.Event, s)
 		msg.shape = s
 	}
@@ -227,7 +228,8 @@ func (m *model) body(e *event.Event) string {
 }
 
 func (m *model) formatted(text string) string {
-	painted := strings.TrimPrefix(strings.ReplaceAll(m.paint.LinkedText(text, asHyperlink), safe.Continuation, "\n"), "\n")
+	painted := strings.TrimPrefix(strings.ReplaceAll(m.paint.LinkedText(text, asHyperlink), safe.Continuation, "\n"),
+		"\n")
 	if !m.paint.Formats() {
 		return linked(painted)
 	}

@@ -95,7 +95,8 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	return cmp.Or(err, t.err)
 }
 
-// readProfile gives the model its keys, and what an earlier run has left. What fails is shown, and keeps nobody from chatting.
+// readProfile gives the model its keys, and what an earlier run has left. What fails is shown, and keeps
+// nobody from chatting.
 func (m *model) readProfile(p *profile.Profile) {
 	path, keys, err := p.KeysFile()
 	m.fail(err)
@@ -114,7 +115,8 @@ const (
 	restoreTitle = "\x1b[23;2t"
 )
 
-// suspension is the action suspend, as a tea.ExecCommand. tea.Suspend waits for ever where no shell has started the program.
+// suspension is the action suspend, as a tea.ExecCommand. tea.Suspend waits for ever where no shell has
+// started the program.
 type suspension struct{}
 
 func (suspension) SetStdin(io.Reader)  {}

@@ -30,7 +30,8 @@ func (s *saving) takeOver(e profile.Edited) {
 	s.due = true
 }
 
-// withEdited adds the texts that an earlier run has left in editors to what it has saved. A later draft replaces an earlier one.
+// withEdited adds the texts that an earlier run has left in editors to what it has saved. A later draft
+// replaces an earlier one.
 func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, rescued []string) []profile.SavedPlace {
 	for _, e := range edited {
 		m.saving.takeOver(e)
@@ -42,7 +43,8 @@ func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, 
 			m.draft().giveBack(s.Draft)
 		default:
 			saved = append(saved, s)
-			m.print("The text from your editor is your draft in " + m.label(s.Name) + ". " + m.keys.spelled("unsent") + " lists all drafts.")
+			m.print("The text from your editor is your draft in " + m.label(s.Name) + ". " + m.keys.spelled("unsent") +
+				" lists all drafts.")
 		}
 	}
 	for _, path := range rescued {

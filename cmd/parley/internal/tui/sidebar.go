@@ -61,8 +61,8 @@ type section struct {
 	height int             // for others
 }
 
-// sidebarEntries gives the rows of the sidebar. If not all conversations fit, those in which something waits get their rows
-// first. The others scroll in what is left, each section apart, so that many rooms hide nobody.
+// sidebarEntries gives the rows of the sidebar. If not all conversations fit, those in which something waits get their
+// rows first. The others scroll in what is left, each section apart, so that many rooms hide nobody.
 func (m *model) sidebarEntries(height int) []item {
 	shown := m.shown()
 	entries := m.listsOfMessages()
@@ -118,8 +118,8 @@ func counted(label string, n int, open func()) item {
 	return item{bold(label), urgent(strconv.Itoa(n)), open}
 }
 
-// reserveRows chooses the conversations that stay in sight, by their claims. Stars get only a part, because nothing may wait in
-// them. While the person scrolls the list, only urgent ones stay, or the wheel might have no rows to turn.
+// reserveRows chooses the conversations that stay in sight, by their claims. Stars get only a part, because nothing may
+// wait in them. While the person scrolls the list, only urgent ones stay, or the wheel might have no rows to turn.
 func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conversation) {
 	reserve := func(list []*conversation, upTo int, fits func(*conversation) bool) {
 		for _, c := range list {
@@ -162,7 +162,8 @@ func shareRows(sections *[sectionCount]section, open, free int) {
 // addSection keeps the open conversation in sight, unless the person has scrolled it away.
 func (m *model) addSection(entries []item, index int, s section, reserved []*conversation) []item {
 	top := m.list.sections[index].top
-	if i := slices.Index(s.others, m.main.in); i >= 0 && m.list.scrolledIn != m.main.in && (i < top || i >= top+s.height) {
+	if i := slices.Index(s.others, m.main.in); i >= 0 && m.list.scrolledIn != m.main.in &&
+		(i < top || i >= top+s.height) {
 		top = i - s.height/2
 	}
 	top = max(0, min(top, len(s.others)-s.height))

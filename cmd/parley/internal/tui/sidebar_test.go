@@ -19,7 +19,8 @@ import (
 func (w *team) addMany(form string, n int) (last chat.ConversationID) {
 	for range n {
 		last = chat.ConversationID(len(w.rooms) + 1)
-		w.rooms = append(w.rooms, &fakeRoom{Summary: chat.Summary{ID: last, Name: fmt.Sprintf(form, last), Member: true}})
+		w.rooms = append(w.rooms,
+			&fakeRoom{Summary: chat.Summary{ID: last, Name: fmt.Sprintf(form, last), Member: true}})
 	}
 	return last
 }
@@ -43,8 +44,8 @@ func (w *team) lists(want ...string) {
 	}
 }
 
-// Conversations that are read give way to those in which something waits, and those to what is personal, wherever the list
-// is scrolled to. The open one and a star stay in sight.
+// Conversations that are read give way to those in which something waits, and those to what is personal, wherever the
+// list is scrolled to. The open one and a star stay in sight.
 func TestWhatWaitsIsInSight(t *testing.T) {
 	for _, height := range []int{11, 24, 50} {
 		w := newTeam(t)
@@ -76,15 +77,18 @@ func TestListFollowsChoices(t *testing.T) {
 	w := sampleTeam(t)
 	w.room(withBob).Read = 2
 	w.room(w.addMany("zed%d", 1)).LastIndex = 9
-	w.choices = []chat.Choice{{Key: "star:5", Value: "1"}, {Key: "closed:3", Value: "2"}, {Key: "saved:1:3", Value: "1"}}
+	w.choices = []chat.Choice{{Key: "star:5", Value: "1"}, {Key: "closed:3", Value: "2"},
+		{Key: "saved:1:3", Value: "1"}}
 	w.start(80, 24)
-	want := []string{"Mentions 1", "Threads", "Saved 1", "Starred", "#東京", "Rooms", "#general", "#ops @1 1", "Direct", "zed6", "bob, cy"}
+	want := []string{"Mentions 1", "Threads", "Saved 1", "Starred", "#東京", "Rooms", "#general", "#ops @1 1",
+		"Direct", "zed6", "bob, cy"}
 	if got := w.sidebar(); !slices.Equal(got, want) {
 		t.Errorf("the list is %q, want %q", got, want)
 	}
 	w.press("^k bob enter")
 	w.lists("bob")
-	w.tell(linemode.Printed{Lines: []string{"closed"}, Ends: &linemode.Command{Place: w.m.active.forShell(), Line: "/close"}})
+	w.tell(linemode.Printed{Lines: []string{"closed"},
+		Ends: &linemode.Command{Place: w.m.active.forShell(), Line: "/close"}})
 	w.sees("Message #general", 1)
 }
 
@@ -110,7 +114,8 @@ func TestKeysForChoices(t *testing.T) {
 func TestPeopleInTheList(t *testing.T) {
 	w := newTeam(t)
 	w.addMany("eve%d", 3)
-	w.persons = []chat.Person{{Name: "bob", DisplayName: "Bob Ström", Online: true}, {Name: "cy", DisplayName: "Cy Young"},
+	w.persons = []chat.Person{{Name: "bob", DisplayName: "Bob Ström", Online: true},
+		{Name: "cy", DisplayName: "Cy Young"},
 		{Name: "eve6", DisplayName: "CY"}, {Name: "eve7", DisplayName: "#ops"}, {Name: "eve8", DisplayName: "Eve ●"}}
 	w.start(80, 24).lists("Bob Ström ●", "Bob, Cy", "eve6", "eve7", "eve8")
 	w.persons[0].Online = false
@@ -118,14 +123,16 @@ func TestPeopleInTheList(t *testing.T) {
 	w.lists("Bob Ström")
 }
 
-// BenchmarkKeyWithManyConversations types into a screen whose account has 5,000 conversations, each with an unread message.
+// BenchmarkKeyWithManyConversations types into a screen whose account has 5,000 conversations, each with
+// an unread message.
 func BenchmarkKeyWithManyConversations(b *testing.B) {
 	w := newTeam(b)
 	w.start(120, 36)
 	var list []chat.Summary
 	for i := range 5000 {
 		name := fmt.Sprint([]string{"#room", "person"}[i%2], i)
-		list = append(list, chat.Summary{ID: chat.ConversationID(100 + i), Name: name, Member: true, Unread: 1, Last: 1})
+		list = append(list,
+			chat.Summary{ID: chat.ConversationID(100 + i), Name: name, Member: true, Unread: 1, Last: 1})
 	}
 	w.m.merge(list...)
 	for b.Loop() {

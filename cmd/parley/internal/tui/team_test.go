@@ -68,7 +68,8 @@ const (
 func newTeam(t testing.TB) *team {
 	w := &team{TB: t}
 	for i, name := range []string{"#general", "#ops", "bob", "ada,bob,cy", "#東京"} {
-		w.rooms = append(w.rooms, &fakeRoom{Summary: chat.Summary{ID: chat.ConversationID(i + 1), Name: name, Member: true}})
+		w.rooms = append(w.rooms,
+			&fakeRoom{Summary: chat.Summary{ID: chat.ConversationID(i + 1), Name: name, Member: true}})
 	}
 	w.room(withBob).Partner = otherUID
 	w.m = newModel(w, "ada", "", noon)
@@ -337,7 +338,8 @@ func (w *team) page(q replica.History) (cluster.Page, error) {
 	return p, nil
 }
 
-// markShown moves only the marks of conversations, and only over their own messages. TestAttentionCases has a real server.
+// markShown moves only the marks of conversations, and only over their own messages. TestAttentionCases
+// has a real server.
 func (w *team) markShown(b attention.Batch) ([]attention.Stop, error) {
 	for at, v := range b.Visits {
 		r := w.room(at.Conversation)
@@ -372,7 +374,9 @@ func (w *team) savedMessages() (list []event.Event, _ error) {
 }
 
 func (w *team) people(names []string) ([]chat.Person, error) {
-	return slices.DeleteFunc(slices.Clone(w.persons), func(p chat.Person) bool { return !slices.Contains(names, p.Name) }), nil
+	return slices.DeleteFunc(slices.Clone(w.persons), func(p chat.Person) bool {
+		return !slices.Contains(names, p.Name)
+	}), nil
 }
 
 func (w *team) choose(c chat.SetChoice) error {

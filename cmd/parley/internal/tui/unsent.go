@@ -102,7 +102,9 @@ func (m *model) draftPlaces() (list []place) {
 			list = append(list, at)
 		}
 	}
-	slices.SortFunc(list, func(a, b place) int { return cmp.Or(cmp.Compare(a.in.label, b.in.label), cmp.Compare(a.root, b.root)) })
+	slices.SortFunc(list, func(a, b place) int {
+		return cmp.Or(cmp.Compare(a.in.label, b.in.label), cmp.Compare(a.root, b.root))
+	})
 	return list
 }
 
@@ -165,7 +167,8 @@ func (m *model) withdraw(o *outgoing) {
 	m.returnToField(at, o.Send)
 }
 
-// returnToField adds the text of a message behind what the draft has, so that Enter sends both as text, and restores its quote.
+// returnToField adds the text of a message behind what the draft has, so that Enter sends both as text,
+// and restores its quote.
 func (m *model) returnToField(at place, c chat.Send) {
 	d := m.draftAt(at)
 	begun, _ := m.parseDraft(d.unsent())
@@ -179,7 +182,8 @@ func (m *model) returnToField(at place, c chat.Send) {
 	}
 }
 
-// restoreQuote takes the message as it is now, because it may have been edited or erased. Its number stands in until it is read.
+// restoreQuote takes the message as it is now, because it may have been edited or erased. Its number
+// stands in until it is read.
 func (m *model) restoreQuote(at place, seq uint64) {
 	d := m.draftAt(at)
 	if i, found := m.main.index(seq); found && m.main.place == at {
@@ -193,7 +197,8 @@ func (m *model) restoreQuote(at place, seq uint64) {
 }
 
 func (m *model) tellTooLate(o *outgoing) {
-	m.print("Too late to withdraw: the message to " + m.label(o.To) + " has arrived. To take it back, select it and press " +
+	m.print("Too late to withdraw: the message to " + m.label(o.To) +
+		" has arrived. To take it back, select it and press " +
 		m.keys.spelled("take-back") + ".")
 }
 

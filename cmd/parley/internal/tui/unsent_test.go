@@ -26,7 +26,9 @@ func TestAllThatWaitsIsShown(t *testing.T) {
 	w.sees("5 pending", 1)
 	w.sees("pending: ", 3)
 	w.update(keyOf("alt+w"))
-	for _, text := range []string{"#general hello", "4: react with 🎉", "4: edit to thanks!", "4: take back", "/topic soon"} {
+	for _, text := range []string{
+		"#general hello", "4: react with 🎉", "4: edit to thanks!", "4: take back", "/topic soon",
+	} {
 		w.sees(text, 1)
 	}
 	w.update(keyOf("^q"))

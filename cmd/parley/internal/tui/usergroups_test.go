@@ -10,7 +10,8 @@ import (
 	"parley/core/chat"
 )
 
-// Completion says who is in a user group. Enter asks before a group of many in a large room, and not before a small one.
+// Completion says who is in a user group. Enter asks before a group of many in a large room, and not
+// before a small one.
 func TestUserGroups(t *testing.T) {
 	w := newTeam(t)
 	w.room(general).Members = 30

@@ -10,9 +10,11 @@ import (
 	"parley/core/chat"
 )
 
-// What waits for the person, and the way there. Package attention decides; this file gathers its facts, and keeps the result.
+// What waits for the person, and the way there. Package attention decides; this file gathers its facts,
+// and keeps the result.
 
-// waiting is the part of conversationList that recount makes, so that a key costs little with thousands of conversations.
+// waiting is the part of conversationList that recount makes, so that a key costs little with thousands of
+// conversations.
 type waiting struct {
 	changed  bool            // the rest is out of date
 	ordered  []*conversation // as in the sidebar, with those that it leaves out
@@ -139,8 +141,8 @@ const (
 	mentionRank = forMe + 1
 )
 
-// nextStop prefers mentions in threads, then what else notifies, then other rooms, and last their threads. A conversation that
-// was left half read comes behind all, so that it does not hold the key.
+// nextStop prefers mentions in threads, then what else notifies, then other rooms, and last their threads. A
+// conversation that was left half read comes behind all, so that it does not hold the key.
 func (m *model) nextStop() (best stop, found bool) {
 	offer := func(s stop) {
 		if !found || s.rank > best.rank {
@@ -223,7 +225,8 @@ func (m *model) leadBelow(p *pane) string {
 	return ""
 }
 
-// newsOf is what a list says beside the root of a thread with news, or beside a mention that has not been seen. It may be empty.
+// newsOf is what a list says beside the root of a thread with news, or beside a mention that has not been
+// seen. It may be empty.
 func (m *model) newsOf(e *event.Event) string {
 	c := m.list.byID(e.Conversation)
 	switch a := e.Activity; {

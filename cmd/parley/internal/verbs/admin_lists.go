@@ -78,7 +78,9 @@ func listUsers(ctx context.Context, s *cluster.Session) (cluster.JobResult, erro
 	return listAccounts(ctx, s, func(chat.Account) bool { return true })
 }
 
-func listAccounts(ctx context.Context, s *cluster.Session, wanted func(chat.Account) bool) (r cluster.JobResult, _ error) {
+func listAccounts(
+	ctx context.Context, s *cluster.Session, wanted func(chat.Account) bool,
+) (r cluster.JobResult, _ error) {
 	for q := (replica.ListAccounts{}); ; {
 		reply, err := s.Query(ctx, q, problem.Details{})
 		page, err := listOf(reply.Accounts, err)
@@ -87,8 +89,10 @@ func listAccounts(ctx context.Context, s *cluster.Session, wanted func(chat.Acco
 		}
 		for _, a := range page.Accounts {
 			if wanted(a) {
-				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
-					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules, a.Options, a.LastRefusal, a.GivenUp}
+				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot,
+					a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
+					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules, a.Options,
+					a.LastRefusal, a.GivenUp}
 				remark := overview.Remark(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
 				line := fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  ", safe.Text(u.Name), u.Role, u.State, u.Devices)
 				r.Add(u, strings.TrimSpace(line+safe.Text(remark)))
@@ -157,7 +161,8 @@ func settings(words []string) cluster.Job {
 		}
 		if len(words) == 0 {
 			for _, v := range list.Settings {
-				r.Add(settingJSON{1, "setting", v}, safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, v.Value, v.Meaning, v.Allowed)))
+				r.Add(settingJSON{1, "setting", v},
+					safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, v.Value, v.Meaning, v.Allowed)))
 			}
 			return r, nil
 		}
@@ -174,7 +179,8 @@ func settings(words []string) cluster.Job {
 }
 
 func badSetting(err error) error {
-	return &problem.Error{Exit: exit.Data, Code: string(chat.BadSetting), Text: err.Error(), Hint: "parley settings shows them all"}
+	return &problem.Error{Exit: exit.Data, Code: string(chat.BadSetting), Text: err.Error(),
+		Hint: "parley settings shows them all"}
 }
 
 func changeSetting(ctx context.Context, s *cluster.Session, v chat.Setting, value string) (cluster.JobResult, error) {

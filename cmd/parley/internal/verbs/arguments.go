@@ -16,13 +16,15 @@ import (
 // takesText marks the commands whose last arguments are text: anything may stand there. Its value is what comes before.
 const takesText = "text"
 
-// keepsDashes marks those of them that get a "--" behind their first argument as an argument, because it shows where the text begins.
+// keepsDashes marks those of them that get a "--" behind their first argument as an argument, because it shows where
+// the text begins.
 const keepsDashes = "dashes"
 
 // flagLike is what is meant as a flag, known or not: -5, "->" and what has a space in it are not.
 var flagLike = regexp.MustCompile(`^--?[A-Za-z][A-Za-z0-9-]*(=\S*)?$`)
 
-// separate puts the flags of such a command first, and its text behind a "--", where no part of it can be taken for a flag.
+// separate puts the flags of such a command first, and its text behind a "--", where no part of it can be
+// taken for a flag.
 func separate(root *cobra.Command, args []string, atTerminal bool) []string {
 	cmd, rest, err := root.Find(args)
 	if err != nil || cmd.Annotations[takesText] == "" {
@@ -106,8 +108,8 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// noneEmpty is for commands in which an argument that is left out means something wider, or a default. An empty one is most likely
-// a shell variable that is not set, so it must not mean that.
+// noneEmpty is for commands in which an argument that is left out means something wider, or a default. An empty one is
+// most likely a shell variable that is not set, so it must not mean that.
 func noneEmpty(cmd *cobra.Command, list []string) error {
 	if slices.Contains(list, "") {
 		return wrongArguments(cmd, "an argument is empty")
@@ -116,7 +118,8 @@ func noneEmpty(cmd *cobra.Command, list []string) error {
 }
 
 func wrongArguments(cmd *cobra.Command, text string) error {
-	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%s: it is %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
+	return &problem.Error{Exit: exit.Usage,
+		Text: fmt.Sprintf("%s: it is %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
 		Hint: cmd.CommandPath() + " --help"}
 }
 

@@ -10,7 +10,8 @@ import (
 	"parley/cmd/parley/internal/exit"
 )
 
-// A shell variable that is not set is a mistake. It does not stand for the cluster, for the only webhook, or for a default.
+// A shell variable that is not set is a mistake. It does not stand for the cluster, for the only webhook,
+// or for a default.
 func TestUnsetVariableIsWrongUsage(t *testing.T) {
 	env := map[string]string{"PARLEY_HOME": t.TempDir()}
 	for _, row := range []struct {
@@ -28,7 +29,8 @@ func TestUnsetVariableIsWrongUsage(t *testing.T) {
 		var out strings.Builder
 		a := &app.App{Stdout: &out, Stderr: &out, Getenv: func(name string) string { return env[name] }}
 		if code := Run(t.Context(), a, row.args); code != exit.Usage || !strings.Contains(out.String(), row.want) {
-			t.Errorf("parley %q exits with %d, and prints\n%swant %d and %q", row.args, code, &out, exit.Usage, row.want)
+			t.Errorf("parley %q exits with %d, and prints\n%swant %d and %q",
+				row.args, code, &out, exit.Usage, row.want)
 		}
 	}
 }

@@ -19,11 +19,13 @@ import (
 
 // codeFlag declares --code. A code may stand on a command line, because it works only once, and only with the password.
 func codeFlag(cmd *cobra.Command, p *cluster.Proof) {
-	cmd.Flags().StringVar(&p.Code, "code", "", "`CODE` from your authenticator app, or a recovery code (default: prompt if required)")
+	cmd.Flags().StringVar(&p.Code, "code", "",
+		"`CODE` from your authenticator app, or a recovery code (default: prompt if required)")
 }
 
 func browserFlag(cmd *cobra.Command, p *cluster.Proof) {
-	cmd.Flags().BoolVar(&p.Browser, "browser", false, "authenticate in a browser with SSO or a passkey instead of a password")
+	cmd.Flags().BoolVar(&p.Browser, "browser", false,
+		"authenticate in a browser with SSO or a passkey instead of a password")
 }
 
 func proofFlags(cmd *cobra.Command, p *cluster.Proof) {
@@ -86,13 +88,19 @@ type prover struct {
 }
 
 // provingCommand makes such a command, with n arguments.
-func provingCommand(a *app.App, n int, long string, job func(context.Context, *cluster.Session, *prover, []string) (cluster.JobResult, error)) *cobra.Command {
+func provingCommand(
+	a *app.App, n int, long string,
+	job func(context.Context, *cluster.Session, *prover, []string) (cluster.JobResult, error),
+) *cobra.Command {
 	p := &prover{passwords: passwords{app: a}}
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(n)),
 		Long: long + "\n\nYou are prompted for your password and 2FA code unless you have authenticated\non this device in the last ten minutes.",
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) { return job(ctx, s, p, list) })
+			return runSingle(cmd.Context(), a,
+				func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+					return job(ctx, s, p, list)
+				})
 		},
 	}
 	p.flags(cmd.Flags())

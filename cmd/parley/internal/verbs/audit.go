@@ -47,7 +47,8 @@ The exit code is 1 if any message is missing.`,
 func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error {
 	f, err := s.CompareReceipts(ctx, s.Link)
 	if err != nil {
-		if p := *problem.From(err); p.Exit == exit.NotApplied { // the old servers may be gone for good, or have new keys
+		// the old servers may be gone for good, or have new keys
+		if p := *problem.From(err); p.Exit == exit.NotApplied {
 			p.Hint = "if the cluster was restored, first run parley join with a new invite. Otherwise: " + p.Hint
 			return &p
 		}
@@ -82,7 +83,8 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 // resendMessage sends a message again. Its key makes that happen once, even after a crash.
 func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, resent cluster.Resent) error {
 	if r.Body == "" {
-		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the version that sent it kept no text", Hint: "parley audit --dismiss forgets it"}
+		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the version that sent it kept no text",
+			Hint: "parley audit --dismiss forgets it"}
 	}
 	if r.Files > 0 {
 		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the profile keeps no files",
@@ -94,7 +96,8 @@ func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, r
 	}
 	key := fmt.Sprintf("parley audit %d %d %s", r.Epoch, r.Pos, r.Chain) // after a rollback, a position is used again
 	reply, err := s.Await(ctx, client.Request{Command: cmd, Key: key, Patient: true}, problem.Details{Name: r.To}, nil)
-	if errors.Is(err, client.ErrKeyUsed) { // a run that crashed has sent it, and found its thread or group in another state
+	// a run that crashed has sent it, and found its thread or group in another state
+	if errors.Is(err, client.ErrKeyUsed) {
 		return nil
 	}
 	if err == nil {
@@ -105,7 +108,8 @@ func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, r
 }
 
 func lostShape(r profile.Receipt) render.ReceiptJSON {
-	j := render.ReceiptJSON{V: 1, T: "receipt", State: "lost", Pos: r.Pos, Conv: r.To, Seq: r.Seq, Chain: r.Chain, Body: r.Body}
+	j := render.ReceiptJSON{V: 1, T: "receipt", State: "lost", Pos: r.Pos, Conv: r.To, Seq: r.Seq,
+		Chain: r.Chain, Body: r.Body}
 	if r.To != "" && !r.InRoom() {
 		j.Conv = "@" + r.To
 	}

@@ -70,7 +70,8 @@ func changeBlock(ctx context.Context, s *cluster.Session, name string, cmd chat.
 	if err != nil {
 		return err
 	}
-	return s.Show(render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: state}, safe.Text(name)+" is "+state+".")
+	return s.Show(render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: state},
+		safe.Text(name)+" is "+state+".")
 }
 
 // listBlocked lists whom the account has blocked.
@@ -83,7 +84,9 @@ func listBlocked(ctx context.Context, s *cluster.Session) error {
 		return err
 	}
 	for _, name := range reply.Page.Names {
-		if err := s.Show(render.AccountJSON{V: 1, T: "account", Name: name, State: "blocked"}, safe.Text(name)); err != nil {
+		if err := s.Show(
+			render.AccountJSON{V: 1, T: "account", Name: name, State: "blocked"}, safe.Text(name),
+		); err != nil {
 			return err
 		}
 	}
@@ -94,7 +97,8 @@ func listBlocked(ctx context.Context, s *cluster.Session) error {
 func allKnowBlocks(ctx context.Context, s *cluster.Session) error {
 	for _, server := range s.Link.Status(ctx) {
 		if server.Err == nil && server.Level == 0 {
-			return problem.Refusal(session.NotApplied, "E_OLDER_SERVER", problem.Details{Why: errOlder(format.Node(server.Node))})
+			return problem.Refusal(session.NotApplied, "E_OLDER_SERVER",
+				problem.Details{Why: errOlder(format.Node(server.Node))})
 		}
 	}
 	return nil

@@ -18,8 +18,9 @@ import (
 // botVerbs are the rows of the table for the accounts of programs.
 var botVerbs = []verb{
 	{use: "bot", short: "Manage bot accounts and tokens (admin)", group: groupAdministration, command: parentCommand,
-		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token or revoke", section: linemode.ForAdministrators,
-		words: []string{"create", "list", "set", "token", "revoke"}, typed: typedBot},
+		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token or revoke",
+		section: linemode.ForAdministrators,
+		words:   []string{"create", "list", "set", "token", "revoke"}, typed: typedBot},
 	{use: "bot create NAME", short: "Create a bot and print its token", command: botCommand(createBot,
 		`Create a bot account and print its token, which the bot uses instead of a
 password. The token is a secret and is shown only once. A new bot is not in any
@@ -28,20 +29,24 @@ room, so add it with parley room invite ROOM NAME.
 If the command exits with code 75, the token is still printed, and works once
 parley outbox retry succeeds.`)},
 	{use: "bot list", short: "List bots, their token holders and their latest errors", command: listBotsCommand},
-	{use: "bot set NAME SETTING VALUE", short: "Change a bot's setting, such as repeat-window", arguments: []argument{argPerson},
-		command: setBotCommand},
-	{use: "bot token NAME", short: "Replace a bot's token and print the new token", arguments: []argument{argPerson}, command: tokenCommand(replaceToken,
-		`Replace a bot's token and print the new token. The old token stops working, and
+	{use: "bot set NAME SETTING VALUE", short: "Change a bot's setting, such as repeat-window",
+		arguments: []argument{argPerson},
+		command:   setBotCommand},
+	{use: "bot token NAME", short: "Replace a bot's token and print the new token", arguments: []argument{argPerson},
+		command: tokenCommand(replaceToken,
+			`Replace a bot's token and print the new token. The old token stops working, and
 the bot is signed out everywhere.`)},
-	{use: "bot revoke NAME", short: "Revoke a bot's token and sign the bot out everywhere", arguments: []argument{argPerson}, command: tokenCommand(revokeToken,
-		`Revoke a bot's token and sign the bot out everywhere. Its account, rooms and
+	{use: "bot revoke NAME", short: "Revoke a bot's token and sign the bot out everywhere",
+		arguments: []argument{argPerson}, command: tokenCommand(revokeToken,
+			`Revoke a bot's token and sign the bot out everywhere. Its account, rooms and
 messages are kept. To issue a new token, run parley bot token NAME.`)},
 }
 
 type botJSON struct {
-	V     int      `json:"v"`
-	T     string   `json:"t"`     // bot
-	State string   `json:"state"` // created, token set, revoked, set; pending: nobody knows yet whether the token is in force
+	V int    `json:"v"`
+	T string `json:"t"` // bot
+	// created, token set, revoked, set; pending: nobody knows yet whether the token is in force
+	State string   `json:"state"`
 	Name  string   `json:"name"`
 	UID   chat.UID `json:"uid,omitempty"`
 	Token string   `json:"token,omitempty"`
@@ -96,7 +101,8 @@ func setBot(bot, setting, value string) (cluster.Job, error) {
 		cmd.Name = name
 		return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 			reply, err := administer(ctx, s, cmd, problem.Details{Name: name, Bot: true})
-			set := botJSON{V: 1, T: "bot", State: "set", Name: name, UID: reply.Result.UID, Pos: uint64(reply.Pos.Index)}
+			set := botJSON{V: 1, T: "bot", State: "set", Name: name, UID: reply.Result.UID,
+				Pos: uint64(reply.Pos.Index)}
 			return cluster.Decided(reply, set, overview.BotSettingIs(cmd)), err
 		}
 	}), err
@@ -119,7 +125,8 @@ func typedBot(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		}
 		return d.Run(job)
 	}
-	return d.Invalid(c.Line, `it is \bot create NAME, \bot list, \bot set NAME SETTING VALUE, \bot token NAME or \bot revoke NAME`)
+	return d.Invalid(c.Line,
+		`it is \bot create NAME, \bot list, \bot set NAME SETTING VALUE, \bot token NAME or \bot revoke NAME`)
 }
 
 func listBots(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
@@ -138,11 +145,15 @@ func addBotDetails(r *cluster.JobResult, a chat.Account) {
 }
 
 func createBot(name string) cluster.Job {
-	return giveToken(name, "created", func(hash chat.InviteHash) chat.Command { return chat.CreateBot{Name: name, Hash: hash} })
+	return giveToken(name, "created", func(hash chat.InviteHash) chat.Command {
+		return chat.CreateBot{Name: name, Hash: hash}
+	})
 }
 
 func replaceToken(name string) cluster.Job {
-	return giveToken(name, "token set", func(hash chat.InviteHash) chat.Command { return chat.SetBotToken{Name: name, Hash: hash} })
+	return giveToken(name, "token set", func(hash chat.InviteHash) chat.Command {
+		return chat.SetBotToken{Name: name, Hash: hash}
+	})
 }
 
 // giveToken draws a token, has the command with its hash decided, and shows the token.
@@ -170,7 +181,9 @@ func giveToken(name, state string, command func(chat.InviteHash) chat.Command) c
 func revokeToken(name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		reply, err := administer(ctx, s, chat.SetBotToken{Name: name}, problem.Details{Name: name, Bot: true})
-		revoked := botJSON{V: 1, T: "bot", State: "revoked", Name: name, UID: reply.Result.UID, Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, revoked, "The token of "+name+" is revoked, and it is logged out everywhere."), err
+		revoked := botJSON{V: 1, T: "bot", State: "revoked", Name: name, UID: reply.Result.UID,
+			Pos: uint64(reply.Pos.Index)}
+		return cluster.Decided(reply, revoked, "The token of "+name+" is revoked, and it is logged out everywhere."),
+			err
 	}
 }

@@ -40,13 +40,17 @@ var choiceVerbs = []verb{
 		line: `\closed`, help: "list closed conversations"}),
 	{use: "only-unread [on|off]", short: "Show only unread conversations in the sidebar", group: groupList,
 		arguments: []argument{argWord}, words: []string{"on", "off"}, command: onlyUnreadCommand,
-		line: `\only-unread [on|off]`, help: "show only unread conversations", section: linemode.ForList, typed: typedOnlyUnread},
+		line: `\only-unread [on|off]`, help: "show only unread conversations", section: linemode.ForList,
+		typed: typedOnlyUnread},
 	{use: "save CONV NUMBER", short: "Save a message for later", group: groupList, arguments: oneMessage,
-		command: messageCommand(saveMessage), line: `\save N`, help: "save message N for later", section: linemode.ForList,
-		typed: typedSave},
-	{use: "unsave CONV NUMBER", short: "Remove a message from your saved messages", group: groupList, arguments: oneMessage,
-		command: messageCommand(unsaveMessage), line: `\unsave N`, help: "remove message N from your saved messages", section: linemode.ForList,
-		typed: typedSave},
+		command: messageCommand(saveMessage), line: `\save N`, help: "save message N for later",
+		section: linemode.ForList,
+		typed:   typedSave},
+	{use: "unsave CONV NUMBER", short: "Remove a message from your saved messages", group: groupList,
+		arguments: oneMessage,
+		command:   messageCommand(unsaveMessage), line: `\unsave N`, help: "remove message N from your saved messages",
+		section: linemode.ForList,
+		typed:   typedSave},
 	{use: "saved", short: "List saved messages, most recently saved first", group: groupList, command: savedCommand,
 		line: `\saved`, help: "list saved messages", section: linemode.ForList, typed: typedSaved},
 }
@@ -93,11 +97,15 @@ func listRow(job cluster.Job, v verb) verb {
 }
 
 func star(name string) cluster.Job {
-	return chooseFor(name, "starred", "%s has a star.", func(c *chat.Summary) chat.SetChoice { return attention.Star(c, true) })
+	return chooseFor(name, "starred", "%s has a star.", func(c *chat.Summary) chat.SetChoice {
+		return attention.Star(c, true)
+	})
 }
 
 func unstar(name string) cluster.Job {
-	return chooseFor(name, "unstarred", "%s has no star.", func(c *chat.Summary) chat.SetChoice { return attention.Star(c, false) })
+	return chooseFor(name, "unstarred", "%s has no star.", func(c *chat.Summary) chat.SetChoice {
+		return attention.Star(c, false)
+	})
 }
 
 func closeConversation(name string) cluster.Job {
@@ -112,7 +120,9 @@ func closeConversation(name string) cluster.Job {
 }
 
 func reopen(name string) cluster.Job {
-	return chooseFor(name, "reopened", "%s is on your list.", func(c *chat.Summary) chat.SetChoice { return attention.Close(c, false) })
+	return chooseFor(name, "reopened", "%s is on your list.", func(c *chat.Summary) chat.SetChoice {
+		return attention.Close(c, false)
+	})
 }
 
 // chooseFor changes a choice about one of the account's conversations. text has a place for its address.
@@ -158,7 +168,9 @@ func listClosed(ctx context.Context, s *cluster.Session) (cluster.JobResult, err
 	return listChosen(ctx, s, "no conversation is closed", func(c listedJSON) bool { return c.Closed })
 }
 
-func listChosen(ctx context.Context, s *cluster.Session, none string, fits func(listedJSON) bool) (r cluster.JobResult, _ error) {
+func listChosen(
+	ctx context.Context, s *cluster.Session, none string, fits func(listedJSON) bool,
+) (r cluster.JobResult, _ error) {
 	choices, err := s.Choices(ctx)
 	if err != nil {
 		return r, err
@@ -225,7 +237,8 @@ func onlyUnread(word string) (cluster.Job, error) {
 		if choices.OnlyUnread {
 			text = "Your list has only what is unread."
 		}
-		return cluster.Decided(reply, filterJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, text), err
+		return cluster.Decided(reply, filterJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, text),
+			err
 	}, nil
 }
 
@@ -259,7 +272,8 @@ func setSaved(m messageRef, saved bool) cluster.Job {
 			return r, err
 		}
 		if !found {
-			return r, problem.Refusal(0, string(chat.NoSuchMessage), problem.Details{Name: c.FullName(), Seq: seq}).Local()
+			return r,
+				problem.Refusal(0, string(chat.NoSuchMessage), problem.Details{Name: c.FullName(), Seq: seq}).Local()
 		}
 		reply, err := s.Choose(ctx, attention.Save(id, saved))
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "saved", Pos: uint64(reply.Pos.Index), Seq: seq}

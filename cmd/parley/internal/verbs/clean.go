@@ -44,14 +44,18 @@ parley user offboard instead.`,
 				return err
 			}
 			if !yes {
-				return &problem.Error{Exit: exit.Usage, Text: "cleaning up rooms can be undone only room by room", Hint: "add --yes to do it"}
+				return &problem.Error{Exit: exit.Usage, Text: "cleaning up rooms can be undone only room by room",
+					Hint: "add --yes to do it"}
 			}
-			return runSingle(cmd.Context(), a, cleanUp(chat.CleanRooms{Name: name, Deleted: deleted, Spam: spam}, name, overview.SparedNote, func(did cleanedJSON) string {
-				return fmt.Sprintf("Archived %s, and ended %s.", format.Count(did.Rooms, "room"), format.Count(did.Memberships, "membership"))
+			return runSingle(cmd.Context(), a, cleanUp(chat.CleanRooms{Name: name, Deleted: deleted,
+				Spam: spam}, name, overview.SparedNote, func(did cleanedJSON) string {
+				return fmt.Sprintf("Archived %s, and ended %s.",
+					format.Count(did.Rooms, "room"), format.Count(did.Memberships, "membership"))
 			}))
 		},
 	}
-	cmd.Flags().BoolVar(&deleted, "deleted", false, "select the deleted accounts called NAME, even if the name has been reused")
+	cmd.Flags().BoolVar(&deleted, "deleted", false,
+		"select the deleted accounts called NAME, even if the name has been reused")
 	cmd.Flags().BoolVar(&abandoned, "abandoned", false,
 		"instead of NAME, select rooms with no members whose creator is deleted or unknown")
 	cmd.Flags().BoolVar(&spam, "spam", false, overview.SpamUsage)
@@ -73,9 +77,10 @@ access to its history. Use parley block NAME to prevent further invitations.`,
 			if err != nil {
 				return err
 			}
-			return runSingle(cmd.Context(), a, cleanUp(chat.LeaveRooms{InvitedBy: name}, name, stayedNote, func(did cleanedJSON) string {
-				return fmt.Sprintf("You have left %s.", format.Count(did.Memberships, "room"))
-			}))
+			return runSingle(cmd.Context(), a,
+				cleanUp(chat.LeaveRooms{InvitedBy: name}, name, stayedNote, func(did cleanedJSON) string {
+					return fmt.Sprintf("You have left %s.", format.Count(did.Memberships, "room"))
+				}))
 		},
 	}
 	cmd.Flags().BoolVar(&archived, "archived", false, "instead of NAME, select archived rooms where you never posted")
@@ -83,7 +88,8 @@ access to its history. Use parley block NAME to prevent further invitations.`,
 }
 
 func stayedNote(groups uint64) string {
-	return "you stay in " + format.Count(groups, "group") + ", because a group would close for everybody. You can mute it instead"
+	return "you stay in " + format.Count(groups, "group") +
+		", because a group would close for everybody. You can mute it instead"
 }
 
 // nameOrFlag gives the one argument, or nothing if a flag takes its place.
@@ -91,7 +97,8 @@ func nameOrFlag(cmd *cobra.Command, list []string, set bool, flag string) (strin
 	name := strings.TrimPrefix(strings.Join(list, ""), "@")
 	switch {
 	case set == (len(list) > 0):
-		return "", &problem.Error{Exit: exit.Usage, Text: "give either a NAME or " + flag, Hint: cmd.CommandPath() + " --help"}
+		return "", &problem.Error{Exit: exit.Usage, Text: "give either a NAME or " + flag,
+			Hint: cmd.CommandPath() + " --help"}
 	case !set && !format.ValidName(name):
 		return "", problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
 	}

@@ -17,8 +17,8 @@ import (
 	"parley/core/replica"
 )
 
-// What a shell offers when somebody presses Tab. cobra knows the commands and flags; here are names, profiles and choices.
-// Nothing here may ask a question or take long: what is not known in time is not offered.
+// What a shell offers when somebody presses Tab. cobra knows the commands and flags; here are names, profiles and
+// choices. Nothing here may ask a question or take long: what is not known in time is not offered.
 
 // tabPatience is how long the servers have to name people.
 const tabPatience = 700 * time.Millisecond
@@ -61,7 +61,9 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 func (a completer) emojiOnTab(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
 	prefix, colons := strings.CutPrefix(begun, ":")
 	if a.Configure(cmd.Flags()) == nil {
-		a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) { names = cluster.EmojiOnTab(ctx, s.Link, prefix) })
+		a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
+			names = cluster.EmojiOnTab(ctx, s.Link, prefix)
+		})
 	}
 	if withStandard {
 		names = append(names, render.EmojiNames(prefix)...)
@@ -113,7 +115,8 @@ func namesOnTab(ctx context.Context, s *cluster.Session, begun string) (names []
 	prefix := strings.TrimPrefix(begun[strings.LastIndexByte(begun, ',')+1:], "@")
 	at := begun[:len(begun)-len(prefix)]
 	_ = s.Names(ctx, replica.List{Prefix: prefix}, cluster.NamesPage, func(name string) error {
-		names = append(names, at+prefix+name[min(len(prefix), len(name)):]) // a shell drops what does not begin as typed
+		// a shell drops what does not begin as typed
+		names = append(names, at+prefix+name[min(len(prefix), len(name)):])
 		return nil
 	})
 	return names
@@ -128,7 +131,8 @@ func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string)
 		list, _ := cluster.LookUpUserGroups(ctx, s.Link)
 		prefix := strings.TrimPrefix(begun, "@")
 		for _, name := range list.Names(prefix) {
-			names = append(names, cobra.CompletionWithDesc(begun+name[min(len(prefix), len(name)):], list.About("@"+name)))
+			names = append(names,
+				cobra.CompletionWithDesc(begun+name[min(len(prefix), len(name)):], list.About("@"+name)))
 		}
 	})
 	return names
@@ -154,8 +158,9 @@ func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string,
 
 // choices are what flags that take a word know.
 var choices = map[string][]string{
-	"color": {"auto", "always", "never"}, "notify": {"off", "bell", "desktop"}, "from": {"cursor", "now"}, "wait": {"applied"},
-	"at": timesOnTab, "until": timesOnTab, "message": {"last"},
+	"color": {"auto", "always", "never"}, "notify": {"off", "bell", "desktop"}, "from": {"cursor", "now"},
+	"wait": {"applied"},
+	"at":   timesOnTab, "until": timesOnTab, "message": {"last"},
 }
 
 var timesOnTab = []string{"20m", "1h", "noon", "tomorrow", "monday"}

@@ -13,11 +13,13 @@ import (
 	"parley/core/chat"
 )
 
-// How commands name a conversation: alice, #ops, ada,bob for a group, or #ops:ID for an archived room, whose own name is free.
+// How commands name a conversation: alice, #ops, ada,bob for a group, or #ops:ID for an archived room,
+// whose own name is free.
 
 const shellComment = "a shell takes #ops for a comment: write '#ops' or --room ops"
 
-// withRoomFlag lets --room NAME stand for a first argument '#NAME', which a shell takes for a comment unless it is quoted.
+// withRoomFlag lets --room NAME stand for a first argument '#NAME', which a shell takes for a comment
+// unless it is quoted.
 func withRoomFlag(cmd *cobra.Command) *cobra.Command {
 	room := cmd.Flags().String("room", "", "room `NAME`, as an alternative to the '#NAME' argument")
 	all := func(list []string) []string {
@@ -51,8 +53,8 @@ func cutConversation(words []string) (name string, rest []string) {
 	return format.Bare(words[0]), words[1:]
 }
 
-// spellings gives the names under which events of a conversation are found. A room also goes by its id, which a rename keeps.
-// The error says why nothing may come from a room.
+// spellings gives the names under which events of a conversation are found. A room also goes by its id, which a rename
+// keeps. The error says why nothing may come from a room.
 func spellings(ctx context.Context, s *cluster.Session, name string) ([]string, error) {
 	names := []string{s.WholeName(name)}
 	if !chat.IsRoom(name) {

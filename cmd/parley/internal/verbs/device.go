@@ -162,13 +162,16 @@ func endDevices(name, id string) cluster.Job {
 			case err != nil && name == "":
 				return r, &problem.Error{Exit: exit.NoSuch, Text: err.Error(), Hint: "parley device list shows the ids"}
 			case err != nil:
-				return r, &problem.Error{Exit: exit.NoSuch, Text: err.Error(), Hint: "parley user devices " + name + " shows the ids"}
+				return r, &problem.Error{Exit: exit.NoSuch, Text: err.Error(),
+					Hint: "parley user devices " + name + " shows the ids"}
 			case d.Current:
-				return r, &problem.Error{Exit: exit.Refused, Code: string(chat.Yourself), Text: "that is this device", Hint: "parley logout ends it"}
+				return r, &problem.Error{Exit: exit.Refused, Code: string(chat.Yourself), Text: "that is this device",
+					Hint: "parley logout ends it"}
 			}
 			cmd.Device = d.ID
 		}
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
-		return cluster.Decided(reply, endedJSON{1, "devices", list.Name, reply.Result.Discarded}, overview.Ended(reply.Result.Discarded)), err
+		return cluster.Decided(reply, endedJSON{1, "devices", list.Name, reply.Result.Discarded},
+			overview.Ended(reply.Result.Discarded)), err
 	}
 }

@@ -62,7 +62,8 @@ is complete.`,
 			case output == "-" && a.Settings.JSON:
 				return problem.Usage("--output - and --json both need standard output: give one")
 			case output == "-" && a.StdoutIsTerminal():
-				return &problem.Error{Exit: exit.Usage, Text: "a file could take control of this terminal", Hint: "redirect the output, or add | less"}
+				return &problem.Error{Exit: exit.Usage, Text: "a file could take control of this terminal",
+					Hint: "redirect the output, or add | less"}
 			}
 			return runSingle(withProgress(cmd.Context(), a), a, download(m, list[2:], output))
 		},
@@ -118,7 +119,8 @@ func download(m messageRef, choices []string, output string) cluster.Job {
 		}
 		dir, name, err := destination(output)
 		if err == nil && len(files) > 1 && name != "" {
-			err = &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--output %s takes one file, and these are %d", output, len(files)), Hint: choiceHint(&e)}
+			err = &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--output %s takes one file, and these are %d",
+				output, len(files)), Hint: choiceHint(&e)}
 		}
 		if err != nil {
 			return r, err
@@ -143,7 +145,8 @@ func download(m messageRef, choices []string, output string) cluster.Job {
 }
 
 func messageWithFiles(ctx context.Context, s *cluster.Session, m messageRef) (e event.Event, err error) {
-	none := &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchFile), Hint: "parley files " + shell.Word(m.name) + " lists the files"}
+	none := &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchFile),
+		Hint: "parley files " + shell.Word(m.name) + " lists the files"}
 	if m.seq == cluster.LastMessage {
 		list, err := messagesWithFiles(ctx, s, m.name, 1)
 		if err != nil || len(list) == 0 {
@@ -174,7 +177,8 @@ func chooseFiles(e *event.Event, choices []string) (files []event.File, _ error)
 			named = e.Files[n-1 : n]
 		}
 		if len(named) == 0 {
-			return nil, &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchFile), Text: fmt.Sprintf("message %d has no file %q", e.Seq, choice), Hint: choiceHint(e)}
+			return nil, &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchFile),
+				Text: fmt.Sprintf("message %d has no file %q", e.Seq, choice), Hint: choiceHint(e)}
 		}
 		files = append(files, named...)
 	}
@@ -228,7 +232,8 @@ func save(ctx context.Context, s *cluster.Session, f event.File, dir, name strin
 
 func fetch(ctx context.Context, s *cluster.Session, f event.File, to io.Writer) error {
 	defer showStep(ctx, "downloading", f.Name, f.Size)()
-	_, err := s.Link.Download(ctx, client.Download{File: f.Key(), To: to, Size: f.Size, Progress: progress.From(ctx).Set})
+	_, err := s.Link.Download(ctx,
+		client.Download{File: f.Key(), To: to, Size: f.Size, Progress: progress.From(ctx).Set})
 	if errors.As(err, new(*fs.PathError)) && !errors.Is(err, syscall.EPIPE) {
 		return unwritable(f.Name, err)
 	}
@@ -237,7 +242,8 @@ func fetch(ctx context.Context, s *cluster.Session, f event.File, to io.Writer) 
 
 func unwritable(path string, err error) error {
 	if errors.Is(err, fs.ErrExist) {
-		return &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q exists, and is not replaced", path), Hint: "remove it, or give --output another path"}
+		return &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q exists, and is not replaced", path),
+			Hint: "remove it, or give --output another path"}
 	}
 	return &problem.Error{Exit: exit.IO, Text: fmt.Sprintf("write %q: %s", path, problem.Cause(err))}
 }
@@ -269,7 +275,8 @@ func messagesWithFiles(ctx context.Context, s *cluster.Session, name string, lim
 	if err := s.CheckAddress(ctx, name); err != nil {
 		return nil, err
 	}
-	return s.ListMessages(ctx, replica.ListMessages{Kind: replica.Files, In: chat.ParseWhere(s.WholeName(name))}, limit, nil)
+	return s.ListMessages(ctx, replica.ListMessages{Kind: replica.Files, In: chat.ParseWhere(s.WholeName(name))},
+		limit, nil)
 }
 
 func listFiles(name string, limit int) cluster.Job {
@@ -279,7 +286,8 @@ func listFiles(name string, limit int) cluster.Job {
 		for _, e := range list {
 			for _, f := range e.Files {
 				r.Add(render.FileObject(&e, f, ""), "")
-				rows = append(rows, []string{fmt.Sprintf("%4d", e.Seq), format.Clock(e.Date), safe.Text(e.Author()), render.FileSize(f), render.FileName(f)})
+				rows = append(rows, []string{fmt.Sprintf("%4d", e.Seq), format.Clock(e.Date), safe.Text(e.Author()),
+					render.FileSize(f), render.FileName(f)})
 			}
 		}
 		for i, line := range overview.Table(rows) {

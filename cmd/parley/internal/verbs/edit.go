@@ -94,7 +94,8 @@ func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 	case text != "" && bad != nil:
 		return d.Refuse(bad)
 	case c.Verb == "reply" && d.Thread() != 0:
-		return d.Invalid(c.Line, `a reply in a thread has no quote: type the text alone, or leave the thread with \thread`)
+		return d.Invalid(c.Line,
+			`a reply in a thread has no quote: type the text alone, or leave the thread with \thread`)
 	case c.Verb == "reply":
 		return d.Reply(seq, text)
 	case seq == cluster.LastMessage && d.Unanswered(): // the one before it would be changed
@@ -104,7 +105,8 @@ func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 }
 
 // errStillOnItsWay refuses a verb about the last message while it is not known which that is.
-var errStillOnItsWay = &problem.Error{Exit: exit.NotApplied, Text: "your last message is still on its way", Hint: "try again when it is sent"}
+var errStillOnItsWay = &problem.Error{Exit: exit.NotApplied, Text: "your last message is still on its way",
+	Hint: "try again when it is sent"}
 
 // showNumbers shows the last messages of the prompt's conversation or thread with their numbers, and how to use those.
 func showNumbers(d *linemode.Dialogue, how string) cluster.Job {
@@ -144,9 +146,11 @@ func toRevise(ctx context.Context, s *cluster.Session, m messageRef, body string
 	return e, err
 }
 
-// isRefusal says that the cluster has answered, and lacks the message or does not show it. After any other failure it may have files.
+// isRefusal says that the cluster has answered, and lacks the message or does not show it. After any other failure it
+// may have files.
 func isRefusal(p *problem.Error) bool {
-	return p.Code != "" && p.Exit != exit.NotApplied && (p.Class == "" || p.Class == problem.ClassName(session.Rejected))
+	return p.Code != "" && p.Exit != exit.NotApplied &&
+		(p.Class == "" || p.Class == problem.ClassName(session.Rejected))
 }
 
 // revise edits a message, or takes it back if body is empty.
@@ -188,7 +192,8 @@ func revise(m messageRef, body string) cluster.Job {
 		} else if problem.HasCode(err, string(chat.TooLate)) {
 			explainTooLate(ctx, s, problem.From(err), messageRef{name: name, seq: seq}, body == "")
 		}
-		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(name), Seq: seq}
+		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
+			Conv: format.Address(name), Seq: seq}
 		receipt.UnreachedFields = render.UnreachedOf(reply.Result)
 		s.TellUnreached(name, reply.Result)
 		r := cluster.Decided(reply, receipt,
@@ -208,11 +213,13 @@ func explainTooLate(ctx context.Context, s *cluster.Session, p *problem.Error, m
 	case err != nil: // an older cluster
 	case !unsend && rules.UnsendAlways:
 		p.Text = "a message can be changed only for a day"
-		p.Hint = fmt.Sprintf("send a correction as a reply, or take it back: parley unsend %s %d", shell.Word(m.name), m.seq)
+		p.Hint = fmt.Sprintf("send a correction as a reply, or take it back: parley unsend %s %d",
+			shell.Word(m.name), m.seq)
 	case !unsend:
 		p.Hint += "; the setting edit, which operators change, can allow it at any age"
 	case unsend && chat.IsRoom(m.name):
-		p.Hint = fmt.Sprintf("an owner of the room or an administrator can remove it: parley remove %s %d", shell.Word(m.name), m.seq) + always
+		p.Hint = fmt.Sprintf("an owner of the room or an administrator can remove it: parley remove %s %d",
+			shell.Word(m.name), m.seq) + always
 	case unsend:
 		p.Hint = "ask a recipient to report it, so that an administrator can remove it" + always
 	}

@@ -35,7 +35,8 @@ import (
 // emojiVerbs are the rows of the table for custom emoji.
 var emojiVerbs = []verb{
 	{use: "emoji", short: "Manage custom emoji", group: groupMessages, command: parentCommand},
-	{use: "emoji add [NAME] FILE|FOLDER", short: "Add custom emoji from an image or a folder of images", command: addEmojiCommand},
+	{use: "emoji add [NAME] FILE|FOLDER", short: "Add custom emoji from an image or a folder of images",
+		command: addEmojiCommand},
 	{use: "emoji list", short: "List custom emoji and who added them", command: listEmojiCommand},
 	{use: "emoji remove NAME", short: "Remove a custom emoji", arguments: []argument{argCustomEmoji},
 		command: removeEmojiCommand},
@@ -122,7 +123,8 @@ func typedEmoji(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case what == "remove" && len(names) == 1:
 		return d.Run(removeEmoji(names[0]))
 	case what != "add" || !arePaths || len(paths) < 1 || len(paths) > 2:
-		return d.Invalid(c.Line, `it is \emoji list, add NAME FILE, add FOLDER or remove NAME; put a path with spaces in quotes`)
+		return d.Invalid(c.Line,
+			`it is \emoji list, add NAME FILE, add FOLDER or remove NAME; put a path with spaces in quotes`)
 	}
 	return d.Transfer(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		if !s.StdinIsTerminal() { // a script may pass on lines that others wrote
@@ -242,7 +244,8 @@ func (a *emojiAdder) addFolder(ctx context.Context, folder string) (cluster.JobR
 	if a.result.Failed != nil || len(refusals) == 0 {
 		a.result.Notes = append(a.result.Notes, summary)
 	} else {
-		a.result.Failed = &problem.Error{Exit: refusals[0].Exit, Code: refusals[0].Code, Class: refusals[0].Class, Text: summary,
+		a.result.Failed = &problem.Error{Exit: refusals[0].Exit, Code: refusals[0].Code,
+			Class: refusals[0].Class, Text: summary,
 			Hint: "rename or replace the refused files, and add the folder again"}
 	}
 	return a.result, nil
@@ -266,7 +269,8 @@ func picturesIn(folder string) (paths, notes []string, _ error) {
 	for _, e := range entries {
 		path := filepath.Join(folder, e.Name())
 		switch info, err := os.Stat(path); {
-		case strings.HasPrefix(e.Name(), "."), slices.Contains([]string{"thumbs.db", "desktop.ini"}, strings.ToLower(e.Name())):
+		case strings.HasPrefix(e.Name(), "."),
+			slices.Contains([]string{"thumbs.db", "desktop.ini"}, strings.ToLower(e.Name())):
 		case err != nil, info.Mode().IsRegular(): // a broken link is refused with the other files that cannot be read
 			paths = append(paths, path)
 		case info.IsDir():

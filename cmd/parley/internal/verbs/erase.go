@@ -23,32 +23,45 @@ import (
 
 // erasureVerbs are the rows of the table for erasure, moderation (moderate.go) and retention (retention.go).
 var erasureVerbs = []verb{
-	{line: `\delete --erase`, help: "delete your account and erase your messages", section: linemode.ForAccount, typed: typedDelete},
+	{line: `\delete --erase`, help: "delete your account and erase your messages", section: linemode.ForAccount,
+		typed: typedDelete},
 	{use: "retention [ROOM] [DAYS|off|cluster]", short: "Show or set how long messages are kept", group: groupMessages,
 		arguments: []argument{argRoom, argWord}, words: []string{"off", "cluster"}, command: retentionCommand,
-		line: `\retention [#ROOM]`, help: "show the retention period; add DAYS or off to set it", section: linemode.Anywhere, typed: typedRetention},
+		line: `\retention [#ROOM]`, help: "show the retention period; add DAYS or off to set it",
+		section: linemode.Anywhere, typed: typedRetention},
 	{use: "report CONV NUMBER [REASON…]", short: "Report a message to the administrators", group: groupMessages,
 		arguments: oneMessage, command: reportCommand,
-		line: `\report N [REASON]`, help: "report a message to the administrators", section: linemode.InConversation, typed: typedReport},
+		line: `\report N [REASON]`, help: "report a message to the administrators", section: linemode.InConversation,
+		typed: typedReport},
 	{use: "remove CONV NUMBER", short: "Remove anyone's message from a room (owner or admin)", group: groupMessages,
 		arguments: oneMessage, command: removeCommand,
-		line: `\remove-message N`, help: "remove anyone's message (owners only)", section: linemode.InRoom, typed: typedRemove},
+		line: `\remove-message N`, help: "remove anyone's message (owners only)", section: linemode.InRoom,
+		typed: typedRemove},
 
 	{use: "reports", short: "List reported messages (admin)", group: groupAdministration, command: reportsCommand,
-		line: `\reports [HOW ID]`, help: "list reports, or remove or dismiss by ID", section: linemode.ForAdministrators,
-		words: []string{"remove", "dismiss"}, typed: typedReports},
+		line: `\reports [HOW ID]`, help: "list reports, or remove or dismiss by ID",
+		section: linemode.ForAdministrators,
+		words:   []string{"remove", "dismiss"}, typed: typedReports},
 	{use: "reports remove ID", short: "Remove a reported message", command: settleCommand(true)},
-	{use: "reports dismiss ID", short: "Dismiss all reports on a message and keep the message", command: settleCommand(false)},
-	{use: "room delete ROOM", short: "Delete a room and erase its messages and files (admin)", arguments: []argument{argRoom}, command: deleteRoomCommand,
-		line: `\delete-room #ROOM`, help: "delete a room and erase its contents", section: linemode.ForAdministrators, typed: typedDeleteRoom},
-	{use: "user erase NAME", short: "Delete a user and erase their messages, reactions and files", arguments: []argument{argPerson}, command: eraseUserCommand,
-		line: `\erase NAME`, help: "delete a user and erase their messages", section: linemode.ForAdministrators, typed: typedEraseUser},
+	{use: "reports dismiss ID", short: "Dismiss all reports on a message and keep the message",
+		command: settleCommand(false)},
+	{use: "room delete ROOM", short: "Delete a room and erase its messages and files (admin)",
+		arguments: []argument{argRoom}, command: deleteRoomCommand,
+		line: `\delete-room #ROOM`, help: "delete a room and erase its contents", section: linemode.ForAdministrators,
+		typed: typedDeleteRoom},
+	{use: "user erase NAME", short: "Delete a user and erase their messages, reactions and files",
+		arguments: []argument{argPerson}, command: eraseUserCommand,
+		line: `\erase NAME`, help: "delete a user and erase their messages", section: linemode.ForAdministrators,
+		typed: typedEraseUser},
 	{use: "actions", short: "Show the audit log (admin)", group: groupAdministration, command: actionsCommand,
-		line: `\actions [N]`, help: "show the latest audit log entries", section: linemode.ForAdministrators, typed: typedActions},
+		line: `\actions [N]`, help: "show the latest audit log entries", section: linemode.ForAdministrators,
+		typed: typedActions},
 }
 
 // confirmed makes a plan, says what it erases, and asks if the flags do not answer.
-func confirmed(ctx context.Context, s *cluster.Session, planner cluster.Planner, given cluster.Consent) (cluster.Plan, error) {
+func confirmed(
+	ctx context.Context, s *cluster.Session, planner cluster.Planner, given cluster.Consent,
+) (cluster.Plan, error) {
 	p, err := planner.Make(ctx, s)
 	if err != nil {
 		return p, err
@@ -175,7 +188,8 @@ func planRoomDeletion(room string) cluster.Planner {
 			refusal.Text = chat.General + " cannot be deleted: new accounts begin there"
 			refusal.Hint = "a retention erases its old messages: parley retention --help"
 		}
-		return cluster.Plan{Warning: warningLines(overview.RoomWarning(p)), Object: object, Name: p.Name, Do: deleteRoom(p)}, err
+		return cluster.Plan{Warning: warningLines(overview.RoomWarning(p)), Object: object, Name: p.Name,
+			Do: deleteRoom(p)}, err
 	}
 }
 
@@ -192,8 +206,10 @@ func deleteRoom(p chat.Preview) cluster.Job {
 			return cluster.JobResult{}, err
 		}
 		s.DropErased(ctx)
-		out := roomDeletedJSON{render.RoomJSON{V: 1, T: "room", Conv: p.Name, ID: uint64(p.Room), State: "deleted", Pos: uint64(reply.Pos.Index)}, reply.Result.Discarded}
-		return cluster.Decided(reply, out, fmt.Sprintf("%s is deleted, with %s.", safe.Text(p.Name), overview.Count(out.Messages, "message"))), nil
+		out := roomDeletedJSON{render.RoomJSON{V: 1, T: "room", Conv: p.Name, ID: uint64(p.Room), State: "deleted",
+			Pos: uint64(reply.Pos.Index)}, reply.Result.Discarded}
+		return cluster.Decided(reply, out,
+			fmt.Sprintf("%s is deleted, with %s.", safe.Text(p.Name), overview.Count(out.Messages, "message"))), nil
 	}
 }
 
@@ -213,7 +229,8 @@ With --deleted, the command shows the account ID and you confirm with NAME:ID.`,
 		},
 	}
 	cmd.Flags().StringVar(&given.Name, "confirm", "", "confirm without a prompt by repeating the account `NAME`")
-	cmd.Flags().BoolVar(&deleted, "deleted", false, "select the deleted account called NAME, even if the name has been reused")
+	cmd.Flags().BoolVar(&deleted, "deleted", false,
+		"select the deleted account called NAME, even if the name has been reused")
 	return cmd
 }
 
@@ -232,7 +249,8 @@ func planErasure(name string, deleted bool) cluster.Planner {
 		if !format.ValidName(name) {
 			return cluster.Plan{}, problem.Refusal(0, string(chat.BadName), problem.Details{Name: name}).Local()
 		}
-		p, object, err := preview(ctx, s, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: deleted})
+		p, object, err := preview(ctx, s,
+			replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: deleted})
 		if err != nil {
 			switch refusal := problem.From(err); chat.Code(refusal.Code) {
 			case chat.Yourself:
@@ -244,8 +262,11 @@ func planErasure(name string, deleted bool) cluster.Planner {
 		}
 		warning := warningLines(overview.AccountWarning(p))
 		if !p.Deleted {
-			if _, _, err := preview(ctx, s, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true}); err == nil {
-				warning = append(warning, "An earlier account of that name is deleted, and not erased. If you mean that one, add --deleted.")
+			if _, _, err := preview(
+				ctx, s, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true},
+			); err == nil {
+				warning = append(warning,
+					"An earlier account of that name is deleted, and not erased. If you mean that one, add --deleted.")
 			}
 		}
 		if !deleted {
@@ -266,11 +287,13 @@ func eraseUser(p chat.Preview) cluster.Job {
 			return cluster.JobResult{}, err
 		}
 		s.DropErased(ctx)
-		return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: p.Name, UID: uint64(p.UID), State: "erased"}, safe.Text(p.Name)+" is erased."), nil
+		return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: p.Name, UID: uint64(p.UID),
+			State: "erased"}, safe.Text(p.Name)+" is erased."), nil
 	}
 }
 
-// typedDelete is \delete. A line that may mean --erase is never taken for a plain deletion, after which only an administrator could erase.
+// typedDelete is \delete. A line that may mean --erase is never taken for a plain deletion, after which only an
+// administrator could erase.
 func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if !strings.Contains(c.Rest, "--") && !strings.Contains(c.Rest, "erase") {
 		if d.FullScreen() && strings.TrimSpace(c.Rest) != "" {
@@ -293,5 +316,6 @@ func planOwnErasure(ctx context.Context, s *cluster.Session) (cluster.Plan, erro
 	}
 	name := s.Profile.Device.Account
 	return cluster.Plan{Name: name, Warning: append(consequences(ctx, s, name, departure.Erasure), fmt.Sprintf(
-		"This deletes your account %s, and erases its profile and all its messages, reactions and files for everybody. It cannot be undone.", safe.Text(name)))}, nil
+		"This deletes your account %s, and erases its profile and all its messages, reactions and files for everybody. It cannot be undone.",
+		safe.Text(name)))}, nil
 }

@@ -46,7 +46,8 @@ without it and the exit code is 1.`,
 			case file == "-" && a.Settings.JSON:
 				return problem.Usage("FILE - and --json both need standard output: give one")
 			case file == "-" && a.StdoutIsTerminal():
-				return &problem.Error{Exit: exit.Usage, Text: "a zip could take control of this terminal", Hint: "name a file, or redirect the output"}
+				return &problem.Error{Exit: exit.Usage, Text: "a zip could take control of this terminal",
+					Hint: "name a file, or redirect the output"}
 			}
 			return runSingle(withProgress(cmd.Context(), a), a, exportTo(list[0]))
 		},
@@ -73,7 +74,8 @@ func exportTo(file string) cluster.Job {
 		}
 		switch {
 		case errors.Is(err, fs.ErrExist):
-			return r, &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q exists, and is not replaced", file), Hint: "remove it, or choose another name"}
+			return r, &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q exists, and is not replaced", file),
+				Hint: "remove it, or choose another name"}
 		case errors.As(err, new(*problem.Error)):
 			return r, err
 		case err != nil && ctx.Err() != nil:
@@ -85,7 +87,9 @@ func exportTo(file string) cluster.Job {
 			r.Notes = append(r.Notes, safe.Text(f.String()))
 		}
 		if n := sum.Unexpected(); n > 0 {
-			r.Failed = &problem.Error{Exit: exit.No, Text: fmt.Sprintf("the export was saved, but it lacks %d of its files", n), Hint: "it has all else; make another one later"}
+			r.Failed = &problem.Error{Exit: exit.No,
+				Text: fmt.Sprintf("the export was saved, but it lacks %d of its files", n),
+				Hint: "it has all else; make another one later"}
 		}
 		return r, nil
 	}
@@ -107,7 +111,9 @@ func saveExport(ctx context.Context, s *cluster.Session, file string) (sum slack
 	return sum, draft.SaveAs(name)
 }
 
-func writeExport(ctx context.Context, s *cluster.Session, out io.Writer, scratch string) (sum slackexport.Summary, _ error) {
+func writeExport(
+	ctx context.Context, s *cluster.Session, out io.Writer, scratch string,
+) (sum slackexport.Summary, _ error) {
 	r := newExportReader(ctx, s)
 	from, messages, err := r.source()
 	if err != nil {
@@ -119,7 +125,8 @@ func writeExport(ctx context.Context, s *cluster.Session, out io.Writer, scratch
 		return sum, err
 	}
 	if r.sameHistory() != nil { // numbers and ids may mean something else since
-		return sum, &problem.Error{Exit: exit.NotApplied, Text: "the cluster was restored from a backup during the export", Hint: "run the command again"}
+		return sum, &problem.Error{Exit: exit.NotApplied,
+			Text: "the cluster was restored from a backup during the export", Hint: "run the command again"}
 	}
 	return sum, nil
 }

@@ -10,7 +10,9 @@ import (
 // readAdditions reads what an export has beside people and conversations. An older cluster has none of it.
 func (r *exportReader) readAdditions(from *slackexport.Source) error {
 	from.Owner = r.me
-	for _, read := range []func(*slackexport.Source) (replica.Reply, bool, error){r.moreUserGroups, r.moreEmoji, r.moreScheduled} {
+	for _, read := range []func(*slackexport.Source) (replica.Reply, bool, error){
+		r.moreUserGroups, r.moreEmoji, r.moreScheduled,
+	} {
 		for more := true; more; {
 			reply, hasMore, err := read(from)
 			if err != nil && reply.Code != string(replica.OlderServer) {

@@ -18,8 +18,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// exportReader reads all that an account may, with the queries of any client, one at a time. Each conversation ends where it
-// ended when it was listed.
+// exportReader reads all that an account may, with the queries of any client, one at a time. Each conversation ends
+// where it ended when it was listed.
 type exportReader struct {
 	ctx         context.Context
 	s           *cluster.Session
@@ -33,7 +33,8 @@ type exportReader struct {
 
 func newExportReader(ctx context.Context, s *cluster.Session) *exportReader {
 	return &exportReader{ctx: ctx, s: s,
-		summaries: map[chat.ConversationID]chat.Summary{}, accounts: map[chat.UID]slackexport.Account{}, byName: map[string]chat.UID{}}
+		summaries: map[chat.ConversationID]chat.Summary{}, accounts: map[chat.UID]slackexport.Account{},
+		byName: map[string]chat.UID{}}
 }
 
 // source describes all but the bytes of files, and counts the messages.
@@ -82,19 +83,22 @@ func (r *exportReader) clusterID() (string, error) {
 			return server.ClusterID, nil
 		}
 	}
-	return "", &problem.Error{Exit: exit.NotApplied, Text: "no server tells the cluster's id in time", Hint: "run the command again"}
+	return "", &problem.Error{Exit: exit.NotApplied, Text: "no server tells the cluster's id in time",
+		Hint: "run the command again"}
 }
 
 func (r *exportReader) readPeople() error {
 	for q := (replica.ListPeople{}); ; {
 		reply, err := r.s.Ask(r.ctx, q)
-		if reply.Code == string(replica.OlderServer) { // it has no profiles; members and authors are found in the conversations
+		// it has no profiles; members and authors are found in the conversations
+		if reply.Code == string(replica.OlderServer) {
 			return nil
 		} else if err != nil || reply.People == nil {
 			return err
 		}
 		for _, p := range reply.People.List {
-			a := slackexport.Account{Name: p.Name, Kind: slackexport.Member, DisplayName: p.DisplayName, Title: p.Title, Admin: p.Admin}
+			a := slackexport.Account{Name: p.Name, Kind: slackexport.Member, DisplayName: p.DisplayName,
+				Title: p.Title, Admin: p.Admin}
 			if p.Bot {
 				a.Kind = slackexport.Bot
 			} else if p.Guest {
@@ -110,7 +114,8 @@ func (r *exportReader) readPeople() error {
 	}
 }
 
-// note adds an account that the directory does not have, such as a deleted one, or an author whom a guest no longer sees.
+// note adds an account that the directory does not have, such as a deleted one, or an author whom a guest
+// no longer sees.
 func (r *exportReader) note(uid chat.UID, shown string) chat.UID {
 	if _, known := r.accounts[uid]; !known && uid != 0 {
 		a := slackexport.Account{Kind: slackexport.Member}
@@ -126,7 +131,8 @@ func (r *exportReader) note(uid chat.UID, shown string) chat.UID {
 	return uid
 }
 
-// named finds an account of which only the name is told, as with a reaction. One that is not known gets a uid that no cluster gives.
+// named finds an account of which only the name is told, as with a reaction. One that is not known gets a uid that no
+// cluster gives.
 func (r *exportReader) named(shown string) chat.UID {
 	if uid, known := r.byName[shown]; known || shown == "system" {
 		return uid
@@ -136,13 +142,16 @@ func (r *exportReader) named(shown string) chat.UID {
 	return r.note(1<<62|chat.UID(h.Sum32()), shown)
 }
 
-// listConversations finds the account's own, the public rooms that it has not joined, and those with people whom it blocks.
+// listConversations finds the account's own, the public rooms that it has not joined, and those with
+// people whom it blocks.
 func (r *exportReader) listConversations() error {
 	own, err := r.s.Conversations(r.ctx)
 	if err != nil {
 		return err
 	}
-	rooms, err := r.s.AllPages(r.ctx, func(last chat.Summary) replica.Query { return replica.ListRooms{After: last.Name} })
+	rooms, err := r.s.AllPages(r.ctx, func(last chat.Summary) replica.Query {
+		return replica.ListRooms{After: last.Name}
+	})
 	if err != nil {
 		return err
 	}

@@ -43,7 +43,9 @@ func formats(t *testing.T, text string) map[string]string {
 func TestTextFormats(t *testing.T) {
 	const message = "ïé 世界 👋\n\tnext\n"
 	for name, text := range formats(t, message) {
-		for how, r := range map[string]io.Reader{"at once": strings.NewReader(text), "byte by byte": iotest.OneByteReader(strings.NewReader(text))} {
+		for how, r := range map[string]io.Reader{
+			"at once": strings.NewReader(text), "byte by byte": iotest.OneByteReader(strings.NewReader(text)),
+		} {
 			if got, err := textinput.NewReader(r).All(); got != strings.TrimSuffix(message, "\n") || err != nil {
 				t.Errorf("%s, %s: %q, %v", name, how, got, err)
 			}
@@ -76,7 +78,8 @@ func TestTextFormats(t *testing.T) {
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 		a.Settings.Flags(flags)
 		err := a.Configure(flags)
-		if got := flags.Lookup("timeout").Value.String() + " " + flags.Lookup("color").Value.String(); err != nil || got != "5s never" {
+		if got := flags.Lookup("timeout").Value.String() + " " + flags.Lookup("color").Value.String(); err != nil ||
+			got != "5s never" {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}

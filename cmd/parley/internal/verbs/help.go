@@ -12,7 +12,8 @@ import (
 
 // commonCommands are the commands in the short help, in the order in which a new user needs them.
 var commonCommands = []string{
-	"join", "signup", "login", "tui", "send", "read", "unread", "history", "search", "download", "room", "people", "remind",
+	"join", "signup", "login", "tui", "send", "read", "unread", "history", "search", "download",
+	"room", "people", "remind",
 	"status", "logout",
 }
 

@@ -33,21 +33,26 @@ var hookVerbs = []verb{
 	{use: "hook", short: "Manage a room's incoming webhooks (owner)", group: groupMessages, command: parentCommand,
 		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, set, take or revoke", section: linemode.InRoom,
 		words: []string{"create", "list", "set", "take", "revoke"}, typed: typedHook},
-	{use: "hook create ROOM [NAME]", short: "Create a webhook and print its URL", arguments: []argument{argRoom}, command: createHookCommand},
-	{use: "hook list [ROOM]", short: "List a room's webhooks, or all webhooks (admin)", arguments: []argument{argRoom}, command: listHooksCommand},
+	{use: "hook create ROOM [NAME]", short: "Create a webhook and print its URL", arguments: []argument{argRoom},
+		command: createHookCommand},
+	{use: "hook list [ROOM]", short: "List a room's webhooks, or all webhooks (admin)", arguments: []argument{argRoom},
+		command: listHooksCommand},
 	{use: "hook set ROOM ID|NAME SETTING VALUE", short: "Change a webhook's setting", arguments: []argument{argRoom},
 		command: setHookCommand},
-	{use: "hook take ROOM [ID|NAME]", short: "Take ownership of a webhook, optionally replacing its URL", arguments: []argument{argRoom}, command: takeHookCommand},
-	{use: "hook revoke ROOM [ID|NAME]", short: "Revoke a webhook and keep its messages", arguments: []argument{argRoom}, command: revokeHookCommand},
+	{use: "hook take ROOM [ID|NAME]", short: "Take ownership of a webhook, optionally replacing its URL",
+		arguments: []argument{argRoom}, command: takeHookCommand},
+	{use: "hook revoke ROOM [ID|NAME]", short: "Revoke a webhook and keep its messages", arguments: []argument{argRoom},
+		command: revokeHookCommand},
 }
 
 // defaultHookName is the author of a webhook's messages unless its maker chooses another.
 const defaultHookName = "webhook"
 
 type hookJSON struct {
-	V      int      `json:"v"`
-	T      string   `json:"t"`     // hook
-	State  string   `json:"state"` // active, stopped, created, set, taken, revoked; pending: nobody knows yet whether its URL works
+	V int    `json:"v"`
+	T string `json:"t"` // hook
+	// active, stopped, created, set, taken, revoked; pending: nobody knows yet whether its URL works
+	State  string   `json:"state"`
 	ID     chat.UID `json:"id,omitempty"`
 	Name   string   `json:"name"`
 	Conv   string   `json:"conv"`
@@ -62,7 +67,8 @@ type hookJSON struct {
 }
 
 func hookObject(h chat.Hook, state string) hookJSON {
-	j := hookJSON{V: 1, T: "hook", State: state, ID: h.ID, Name: h.Name, Conv: h.RoomName, By: h.Maker, At: render.TimeJSON(h.Date)}
+	j := hookJSON{V: 1, T: "hook", State: state, ID: h.ID, Name: h.Name, Conv: h.RoomName, By: h.Maker,
+		At: render.TimeJSON(h.Date)}
 	j.LegacyMentions = h.LegacyMentions
 	if h.LastDate != 0 {
 		j.UsedAt = render.TimeJSON(h.LastDate)
@@ -125,7 +131,8 @@ omit the ID or name if the room has only one webhook.`
 
 func takeHookCommand(a *app.App) *cobra.Command {
 	var newURL bool
-	cmd := hookJob(func(room chat.Where, which string) cluster.Job { return takeHook(newURL)(room, which) }).command(a, 1, 2)
+	cmd := hookJob(func(room chat.Where, which string) cluster.Job { return takeHook(newURL)(room, which) }).command(a,
+		1, 2)
 	cmd.Long = `Take ownership of a webhook so that it works even if its previous owner is
 suspended. You must be a room owner or an administrator.
 
@@ -162,7 +169,8 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if len(words) == 0 {
 		words = []string{"list"}
 	}
-	job := map[string]hookJob{"create": createHook, "list": listHooks, "take": takeHook(newURL), "revoke": revokeHook}[words[0]]
+	job := map[string]hookJob{"create": createHook, "list": listHooks, "take": takeHook(newURL),
+		"revoke": revokeHook}[words[0]]
 	if len(words) == 4 && words[0] == "set" {
 		job = setHook(words[2], words[3])
 		words = words[:2]
@@ -170,8 +178,9 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	hasExtraWords := len(words) > 2 || (len(words) == 2 && words[0] == "list")
 	hasStrayFlag := newURL && words[0] != "take"
 	if job == nil || !chat.IsRoom(room) || hasExtraWords || hasStrayFlag {
-		return d.Invalid(c.Line, `it is \hook create #ROOM [NAME], \hook list #ROOM, \hook set #ROOM ID|NAME SETTING VALUE, `+
-			`\hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
+		return d.Invalid(c.Line,
+			`it is \hook create #ROOM [NAME], \hook list #ROOM, \hook set #ROOM ID|NAME SETTING VALUE, `+
+				`\hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
 	}
 	do, err := job.with(append([]string{room}, words[1:]...))
 	if err != nil {
@@ -183,15 +192,18 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func createHook(room chat.Where, name string) cluster.Job {
 	return aboutUser(cmp.Or(name, defaultHookName), func(name string) cluster.Job {
 		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-			if _, err := askHooks(ctx, s, room); err != nil { // an older cluster and a missing right are told before a missing page
+			// an older cluster and a missing right are told before a missing page
+			if _, err := askHooks(ctx, s, room); err != nil {
 				return r, err
 			}
 			address, hash, err := drawURL(ctx, s)
 			if err != nil {
 				return r, err
 			}
-			reply, err := s.Decide(ctx, chat.CreateHook{Room: room, Name: name, Hash: hash}, problem.Details{Name: name, Room: room.Name})
-			made := hookJSON{V: 1, T: "hook", State: "created", ID: reply.Result.UID, Name: name, Conv: room.Name, URL: address, Pos: uint64(reply.Pos.Index)}
+			reply, err := s.Decide(ctx, chat.CreateHook{Room: room, Name: name, Hash: hash},
+				problem.Details{Name: name, Room: room.Name})
+			made := hookJSON{V: 1, T: "hook", State: "created", ID: reply.Result.UID, Name: name, Conv: room.Name,
+				URL: address, Pos: uint64(reply.Pos.Index)}
 			return showURL(made, err)
 		}
 	})
@@ -215,17 +227,19 @@ func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
 	case err != nil:
 		return r, err
 	default:
-		r.Notes = []string{fmt.Sprintf("whoever has this URL can write to %s as %s. It is shown only now", safe.Text(made.Conv), safe.Text(made.Name))}
+		r.Notes = []string{fmt.Sprintf("whoever has this URL can write to %s as %s. It is shown only now",
+			safe.Text(made.Conv), safe.Text(made.Name))}
 	}
 	if onOneMachine(made.URL) {
-		r.Notes = append(r.Notes, "the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy")
+		r.Notes = append(r.Notes,
+			"the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy")
 	}
 	r.Add(made, safe.Text(made.URL)) // no Pos: --quiet prints it too
 	return r, nil
 }
 
-// isUnsettled reports whether a command stays in the outbox, and may yet be applied. The outbox has only the hash of a token, so
-// the token must be shown now.
+// isUnsettled reports whether a command stays in the outbox, and may yet be applied. The outbox has only the hash of a
+// token, so the token must be shown now.
 func isUnsettled(err error) bool {
 	return errors.As(err, new(*client.UnknownError)) || errors.As(err, new(*app.Unsettled))
 }
@@ -245,7 +259,8 @@ func hookPage(ctx context.Context, s *cluster.Session) (string, error) {
 		}
 	}
 	if page == "" {
-		return "", &problem.Error{Exit: exit.NotApplied, Class: "not applied", Text: "no server serves the page, so none takes webhooks",
+		return "", &problem.Error{Exit: exit.NotApplied, Class: "not applied",
+			Text: "no server serves the page, so none takes webhooks",
 			Hint: "whoever runs the servers can turn it on: parleyd serve --help"}
 	}
 	return strings.TrimSuffix(page, "/"), nil
@@ -287,7 +302,8 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 			if h.LastDate != 0 {
 				used = "last used " + format.Clock(h.LastDate)
 			}
-			rows = append(rows, []string{fmt.Sprint(h.ID), safe.Text(h.Name), safe.Text(h.RoomName), "by " + safe.Text(h.Maker), "since " + format.Day(h.Date), used, stopped})
+			rows = append(rows, []string{fmt.Sprint(h.ID), safe.Text(h.Name), safe.Text(h.RoomName),
+				"by " + safe.Text(h.Maker), "since " + format.Day(h.Date), used, stopped})
 		}
 		for i, line := range overview.Table(rows) {
 			listed := hookObject(hooks[i], "active")
@@ -357,7 +373,8 @@ func takeHook(newURL bool) hookJob {
 			if newURL {
 				return showURL(taken, err)
 			}
-			return cluster.Decided(reply, taken, safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName))), err
+			return cluster.Decided(reply, taken,
+				safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName))), err
 		}
 	}
 }
@@ -392,11 +409,13 @@ func revokeHook(room chat.Where, which string) cluster.Job {
 		reply, err := s.Decide(ctx, chat.RevokeHook{ID: h.ID}, problem.Details{Room: room.Name})
 		revoked := hookObject(h, "revoked")
 		revoked.Pos = uint64(reply.Pos.Index)
-		return cluster.Decided(reply, revoked, safe.Text(fmt.Sprintf("The webhook %s of %s is revoked.", h.Name, h.RoomName))), err
+		return cluster.Decided(reply, revoked,
+			safe.Text(fmt.Sprintf("The webhook %s of %s is revoked.", h.Name, h.RoomName))), err
 	}
 }
 
-// findHook gives the one webhook that a person means by an id, by a name, or by nothing. An id goes before a name of digits.
+// findHook gives the one webhook that a person means by an id, by a name, or by nothing. An id goes
+// before a name of digits.
 func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, error) {
 	var named []chat.Hook
 	for _, h := range hooks {
@@ -418,6 +437,8 @@ func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, erro
 	case 1:
 		return named[0], nil
 	}
-	return chat.Hook{}, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("that fits %d webhooks of %s, so nothing was changed: give the id of one", len(named), room.Name),
+	return chat.Hook{}, &problem.Error{Exit: exit.Usage,
+		Text: fmt.Sprintf("that fits %d webhooks of %s, so nothing was changed: give the id of one",
+			len(named), room.Name),
 		Hint: d.Fill("parley hook list {conv} shows their ids")}
 }

@@ -39,7 +39,8 @@ Anyone can use --no-code to print just the connection details. This is useful
 for setting up another device, or when sign-up is open to everyone.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if guest && (admin || noCode) {
-				return &problem.Error{Exit: exit.Usage, Text: "--guest goes with neither --admin nor --no-code", Hint: "parley invite --help"}
+				return &problem.Error{Exit: exit.Usage, Text: "--guest goes with neither --admin nor --no-code",
+					Hint: "parley invite --help"}
 			}
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
@@ -63,7 +64,8 @@ for setting up another device, or when sign-up is open to everyone.`,
 			if guest {
 				s.Note("a guest begins in no room; after the signup, parley room invite ROOM NAME adds them to one")
 			}
-			made := render.InviteJSON{V: 1, T: "invite", Invite: in.Text(page), Uses: uses, ExpiresMs: time.Duration(life).Milliseconds(), Admin: admin}
+			made := render.InviteJSON{V: 1, T: "invite", Invite: in.Text(page), Uses: uses,
+				ExpiresMs: time.Duration(life).Milliseconds(), Admin: admin}
 			return s.Show(newInviteJSON{made, create.Hash.ID(), guest}, safe.Text(in.Text(page)))
 		},
 	}
@@ -145,7 +147,8 @@ func revokeInvite(name string) cluster.Job {
 		}
 		meant, err := invites.Find(open, name)
 		if err != nil {
-			return r, &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchInvite), Text: err.Error(), Hint: "parley invite list shows the open ones"}
+			return r, &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchInvite), Text: err.Error(),
+				Hint: "parley invite list shows the open ones"}
 		}
 		for _, v := range meant {
 			reply, err := s.Decide(ctx, chat.RevokeInvite{Hash: v.Hash}, problem.Details{})
@@ -171,7 +174,8 @@ func invitation(ctx context.Context, s *cluster.Session) (in trust.Invitation, p
 		keys.Servers[m.Address] = m.Key
 	}
 	if in = keys.Invitation(nil); err == nil && len(in.Keys) == 0 {
-		err = problem.Refusal(session.NotApplied, "E_OLDER_SERVER", problem.Details{Why: errOlder(format.Node(server.Node))})
+		err = problem.Refusal(session.NotApplied, "E_OLDER_SERVER",
+			problem.Details{Why: errOlder(format.Node(server.Node))})
 	}
 	return in, server.Page, err
 }
@@ -220,9 +224,11 @@ addresses and keys without signing you out.`,
 	}
 	pw.flags(cmd.Flags())
 	proofFlags(cmd, &c.Proof)
-	cmd.Flags().StringVar(&c.Name, "name", "", "account `NAME`; at a terminal, this can be your full name (default: prompt)")
+	cmd.Flags().StringVar(&c.Name, "name", "",
+		"account `NAME`; at a terminal, this can be your full name (default: prompt)")
 	cmd.Flags().BoolVar(&login, "login", false, "sign in to an existing account")
-	cmd.Flags().StringVar(&c.Label, "label", "", "`TEXT` that identifies this device in your device list (default: the hostname)")
+	cmd.Flags().StringVar(&c.Label, "label", "",
+		"`TEXT` that identifies this device in your device list (default: the hostname)")
 	return cmd
 }
 
@@ -236,7 +242,8 @@ func linkText(ctx context.Context, a *app.App, argument, prompt string) (string,
 
 func readInvitation(ctx context.Context, text string) (in trust.Invitation, err error) {
 	if chat.IsRoom(text) {
-		return in, &problem.Error{Exit: exit.Data, Text: text + " is a room, not an invite", Hint: "parley room join " + shell.Word(text)}
+		return in, &problem.Error{Exit: exit.Data, Text: text + " is a room, not an invite",
+			Hint: "parley room join " + shell.Word(text)}
 	}
 	if in, err = trust.ResolveInvitation(ctx, text); err != nil {
 		return in, problem.BadLink(err, "it is the one line that parley invite or parleyd init has printed")
@@ -256,14 +263,18 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 	switch {
 	case loggedIn && (in.Code != nil || c.Name != ""):
 		return cluster.AlreadyLoggedIn(d)
-	case loggedIn && a.StdinIsTerminal() && slices.ContainsFunc(in.Keys, func(k trust.Key) bool { return !a.Keyring.Keys().Has(k) }):
-		fmt.Fprintf(a.Stderr, "This profile is logged in as %q, and does not know all of these servers. They will be shown that login.\n"+
-			"For another cluster, use another --profile. ", d.Account)
+	case loggedIn && a.StdinIsTerminal() && slices.ContainsFunc(in.Keys, func(k trust.Key) bool {
+		return !a.Keyring.Keys().Has(k)
+	}):
+		fmt.Fprintf(a.Stderr,
+			"This profile is logged in as %q, and does not know all of these servers. They will be shown that login.\n"+
+				"For another cluster, use another --profile. ", d.Account)
 		if err := a.Confirm(ctx, "Has your cluster moved there?"); err != nil {
 			return err
 		}
 	case !loggedIn && c.Name == "" && !c.Browser && !a.StdinIsTerminal():
-		return &problem.Error{Exit: exit.Usage, Text: "a name is needed, and there is no terminal to ask for it", Hint: "add --name NAME"}
+		return &problem.Error{Exit: exit.Usage, Text: "a name is needed, and there is no terminal to ask for it",
+			Hint: "add --name NAME"}
 	}
 	if given := a.Settings.ServersFrom; given != "" && given != app.FromLastLogin && given != "--server" {
 		a.Note("%s names servers, too: other commands take those, and not the ones of the invite", given)
@@ -285,7 +296,8 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 		return fmt.Errorf("remember the servers: %w", err)
 	}
 	if loggedIn {
-		return a.Show(s.AccountObject("moved", 0), fmt.Sprintf("%s now uses cluster %s at %s.", safe.Text(d.Account), safe.Text(server.Cluster), safe.Text(strings.Join(in.Servers, ", "))))
+		return a.Show(s.AccountObject("moved", 0), fmt.Sprintf("%s now uses cluster %s at %s.",
+			safe.Text(d.Account), safe.Text(server.Cluster), safe.Text(strings.Join(in.Servers, ", "))))
 	}
 	for c.Name == "" && !c.Browser {
 		if c.Name, err = a.Prompt(ctx, "Name: "); err != nil {

@@ -31,10 +31,13 @@ var laterVerbs = append([]verb{
 		typed: typedSchedule, multiline: true},
 	{use: "remind [#ROOM|@NAME] TIME [TEXT…]", short: "Set a one-time or recurring reminder", group: groupMessages,
 		arguments: []argument{argNewRoom, argText}, command: remindCommand,
-		line: `\remind TIME TEXT`, help: "remind yourself, or put #ROOM first to remind a room", section: linemode.ForLater,
-		typed: typedRemind, multiline: true},
-	{line: `\remind-about N TIME`, help: "remind yourself of message N", section: linemode.ForLater, typed: typedRemindAbout},
-	{line: `\status-until TIME`, help: "clear your status at TIME; add text to set it too", section: linemode.ForLater, typed: typedStatusUntil},
+		line: `\remind TIME TEXT`, help: "remind yourself, or put #ROOM first to remind a room",
+		section: linemode.ForLater,
+		typed:   typedRemind, multiline: true},
+	{line: `\remind-about N TIME`, help: "remind yourself of message N", section: linemode.ForLater,
+		typed: typedRemindAbout},
+	{line: `\status-until TIME`, help: "clear your status at TIME; add text to set it too", section: linemode.ForLater,
+		typed: typedStatusUntil},
 	{use: "later", short: "Manage scheduled messages and reminders", group: groupMessages, command: laterCommand,
 		line: `\later [ACTION ID]`, help: "list, edit, move, send, cancel, put-off or done", section: linemode.ForLater,
 		words: []string{"edit", "move", "send", "cancel", "put-off", "done", "hold", "resume"},
@@ -62,9 +65,11 @@ var laterActions = []laterAction{
 
 func laterRows() []verb {
 	id := []argument{argScheduled}
-	rows := []verb{{use: "later edit ID [TEXT…]", short: "Edit the text or attachments of a scheduled item", arguments: id, command: laterEditCommand}}
+	rows := []verb{{use: "later edit ID [TEXT…]", short: "Edit the text or attachments of a scheduled item",
+		arguments: id, command: laterEditCommand}}
 	for _, action := range laterActions {
-		rows = append(rows, verb{use: "later " + action.word + " ID" + action.takes, short: action.short, arguments: id, command: action.command})
+		rows = append(rows, verb{use: "later " + action.word + " ID" + action.takes, short: action.short, arguments: id,
+			command: action.command})
 	}
 	return append(rows, verb{use: "later hold [NAME]", short: "Hold all scheduled items for review",
 		arguments: []argument{argPerson}, command: laterHoldCommand})
@@ -94,7 +99,8 @@ Use "last" as the ID to select the most recently delivered reminder.`,
 	at.zoneFlag(cmd)
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if err.Error() == "unknown flag: --at" {
-			return &problem.Error{Exit: exit.Usage, Text: err.Error(), Hint: "parley later move ID TIME gives it another time"}
+			return &problem.Error{Exit: exit.Usage, Text: err.Error(),
+				Hint: "parley later move ID TIME gives it another time"}
 		}
 		return badFlag(cmd, err)
 	})
@@ -134,7 +140,9 @@ func (action laterAction) fits(hasRest bool) bool {
 func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	word, rest := linemode.CutWord(strings.TrimLeft(c.Rest, " "))
 	id, rest := linemode.CutWord(strings.TrimLeft(rest, " "))
-	i := slices.IndexFunc(laterActions, func(action laterAction) bool { return action.word == word || slices.Contains(action.aliases, word) })
+	i := slices.IndexFunc(laterActions, func(action laterAction) bool {
+		return action.word == word || slices.Contains(action.aliases, word)
+	})
 	switch {
 	case word == "", word == "list" && id == "":
 		return d.Run(listScheduled(typedTime{}))
@@ -145,7 +153,8 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case i < 0:
 		return d.Invalid(c.Line, `it is \later alone, or with edit, move, send, cancel, put-off or done, and an ID`)
 	case id == "" || !laterActions[i].fits(strings.TrimSpace(rest) != ""):
-		return d.Invalid(c.Line, `it is \later `+word+" ID"+laterActions[i].takes+"; last is the reminder that came last")
+		return d.Invalid(c.Line,
+			`it is \later `+word+" ID"+laterActions[i].takes+"; last is the reminder that came last")
 	}
 	return d.Run(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := laterActions[i].do.job(id, typedTime{text: rest})(ctx, s)
@@ -220,7 +229,8 @@ func findScheduled(ctx context.Context, s *cluster.Session, word string) (found 
 	if word != "last" {
 		id, err := strconv.ParseUint(word, 10, 63)
 		if err != nil || id == 0 {
-			return found, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%.40q is not the ID of something scheduled", word), Hint: hint}
+			return found, &problem.Error{Exit: exit.Usage,
+				Text: fmt.Sprintf("%.40q is not the ID of something scheduled", word), Hint: hint}
 		}
 		return s.ScheduledItem(ctx, chat.ScheduledID(id))
 	}
@@ -231,18 +241,22 @@ func findScheduled(ctx context.Context, s *cluster.Session, word string) (found 
 		}
 	}
 	if err == nil && found.ID == 0 {
-		err = &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone), Text: "no reminder has come that is not done or put off", Hint: hint}
+		err = &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone),
+			Text: "no reminder has come that is not done or put off", Hint: hint}
 	}
 	return found, err
 }
 
-// errReminderOver refuses what cannot be done to a reminder that is over. The cluster would say that there is no such ID.
+// errReminderOver refuses what cannot be done to a reminder that is over. The cluster would say that
+// there is no such ID.
 func errReminderOver(id chat.ScheduledID) error {
 	return &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone), Text: "that reminder has come already",
 		Hint: fmt.Sprintf("parley later put-off %d TIME has it come again", id)}
 }
 
-func moveScheduled(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (chat.Command, string, error) {
+func moveScheduled(
+	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
+) (chat.Command, string, error) {
 	if item.IsOver() {
 		return putOff(ctx, s, item, at)
 	}
@@ -257,10 +271,13 @@ func moveScheduled(ctx context.Context, s *cluster.Session, item *render.Schedul
 	}
 	setDue(item, due)
 	item.Repeat = due.Every
-	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledTime, Due: item.Due, Repeat: item.Repeat}, item.StateWord(), nil
+	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledTime, Due: item.Due, Repeat: item.Repeat},
+		item.StateWord(), nil
 }
 
-func putOff(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (chat.Command, string, error) {
+func putOff(
+	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
+) (chat.Command, string, error) {
 	at.text = cmp.Or(strings.TrimSpace(at.text), "in 1 hour")
 	at.mayRepeat = true // to refuse it in other words
 	due, err := at.read(ctx, s, time.Now())
@@ -292,14 +309,18 @@ func sendNow(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ ty
 }
 
 // cancelScheduled marks a reminder that is over as done, because the cluster cannot cancel it any more.
-func cancelScheduled(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (chat.Command, string, error) {
+func cancelScheduled(
+	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
+) (chat.Command, string, error) {
 	if item.IsOver() {
 		return markDone(ctx, s, item, at)
 	}
 	return chat.ManageScheduled{ID: item.ID, Op: chat.CancelScheduled}, "cancelled", nil
 }
 
-func markDone(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
+func markDone(
+	_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime,
+) (chat.Command, string, error) {
 	return chat.ManageScheduled{ID: item.ID, Op: chat.ReminderDone}, "done", nil
 }
 

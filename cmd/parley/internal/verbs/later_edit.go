@@ -56,7 +56,9 @@ read it from standard input.`,
 			if len(e.paths) > 0 {
 				cmd.SetContext(withProgress(cmd.Context(), a))
 			}
-			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+			return runSingle(cmd.Context(), a, func(
+				ctx context.Context, s *cluster.Session,
+			) (cluster.JobResult, error) {
 				if r, err := e.upload(uploadArguments)(ctx, s); err != nil {
 					return r, err
 				}
@@ -66,7 +68,8 @@ read it from standard input.`,
 	}
 	cmd.Flags().StringArrayVar(&e.paths, "file", nil, "attach a `FILE` (repeatable)")
 	cmd.Flags().StringArrayVar(&e.remove, "remove-file", nil, "remove the attachment called `NAME` (repeatable)")
-	cmd.Flags().BoolVar(&e.removeLocation, "remove-location", false, "remove location metadata from the photos and videos you attach")
+	cmd.Flags().BoolVar(&e.removeLocation, "remove-location", false,
+		"remove location metadata from the photos and videos you attach")
 	return cmd
 }
 
@@ -83,19 +86,24 @@ func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []li
 	e := &scheduledEdit{id: id}
 	ok := e.takeLine(rest)
 	if !ok {
-		return d.Invalid(c.Line, `it is \later edit ID TEXT, or \later edit ID [--remove-file NAME…] [--file FILE…] [-- TEXT]`)
+		return d.Invalid(c.Line,
+			`it is \later edit ID TEXT, or \later edit ID [--remove-file NAME…] [--file FILE…] [-- TEXT]`)
 	}
 	if len(e.paths) == 0 {
 		return d.Run(e.job)
 	}
-	return d.TransferAndRun(e.upload(func(ctx context.Context, s *cluster.Session, to string, list []outgoing) ([]event.File, error) {
+	return d.TransferAndRun(e.upload(func(
+		ctx context.Context, s *cluster.Session, to string, list []outgoing,
+	) ([]event.File, error) {
 		return uploadTyped(ctx, s, `\later edit ID --file`, to, "", list)
 	}), e.job)
 }
 
 // takeLine reads what follows the ID, and reports whether that is a change. A -- alone is the empty text.
 func (e *scheduledEdit) takeLine(rest string) (ok bool) {
-	if first, _ := linemode.CutWord(rest); !slices.Contains([]string{"--", "--file", "--remove-file", "--remove-location"}, first) {
+	if first, _ := linemode.CutWord(rest); !slices.Contains(
+		[]string{"--", "--file", "--remove-file", "--remove-location"}, first,
+	) {
 		e.text = rest
 		e.hasText = true
 		return strings.TrimSpace(rest) != ""
@@ -136,7 +144,8 @@ func (e *scheduledEdit) upload(store uploader) cluster.Job {
 		case err != nil:
 			return r, err
 		case item.Kind != chat.ScheduledMessage:
-			return r, &problem.Error{Exit: exit.Data, Code: string(chat.BadSchedule), Text: "only a scheduled message can have files"}
+			return r, &problem.Error{Exit: exit.Data, Code: string(chat.BadSchedule),
+				Text: "only a scheduled message can have files"}
 		case n > chat.MaxFiles:
 			return r, problem.Usage("a message has at most %d files, and these would be %d", chat.MaxFiles, n)
 		}
@@ -154,7 +163,8 @@ func (e *scheduledEdit) keptFiles(item render.Scheduled) ([]event.File, error) {
 	for _, name := range e.remove {
 		i := slices.IndexFunc(files, func(f event.File) bool { return f.Name == name })
 		if i < 0 {
-			return nil, &problem.Error{Exit: exit.NoSuch, Text: fmt.Sprintf("it has no file %.100q", name), Hint: "parley later shows its files"}
+			return nil, &problem.Error{Exit: exit.NoSuch, Text: fmt.Sprintf("it has no file %.100q", name),
+				Hint: "parley later shows its files"}
 		}
 		files = slices.Delete(files, i, i+1)
 	}
@@ -167,7 +177,9 @@ func (e *scheduledEdit) job(ctx context.Context, s *cluster.Session) (cluster.Jo
 	return r, err
 }
 
-func (e *scheduledEdit) change(ctx context.Context, s *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
+func (e *scheduledEdit) change(
+	ctx context.Context, s *cluster.Session, item *render.Scheduled, _ typedTime,
+) (chat.Command, string, error) {
 	if item.IsOver() {
 		return nil, "", errReminderOver(item.ID)
 	}
@@ -193,5 +205,6 @@ func (e *scheduledEdit) change(ctx context.Context, s *cluster.Session, item *re
 	item.Body = event.WithFiles(text, files)
 	item.SetFiles(files)
 	ids := cluster.Attach(chat.Send{}, files).Files
-	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledText, Body: item.Body, Files: ids}, item.StateWord(), nil
+	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledText, Body: item.Body, Files: ids},
+		item.StateWord(), nil
 }

@@ -99,7 +99,9 @@ func (h holdOption) finish(ctx context.Context, s *cluster.Session, name string,
 }
 
 // follow holds the items, or offers to, after a revocation that has returned the error revoked.
-func (h holdOption) follow(ctx context.Context, s *cluster.Session, name string, revoked error) (notes []string, _ error) {
+func (h holdOption) follow(
+	ctx context.Context, s *cluster.Session, name string, revoked error,
+) (notes []string, _ error) {
 	command := strings.TrimSpace("parley later hold " + name)
 	if h.typed {
 		command = strings.Replace(command, "parley ", `\`, 1)
@@ -116,12 +118,15 @@ func (h holdOption) follow(ctx context.Context, s *cluster.Session, name string,
 	}
 	r, err := holdScheduled(name)(ctx, s)
 	if err != nil {
-		return []string{"access is revoked, but scheduled messages may still be sent. To retry the hold: " + command}, err
+		return []string{"access is revoked, but scheduled messages may still be sent. To retry the hold: " + command},
+			err
 	}
 	return []string{r.Lines[0].Text}, nil
 }
 
-func resumeScheduled(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
+func resumeScheduled(
+	_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime,
+) (chat.Command, string, error) {
 	if !item.IsInReview() {
 		return nil, "", &problem.Error{Exit: exit.Data, Text: "that item is not held for review",
 			Hint: "parley later shows its state"}
@@ -132,5 +137,6 @@ func resumeScheduled(_ context.Context, _ *cluster.Session, item *render.Schedul
 			fmt.Sprintf("choose a new time with parley later move %d TIME", item.ID))
 	}
 	setDue(item, when.Time{At: due})
-	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledTime, Due: item.Due, Repeat: item.Repeat}, item.StateWord(), nil
+	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledTime, Due: item.Due, Repeat: item.Repeat},
+		item.StateWord(), nil
 }

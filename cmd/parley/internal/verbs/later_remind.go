@@ -73,7 +73,8 @@ func remindCommand(a *app.App) *cobra.Command {
 	return cmd
 }
 
-// takeArguments reads [me|#ROOM|@NAME] TIME [--], and gives the words of the text. With hasTime, --at has given the time.
+// takeArguments reads [me|#ROOM|@NAME] TIME [--], and gives the words of the text. With hasTime, --at has
+// given the time.
 func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string) {
 	o.at.mayRepeat = true
 	o.To, list = cutConversation(list)
@@ -121,7 +122,8 @@ func (o *scheduling) checkArguments(cmd *cobra.Command, words []string) error {
 	case len(o.key) > 200:
 		return problem.Usage("--id: a key has at most 200 bytes")
 	case o.at.text == "list" && len(words) == 0:
-		return &problem.Error{Exit: exit.Usage, Text: "remind has no list of its own", Hint: "parley later shows your reminders"}
+		return &problem.Error{Exit: exit.Usage, Text: "remind has no list of its own",
+			Hint: "parley later shows your reminders"}
 	case o.at.text == "", !isAbout && len(words) == 0:
 		return wrongArguments(cmd, "a reminder needs a time and a text")
 	case cmd.Flags().Changed("at"):
@@ -175,7 +177,8 @@ func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	o.at, o.Body = cutTime(rest)
 	o.at.mayRepeat = true
 	if o.at.text == "" || o.Body == "" {
-		return d.Invalid(c.Line, `it is \remind TIME TEXT, as in \remind in 20 minutes tea; \remind #ROOM TIME TEXT reminds a room`)
+		return d.Invalid(c.Line,
+			`it is \remind TIME TEXT, as in \remind in 20 minutes tea; \remind #ROOM TIME TEXT reminds a room`)
 	}
 	if err := o.check(true); err != nil {
 		return d.Refuse(err)

@@ -31,8 +31,9 @@ type scheduling struct {
 }
 
 func scheduledSend(c chat.Send) chat.Schedule {
-	return chat.Schedule{Kind: chat.ScheduledMessage, To: c.To, ToUID: c.ToUID, Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement,
-		Files: c.Files}
+	return chat.Schedule{Kind: chat.ScheduledMessage, To: c.To, ToUID: c.ToUID, Body: c.Body, ReplyTo: c.ReplyTo,
+		Placement: c.Placement,
+		Files:     c.Files}
 }
 
 func withTime(c chat.Schedule, due when.Time) chat.Schedule {
@@ -49,7 +50,8 @@ func (o *scheduling) job(ctx context.Context, s *cluster.Session) (r cluster.Job
 		return r, err
 	}
 	c := withTime(o.Schedule, due)
-	if c.Kind == chat.Reminder && format.SameName(c.To, s.Profile.Device.Account) { // a message to oneself would not notify
+	// a message to oneself would not notify
+	if c.Kind == chat.Reminder && format.SameName(c.To, s.Profile.Device.Account) {
 		c.To = ""
 		c.ToUID = 0
 	}
@@ -64,7 +66,8 @@ func (o *scheduling) job(ctx context.Context, s *cluster.Session) (r cluster.Job
 	return r, explainKey(o.key, "parley later", err)
 }
 
-// lookUp does at a terminal what comes before any message: typed names become those of accounts, and a namesake or a large room asks.
+// lookUp does at a terminal what comes before any message: typed names become those of accounts, and a namesake or a
+// large room asks.
 func (o *scheduling) lookUp(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 	due, err := o.at.read(ctx, s, time.Now())
 	if err != nil || o.To == "" {
@@ -111,7 +114,8 @@ func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	o.at, o.Body = cutTime(rest)
 	var paths []string
 	whole := true
-	if at, files, found := strings.Cut(rest, " --file "); found && !strings.Contains(at+" ", " -- ") && !strings.Contains(at, "\n") {
+	if at, files, found := strings.Cut(rest, " --file "); found && !strings.Contains(at+" ", " -- ") &&
+		!strings.Contains(at, "\n") {
 		o.at = typedTime{text: at}
 		paths, o.Body, whole = linemode.CutPaths(files)
 	}

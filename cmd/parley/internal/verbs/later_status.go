@@ -25,7 +25,8 @@ func statusUntil(at typedTime, text string) cluster.Job {
 				return r, err
 			}
 			if len(page.List) == 0 || page.List[0].Status == "" {
-				return r, &problem.Error{Exit: exit.Usage, Text: "you have no status that could end", Hint: "give its text too"}
+				return r, &problem.Error{Exit: exit.Usage, Text: "you have no status that could end",
+					Hint: "give its text too"}
 			}
 			o.Body = page.List[0].Status
 		}

@@ -38,7 +38,8 @@ func TestZoneOfTypedTimes(t *testing.T) {
 	}
 }
 
-// The time ends at --. Without that, an argument in quotes is the whole time or belongs to the text, unless it is the only one.
+// The time ends at --. Without that, an argument in quotes is the whole time or belongs to the text,
+// unless it is the only one.
 func TestArgumentsOfRemind(t *testing.T) {
 	for line, want := range map[string]string{
 		"in|20|minutes|tea|is|ready": ";in 20 minutes;tea is ready",

@@ -71,7 +71,8 @@ func localZone(getenv func(string) string) (*time.Location, error) {
 	case known && (tz != "" || sameOffsets(zone, now)):
 		return zone, nil
 	case tz != "" && noFile != nil: // package time takes UTC, and says nothing
-		return time.UTC, problem.BadConfig(nameTheZone, "TZ=%.60q is not the name of a time zone, so it is not known which time you mean", tz)
+		return time.UTC, problem.BadConfig(nameTheZone,
+			"TZ=%.60q is not the name of a time zone, so it is not known which time you mean", tz)
 	case abbreviation == "UTC":
 		return time.UTC, nil
 	}
@@ -98,7 +99,8 @@ func (t typedTime) location(s *cluster.Session) (*time.Location, error) {
 	}
 	zone, known := cluster.LoadZone(t.zone)
 	if !known {
-		return time.UTC, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--zone: there is no time zone %.60q", t.zone),
+		return time.UTC, &problem.Error{Exit: exit.Usage,
+			Text: fmt.Sprintf("--zone: there is no time zone %.60q", t.zone),
 			Hint: "give a name such as Europe/Berlin, America/New_York or UTC"}
 	}
 	return zone, nil
@@ -120,7 +122,8 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	case !due.Repeats():
 		return due, nil
 	case !t.mayRepeat:
-		return due, badTime("only a reminder can repeat, and this needs a single time", `write a time such as "tomorrow 9:00"`)
+		return due, badTime("only a reminder can repeat, and this needs a single time",
+			`write a time such as "tomorrow 9:00"`)
 	case isNamed:
 		return due, nil
 	}
@@ -128,7 +131,8 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	if named, known := cluster.LoadZone(rules.Zone); known && sameOffsets(named, now.In(zone)) {
 		return when.Parse(t.text, now.In(named))
 	}
-	return due, problem.BadConfig(nameTheZone, "a repeat follows the summer time of a zone, and the name of this machine's zone is not known")
+	return due, problem.BadConfig(nameTheZone,
+		"a repeat follows the summer time of a zone, and the name of this machine's zone is not known")
 }
 
 // needsZone reports whether a text means another instant in another zone. "in 20 minutes" does not.
@@ -156,8 +160,8 @@ func badTime(text, hint string) error {
 	return &problem.Error{Exit: exit.Data, Code: string(chat.BadTime), Text: text, Hint: hint}
 }
 
-// checkQuoted refuses the value of --at if the arguments behind it go on with the time. Otherwise --at tomorrow 14:00 hello
-// would send "14:00 hello" at 9:00.
+// checkQuoted refuses the value of --at if the arguments behind it go on with the time. Otherwise --at tomorrow 14:00
+// hello would send "14:00 hello" at 9:00.
 func (t typedTime) checkQuoted(words []string) error {
 	if t.text == "" || len(words) < 2 {
 		return nil
@@ -186,9 +190,11 @@ func singleWords(list []string) []string {
 	return list
 }
 
-// readOnce is read for a command with a key, which may be empty. Each run must give the same command, so "in 20 minutes"
-// counts from the first one. Call done when the command has been given: until then, other runs wait.
-func (t typedTime) readOnce(ctx context.Context, s *cluster.Session, key string) (due when.Time, done func(), err error) {
+// readOnce is read for a command with a key, which may be empty. Each run must give the same command, so "in 20
+// minutes" counts from the first one. Call done when the command has been given: until then, other runs wait.
+func (t typedTime) readOnce(
+	ctx context.Context, s *cluster.Session, key string,
+) (due when.Time, done func(), err error) {
 	if key == "" {
 		due, err = t.read(ctx, s, time.Now())
 		return due, func() {}, err

@@ -60,8 +60,9 @@ func unlistedMentions(s *cluster.Session, rooms []chat.Summary, list []event.Eve
 			}
 		}
 		if missing > 0 {
-			notes = append(notes, fmt.Sprintf("%s has %s that this list lacks; the list begins with the servers' upgrade to feature level 7. See %s",
-				safe.Text(room.Name), format.Count(missing, "unread mention"), s.Complete("parley unread --show")))
+			notes = append(notes,
+				fmt.Sprintf("%s has %s that this list lacks; the list begins with the servers' upgrade to feature level 7. See %s",
+					safe.Text(room.Name), format.Count(missing, "unread mention"), s.Complete("parley unread --show")))
 		}
 	}
 	return notes

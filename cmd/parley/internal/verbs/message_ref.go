@@ -59,7 +59,8 @@ func (m messageRef) find(ctx context.Context, s *cluster.Session) (chat.Where, u
 	return in, e.Seq, err
 }
 
-// typedMessage reads [#ROOM|@NAME] [N] from the words of a verb that takes so many more. What is left out comes from the prompt.
+// typedMessage reads [#ROOM|@NAME] [N] from the words of a verb that takes so many more. What is left out
+// comes from the prompt.
 func typedMessage(d *linemode.Dialogue, words []string, more int) (m messageRef, rest []string, ok bool) {
 	if len(words) > more {
 		m.name, words = cutConversation(words)
@@ -82,8 +83,11 @@ func typedMessage(d *linemode.Dialogue, words []string, more int) (m messageRef,
 
 const whichConversation = "in which conversation? Type @NAME or #ROOM first"
 
-// typedAbout does a job about a message in line mode. more names the words that follow N. Alone, the verb shows the numbers.
-func typedAbout(d *linemode.Dialogue, c linemode.Call, more string, job func(messageRef, []string) cluster.Job) []linemode.Action {
+// typedAbout does a job about a message in line mode. more names the words that follow N. Alone, the verb
+// shows the numbers.
+func typedAbout(
+	d *linemode.Dialogue, c linemode.Call, more string, job func(messageRef, []string) cluster.Job,
+) []linemode.Action {
 	how := `\` + c.Verb + " N" + more + "; with . for N the last message is meant"
 	words := strings.Fields(c.Rest)
 	switch m, rest, ok := typedMessage(d, words, len(strings.Fields(more))); {

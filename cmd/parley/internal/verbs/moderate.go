@@ -108,14 +108,16 @@ func removal(s *cluster.Session, e *event.Event, name string) (cluster.Plan, err
 		return settled(s, reply, "removed", name, e.Seq, "is removed"), err
 	}
 	return cluster.Plan{Question: "Remove it?", Scripted: true, Do: do, Warning: []string{
-		fmt.Sprintf(`Message %d of %s in %s: "%s"`, e.Seq, safe.Text(e.Author()), s.Painter().Address(name), safe.Line(e.Body, 200)),
+		fmt.Sprintf(`Message %d of %s in %s: "%s"`,
+			e.Seq, safe.Text(e.Author()), s.Painter().Address(name), safe.Line(e.Body, 200)),
 		"Removing it erases its text, files and reactions for everybody. It cannot be undone.",
 	}}, nil
 }
 
 // settled is the result of a command about a message.
 func settled(s *cluster.Session, reply replica.Reply, state, name string, seq uint64, words string) cluster.JobResult {
-	receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(name), Seq: seq}
+	receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
+		Conv: format.Address(name), Seq: seq}
 	return cluster.Decided(reply, receipt, fmt.Sprintf("Message %d in %s %s.", seq, s.Painter().Address(name), words))
 }
 
@@ -171,7 +173,9 @@ func report(m messageRef, reason string) cluster.Job {
 		}
 		if m.seq == cluster.LastMessage {
 			sameHistory := s.SameHistory()
-			e, err := s.LastOf(ctx, name, m.root, "from others", func(e *event.Event) bool { return !e.Own() && !e.Unsent() })
+			e, err := s.LastOf(ctx, name, m.root, "from others", func(e *event.Event) bool {
+				return !e.Own() && !e.Unsent()
+			})
 			if err = cmp.Or(err, sameHistory()); err != nil {
 				return r, err
 			}
@@ -213,7 +217,9 @@ func reportsCommand(a *app.App) *cobra.Command {
 message. Removing a message or dismissing a report closes all reports on that
 message.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return runSingle(cmd.Context(), a, listReports(a.Complete("parley reports remove ID")+" removes a message, "+a.Complete("parley reports dismiss ID")+" leaves it"))
+			return runSingle(cmd.Context(), a,
+				listReports(a.Complete("parley reports remove ID")+" removes a message, "+
+					a.Complete("parley reports dismiss ID")+" leaves it"))
 		},
 	}
 }
@@ -226,7 +232,8 @@ func settleCommand(remove bool) func(*app.App) *cobra.Command {
 			RunE: func(cmd *cobra.Command, list []string) error {
 				id, err := strconv.ParseUint(list[0], 10, 63)
 				if err != nil {
-					return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not the id of a report", list[0]), Hint: "the open reports have their ids: parley reports"}
+					return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not the id of a report", list[0]),
+						Hint: "the open reports have their ids: parley reports"}
 				}
 				return runPlan(cmd.Context(), a, planSettling(id, remove), given)
 			},
@@ -292,7 +299,8 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	if e.Unsent() {
 		body = "(" + render.Fate(e.AsQuote()) + ")"
 	}
-	text += fmt.Sprintf("\n  message %d of %s in %s, %s: %s", e.Seq, safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), body)
+	text += fmt.Sprintf("\n  message %d of %s in %s, %s: %s",
+		e.Seq, safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), body)
 	switch {
 	case editedSince(one):
 		text += "\n  " + editedSinceReport
@@ -300,7 +308,8 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	case one.Message.Edited != 0 && !e.Unsent():
 		text += "\n  It was last edited before this report."
 	}
-	r.Add(reportJSON{1, "report", one.ID, one.By, render.TimeJSON(one.Date), one.Reason, render.EventObject(&e), editedSince(one)}, text)
+	r.Add(reportJSON{1, "report", one.ID, one.By, render.TimeJSON(one.Date), one.Reason, render.EventObject(&e),
+		editedSince(one)}, text)
 }
 
 // planSettling removes the message of a report, or dismisses the report.
@@ -326,7 +335,8 @@ func planSettling(id uint64, remove bool) cluster.Planner {
 			return p, err
 		}
 		return cluster.Plan{Do: func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-			reply, err := s.Decide(ctx, chat.DismissReport{In: chat.Where{ID: e.Conversation}, Seq: e.Seq}, problem.Details{})
+			reply, err := s.Decide(ctx, chat.DismissReport{In: chat.Where{ID: e.Conversation}, Seq: e.Seq},
+				problem.Details{})
 			return settled(s, reply, "dismissed", name, e.Seq, "stays, and the reports on it are closed"), err
 		}}, nil
 	}

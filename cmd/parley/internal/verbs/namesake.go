@@ -14,8 +14,8 @@ import (
 	"parley/core/replica"
 )
 
-// A deleted account's name can be taken by a stranger. Before a command gives something to such a namesake, a person at a
-// terminal is asked. A script gets a warning afterwards, and goes on.
+// A deleted account's name can be taken by a stranger. Before a command gives something to such a namesake, a person at
+// a terminal is asked. A script gets a warning afterwards, and goes on.
 
 // confirmPerson looks a name up if there is somebody to ask, and asks if it is a namesake's.
 func confirmPerson(ctx context.Context, s *cluster.Session, name, question string) (cluster.Person, error) {
@@ -37,7 +37,8 @@ func confirmNamesake(ctx context.Context, s *cluster.Session, p cluster.Person, 
 	return s.Confirm(ctx, question)
 }
 
-// confirmRecipient is confirmPerson for a message. That goes into the outbox even if no server answers, so it needs no look-up.
+// confirmRecipient is confirmPerson for a message. That goes into the outbox even if no server answers,
+// so it needs no look-up.
 func confirmRecipient(ctx context.Context, s *cluster.Session, name string) (cluster.Person, error) {
 	if !s.CanAsk() {
 		return cluster.Person{}, nil
@@ -67,11 +68,14 @@ type grant struct {
 }
 
 // decide has the command decided. It gives the date of a namesake of which nobody was warned yet, and otherwise 0.
-func (g grant) decide(ctx context.Context, s *cluster.Session, decide func() (replica.Reply, error)) (_ replica.Reply, namesake int64, _ error) {
+func (g grant) decide(
+	ctx context.Context, s *cluster.Session, decide func() (replica.Reply, error),
+) (_ replica.Reply, namesake int64, _ error) {
 	if g.meant.Namesake != 0 { // the question may have stood for long
 		if present, err := s.Person(ctx, g.name); present.UID != g.meant.UID {
-			return replica.Reply{}, 0, cmp.Or[error](err, &problem.Error{Exit: exit.NoSuch, Code: string(chat.Recreated),
-				Text: g.name + " was deleted meanwhile, and the name taken again: nothing was changed"})
+			return replica.Reply{}, 0,
+				cmp.Or[error](err, &problem.Error{Exit: exit.NoSuch, Code: string(chat.Recreated),
+					Text: g.name + " was deleted meanwhile, and the name taken again: nothing was changed"})
 		}
 	}
 	reply, err := decide()
@@ -81,8 +85,10 @@ func (g grant) decide(ctx context.Context, s *cluster.Session, decide func() (re
 	case g.meant.UID == 0:
 		return reply, lookUpBriefly(ctx, s, g.name).Namesake, nil
 	case reply.Result.UID != g.meant.UID:
-		return reply, 0, &problem.Error{Exit: exit.NoSuch, Code: string(chat.Recreated), Hint: g.undo + " takes it back",
-			Text: fmt.Sprintf("it is done, but for a new account: %s was deleted just now, and the name taken again", g.name)}
+		return reply, 0, &problem.Error{Exit: exit.NoSuch, Code: string(chat.Recreated),
+			Hint: g.undo + " takes it back",
+			Text: fmt.Sprintf("it is done, but for a new account: %s was deleted just now, and the name taken again",
+				g.name)}
 	}
 	return reply, 0, nil
 }

@@ -22,26 +22,35 @@ import (
 	"parley/core/replica"
 )
 
-// What notifies an account, on all its devices. This file shows the settings, and has those of conversations. pause.go has the others.
+// What notifies an account, on all its devices. This file shows the settings, and has those of conversations. pause.go
+// has the others.
 
 // notifyVerbs are the rows of the table for notifications.
 var notifyVerbs = []verb{
 	{use: "notifications [CONV [LEVEL]]", short: "Show or change notification settings", group: groupNotifications,
 		arguments: []argument{argConversation, argWord}, words: render.NotifyLevels, command: notificationsCommand,
-		line: `\notifications [WHAT]`, help: "show settings, or set this conversation to everything, mentions, nothing or default", section: linemode.ForNotifications, typed: typedNotifications},
-	{use: "mute CONV", short: "Turn off notifications for a conversation", group: groupNotifications, arguments: []argument{argConversation}, command: muteCommand(mute),
-		line: `\mute [#ROOM|@NAME]`, help: "mute the current or named conversation", section: linemode.ForNotifications, typed: typedMute(mute)},
-	{use: "unmute CONV", short: "Turn notifications for a conversation back on", group: groupNotifications, arguments: []argument{argConversation}, command: muteCommand(unmute),
-		line: `\unmute [#ROOM|@NAME]`, help: "unmute the conversation", section: linemode.ForNotifications, typed: typedMute(unmute)},
+		line:    `\notifications [WHAT]`,
+		help:    "show settings, or set this conversation to everything, mentions, nothing or default",
+		section: linemode.ForNotifications, typed: typedNotifications},
+	{use: "mute CONV", short: "Turn off notifications for a conversation", group: groupNotifications,
+		arguments: []argument{argConversation}, command: muteCommand(mute),
+		line: `\mute [#ROOM|@NAME]`, help: "mute the current or named conversation", section: linemode.ForNotifications,
+		typed: typedMute(mute)},
+	{use: "unmute CONV", short: "Turn notifications for a conversation back on", group: groupNotifications,
+		arguments: []argument{argConversation}, command: muteCommand(unmute),
+		line: `\unmute [#ROOM|@NAME]`, help: "unmute the conversation", section: linemode.ForNotifications,
+		typed: typedMute(unmute)},
 	settingRow(parsePause, pauseHelp, verb{
-		use: "pause [TIME]", short: "Pause all notifications (do not disturb)", words: []string{"30m", "1h", "2h", "1d"},
-		line: `\pause [TIME]`, help: `pause for 30m, 2h or 1d, or until \resume`}),
+		use: "pause [TIME]", short: "Pause all notifications (do not disturb)",
+		words: []string{"30m", "1h", "2h", "1d"},
+		line:  `\pause [TIME]`, help: `pause for 30m, 2h or 1d, or until \resume`}),
 	settingRow(parseResume, "", verb{
 		use: "resume", short: "Resume paused notifications",
 		line: `\resume`, help: "resume notifications"}),
 	settingRow(parseQuiet, quietHelp, verb{
-		use: "quiet [[FROM-TO] [DAYS] [ZONE]|off]", short: "Set quiet hours and days", words: []string{"22:00-07:00", "off"},
-		line: `\quiet [FROM-TO|off]`, help: "set quiet hours: 22:00-07:00 [sat,sun] [ZONE]"}),
+		use: "quiet [[FROM-TO] [DAYS] [ZONE]|off]", short: "Set quiet hours and days",
+		words: []string{"22:00-07:00", "off"},
+		line:  `\quiet [FROM-TO|off]`, help: "set quiet hours: 22:00-07:00 [sat,sun] [ZONE]"}),
 	settingRow(parsePreviews, "", verb{
 		use: "previews [on|off]", short: "Show or hide message text in notifications", words: []string{"on", "off"},
 		line: `\previews [on|off]`, help: "show or hide message text in notifications"}),
@@ -143,11 +152,13 @@ func notifications(words []string) (cluster.Job, error) {
 	level, isLevel := parseLevel(last)
 	switch {
 	case len(words) == 1 && isLevel:
-		return nil, badNotifyWords("notifications", "the conversation is missing before %q; an account of that name is @%[1]s", last)
+		return nil, badNotifyWords("notifications",
+			"the conversation is missing before %q; an account of that name is @%[1]s", last)
 	case len(words) == 1:
 		return chooseLevel(words[0], nil), nil
 	case !isLevel:
-		return nil, badNotifyWords("notifications", "%.40q is no level: choose everything, mentions, nothing or default", last)
+		return nil, badNotifyWords("notifications",
+			"%.40q is no level: choose everything, mentions, nothing or default", last)
 	}
 	return chooseLevel(words[0], func(chat.NotifyLevel) chat.NotifyLevel { return level }), nil
 }
@@ -223,7 +234,8 @@ func chooseLevel(typed string, choose levelChoice) cluster.Job {
 		level := cluster.NotifyRulesOf(state).Level(c.ID)
 		if choose != nil {
 			level = choose(level)
-			reply, err := s.Decide(ctx, chat.SetNotifyLevel{In: chat.ParseWhere(name), Level: level}, problem.Details{Name: name, Notify: true})
+			reply, err := s.Decide(ctx, chat.SetNotifyLevel{In: chat.ParseWhere(name), Level: level},
+				problem.Details{Name: name, Notify: true})
 			if err != nil {
 				return r, err
 			}

@@ -55,7 +55,9 @@ type offboarding struct {
 	namesake []string // the warning about who takes over
 }
 
-func lookUpOffboarding(ctx context.Context, s *cluster.Session, name string, o *departure.Options) (*offboarding, error) {
+func lookUpOffboarding(
+	ctx context.Context, s *cluster.Session, name string, o *departure.Options,
+) (*offboarding, error) {
 	to := cmp.Or(o.To(), s.Profile.Device.Account)
 	q := replica.ListBelongings{Name: name, To: strings.ToValidUTF8(to, "?")}
 	reply, err := s.Query(ctx, q, problem.Details{Name: name})
@@ -74,7 +76,9 @@ func lookUpOffboarding(ctx context.Context, s *cluster.Session, name string, o *
 	}
 	cmd.To = to
 	namesake, err := checkHandover(ctx, s, cmd)
-	ofBots := departure.FindBotHooks(ctx, b, func(ctx context.Context, bot string) *chat.Belongings { return tryBelongings(ctx, s, bot) })
+	ofBots := departure.FindBotHooks(ctx, b, func(ctx context.Context, bot string) *chat.Belongings {
+		return tryBelongings(ctx, s, bot)
+	})
 	return &offboarding{b, cmd, ofBots, waysBack(ctx, s, b), namesake}, err
 }
 
@@ -111,7 +115,8 @@ func planOffboard(name string, o *departure.Options) cluster.Planner {
 		}
 		if o.EndInvites && f.back.Unknown {
 			return cluster.Plan{}, &problem.Error{
-				Exit: exit.Refused, Text: "the open invites could not be listed: nothing was changed", Hint: "try again",
+				Exit: exit.Refused, Text: "the open invites could not be listed: nothing was changed",
+				Hint: "try again",
 			}
 		}
 		back := safeLines(f.back.Notes(f.cmd.Name, o.EndInvites, ownCommand))
@@ -130,7 +135,9 @@ func checkHandover(ctx context.Context, s *cluster.Session, cmd chat.Offboard) (
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(page.List, func(p chat.Person) bool { return p.UID != cmd.UID && !p.Guest && !p.Bot && !p.Suspended }) {
+	if !slices.ContainsFunc(page.List, func(p chat.Person) bool {
+		return p.UID != cmd.UID && !p.Guest && !p.Bot && !p.Suspended
+	}) {
 		return nil, problem.Refusal(0, string(chat.BadHandover), d).Local()
 	}
 	return warningLines(s.Painter().Recreated(cmd.To, lookUpBriefly(ctx, s, cmd.To).Namesake)), nil
@@ -147,7 +154,8 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		r := cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}, safe.Text(cmd.Name)+" is offboarded.")
+		r := cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID),
+			State: "offboarded"}, safe.Text(cmd.Name)+" is offboarded.")
 		notes := append(f.ofBots.Notes(cmd.Name, ownCommand), dismissFromWarningRoom(ctx, s, cmd.Name)...)
 		if held := reply.Result.Discarded; held > 0 && s.Painter().People {
 			notes = append(notes, departure.HeldNote(held))
@@ -191,13 +199,16 @@ func dismissFromWarningRoom(ctx context.Context, s *cluster.Session, name string
 	if reply.Listing == nil || !slices.ContainsFunc(reply.Listing.Members, isDemoted) {
 		return nil
 	}
-	if _, err := s.Decide(ctx, chat.ChangeRoom{Op: chat.RemoveMember, Room: room, User: name}, problem.Details{}); err != nil {
+	if _, err := s.Decide(
+		ctx, chat.ChangeRoom{Op: chat.RemoveMember, Room: room, User: name}, problem.Details{},
+	); err != nil {
 		return []string{departure.InWarningRoom(name)}
 	}
 	return nil
 }
 
-// tryBelongings gives nil if no answer comes soon, or the server is older. It is for notes, on which no change must depend.
+// tryBelongings gives nil if no answer comes soon, or the server is older. It is for notes, on which no
+// change must depend.
 func tryBelongings(ctx context.Context, s *cluster.Session, name string) *chat.Belongings {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()

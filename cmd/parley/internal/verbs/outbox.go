@@ -159,7 +159,8 @@ func voidLine(ctx context.Context, s *cluster.Session, line client.PendingLine) 
 	case ctx.Err() != nil:
 		return false, s.Stopped(ctx)
 	case errors.Is(err, context.Canceled):
-		return false, &problem.Error{Exit: exit.Unknown, Class: "unknown", Text: fmt.Sprintf("no answer in time: %s is not given up yet", render.Describe(line.Command)),
+		return false, &problem.Error{Exit: exit.Unknown, Class: "unknown",
+			Text: fmt.Sprintf("no answer in time: %s is not given up yet", render.Describe(line.Command)),
 			Hint: "parley status shows all servers; then parley outbox void again"}
 	}
 	var none *client.NotAppliedError
@@ -172,11 +173,13 @@ func voidLine(ctx context.Context, s *cluster.Session, line client.PendingLine) 
 	err = problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
 	switch {
 	case err == nil, errors.As(err, &p) && p.Code == "E_VOIDED":
-		s.ShowDone(render.PendingObject(line, "voided"), fmt.Sprintf("%4d  %s  never happened", line.DSeq, safe.Text(render.Describe(line.Command))))
+		s.ShowDone(render.PendingObject(line, "voided"),
+			fmt.Sprintf("%4d  %s  never happened", line.DSeq, safe.Text(render.Describe(line.Command))))
 		err = nil
 	case errors.As(err, &p) && p.Code == "E_SEQ_REUSED":
 		reply = reply.Decided()
-		err = s.ShowSettled(line, reply, problem.OfOutcome(client.Outcome{Reply: reply}, render.DetailsOf(line.Command)))
+		err = s.ShowSettled(line, reply,
+			problem.OfOutcome(client.Outcome{Reply: reply}, render.DetailsOf(line.Command)))
 	}
 	return false, err
 }

@@ -58,7 +58,8 @@ type notifySettingsJSON struct {
 
 func settingsObject(s *cluster.Session, state *replica.NotifyState, now time.Time) notifySettingsJSON {
 	n := state.Settings
-	o := notifySettingsJSON{V: 1, T: "notifications", Paused: n.PausedUntil > now.UnixMilli(), Silent: cluster.NotifyRulesOf(state).SilentAt(now),
+	o := notifySettingsJSON{V: 1, T: "notifications", Paused: n.PausedUntil > now.UnixMilli(),
+		Silent:   cluster.NotifyRulesOf(state).SilentAt(now),
 		Previews: !n.HideText, LineMode: cmp.Or(linemode.ChosenNotice(s.Profile), "off"), Push: onOff(!state.Off)}
 	if o.Paused && n.PausedUntil != chat.PausedForEver {
 		o.PausedUntil = render.TimeJSON(n.PausedUntil)
@@ -191,14 +192,17 @@ func parsePause(words []string) (settingChange, error) {
 	case text == "off":
 		return parseResume(nil)
 	case length.Set(text) != nil:
-		return settingChange{}, badNotifyWords("pause", "cannot pause for %.40q: give a time such as 30m, 2h or 7d, at most %v", text, trust.Lifetime(chat.MaxInviteLifeNs))
+		return settingChange{}, badNotifyWords("pause",
+			"cannot pause for %.40q: give a time such as 30m, 2h or 7d, at most %v",
+			text, trust.Lifetime(chat.MaxInviteLifeNs))
 	}
 	return pauseUntil(func(now time.Time) int64 { return now.Add(time.Duration(length)).UnixMilli() }), nil
 }
 
 func parseResume(words []string) (settingChange, error) {
 	if len(words) > 0 {
-		return settingChange{}, badNotifyWords("resume", "resume ends the pause of all notifications, and takes no argument")
+		return settingChange{},
+			badNotifyWords("resume", "resume ends the pause of all notifications, and takes no argument")
 	}
 	return pauseUntil(func(time.Time) int64 { return 0 }), nil
 }
@@ -257,7 +261,8 @@ func parseQuiet(words []string) (settingChange, error) {
 	}
 	m := quietHours.FindStringSubmatch(text + " ")
 	if m == nil || m[1]+m[5] == "" {
-		return c, badNotifyWords("quiet", "%.60q are no quiet hours: write them as 22:00-07:00 or sat,sun or both, perhaps with a time zone behind, or off", text)
+		return c, badNotifyWords("quiet",
+			"%.60q are no quiet hours: write them as 22:00-07:00 or sat,sun or both, perhaps with a time zone behind, or off", text)
 	}
 	from, fromExists := minuteOfDay(m[1], m[2])
 	to, toExists := minuteOfDay(m[3], m[4])
@@ -266,9 +271,11 @@ func parseQuiet(words []string) (settingChange, error) {
 	case !fromExists || !toExists:
 		return c, badNotifyWords("quiet", "%.60q are no quiet hours: a time of day is 00:00 to 24:00", text)
 	case m[1] != "" && from == to:
-		return c, badNotifyWords("quiet", "quiet hours must end at another time than they begin; for whole days, name them, as in sat,sun")
+		return c, badNotifyWords("quiet",
+			"quiet hours must end at another time than they begin; for whole days, name them, as in sat,sun")
 	case m[6] != "" && !zoneExists:
-		return c, badNotifyWords("quiet", "there is no time zone or day %.60q: give a name such as Europe/Berlin, America/New_York or UTC", m[6])
+		return c, badNotifyWords("quiet",
+			"there is no time zone or day %.60q: give a name such as Europe/Berlin, America/New_York or UTC", m[6])
 	}
 	c.set = func(n *chat.NotifySettings, now time.Time, getenv func(string) string) error {
 		name := m[6]
@@ -281,7 +288,8 @@ func parseQuiet(words []string) (settingChange, error) {
 		name = cmp.Or(name, machineZone(getenv("TZ"), "/etc"))
 		zone, known := cluster.LoadZone(name)
 		if !known {
-			return badNotifyWords("quiet", "the name of this machine's time zone is not known: put one such as Europe/Berlin behind the hours")
+			return badNotifyWords("quiet",
+				"the name of this machine's time zone is not known: put one such as Europe/Berlin behind the hours")
 		}
 		n.QuietDays = cmp.Or(parseDays(m[5]), n.QuietDays)
 		n.Zone = name
@@ -299,8 +307,8 @@ func minuteOfDay(hours, minutes string) (_ int, exists bool) {
 	return (h*60 + m) % day, m < 60 && h*60+m <= day
 }
 
-// machineZone gives what may be the IANA name of the local time zone, which package time does not tell. It looks where that package
-// does: at the variable TZ, and then at the link localtime in the directory etc.
+// machineZone gives what may be the IANA name of the local time zone, which package time does not tell. It looks where
+// that package does: at the variable TZ, and then at the link localtime in the directory etc.
 func machineZone(tz, etc string) string {
 	name := cmp.Or(strings.TrimPrefix(tz, ":"), etc+"/localtime")
 	for range 8 { // a link may lead to another one

@@ -16,7 +16,8 @@ import (
 // The arguments of a verb change their part of the settings, or are refused with what would do.
 func TestNotificationArguments(t *testing.T) {
 	now := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
-	parsers := map[string]func([]string) (settingChange, error){"pause": parsePause, "resume": parseResume, "quiet": parseQuiet, "previews": parsePreviews}
+	parsers := map[string]func([]string) (settingChange, error){"pause": parsePause, "resume": parseResume,
+		"quiet": parseQuiet, "previews": parsePreviews}
 	outcome := func(line, tz string) string {
 		words := strings.Fields(line)
 		n := chat.NotifySettings{PausedUntil: 1}
@@ -30,16 +31,20 @@ func TestNotificationArguments(t *testing.T) {
 		return fmt.Sprint(n)
 	}
 	for line, want := range map[string]any{
-		"pause":                            chat.NotifySettings{PausedUntil: chat.PausedForEver},
-		"pause 1h30m":                      chat.NotifySettings{PausedUntil: now.UnixMilli() + 90*60_000},
-		"pause 2d":                         chat.NotifySettings{PausedUntil: now.AddDate(0, 0, 2).UnixMilli()},
-		"pause off":                        chat.NotifySettings{},
-		"resume":                           chat.NotifySettings{},
-		"previews off":                     chat.NotifySettings{PausedUntil: 1, HideText: true},
-		"quiet 22:00-07:30":                chat.NotifySettings{PausedUntil: 1, QuietFrom: 1320, QuietTo: 450, Zone: "Europe/Berlin", OffsetMin: 120},
-		"quiet 9 - 24:00 America/St_Johns": chat.NotifySettings{PausedUntil: 1, QuietFrom: 540, Zone: "America/St_Johns", OffsetMin: -150},
-		"quiet 22-7 Saturday, sun UTC":     chat.NotifySettings{PausedUntil: 1, QuietFrom: 1320, QuietTo: 420, Zone: "UTC", QuietDays: 0b1000001},
-		"quiet fri-mon wed":                chat.NotifySettings{PausedUntil: 1, Zone: "Europe/Berlin", OffsetMin: 120, QuietDays: 0b1101011},
+		"pause":        chat.NotifySettings{PausedUntil: chat.PausedForEver},
+		"pause 1h30m":  chat.NotifySettings{PausedUntil: now.UnixMilli() + 90*60_000},
+		"pause 2d":     chat.NotifySettings{PausedUntil: now.AddDate(0, 0, 2).UnixMilli()},
+		"pause off":    chat.NotifySettings{},
+		"resume":       chat.NotifySettings{},
+		"previews off": chat.NotifySettings{PausedUntil: 1, HideText: true},
+		"quiet 22:00-07:30": chat.NotifySettings{PausedUntil: 1, QuietFrom: 1320, QuietTo: 450,
+			Zone: "Europe/Berlin", OffsetMin: 120},
+		"quiet 9 - 24:00 America/St_Johns": chat.NotifySettings{PausedUntil: 1, QuietFrom: 540,
+			Zone: "America/St_Johns", OffsetMin: -150},
+		"quiet 22-7 Saturday, sun UTC": chat.NotifySettings{PausedUntil: 1, QuietFrom: 1320, QuietTo: 420,
+			Zone: "UTC", QuietDays: 0b1000001},
+		"quiet fri-mon wed": chat.NotifySettings{PausedUntil: 1, Zone: "Europe/Berlin", OffsetMin: 120,
+			QuietDays: 0b1101011},
 
 		"pause 30":             "give a time such as 30m",
 		"pause 0s":             "give a time such as 30m",

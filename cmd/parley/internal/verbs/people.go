@@ -23,29 +23,37 @@ import (
 
 // peopleVerbs are the rows of the table for profiles, the directory, and the names and histories of rooms.
 var peopleVerbs = []verb{
-	{use: "me", short: "Show or change your display name, title, status and photo", group: groupAccount, command: meCommand,
-		line: `\me [PART TEXT]`, help: "show your profile, or set name, title, status or photo", section: linemode.ForAccount, typed: typedMe},
-	{use: "people [WORDS…]", short: "List people, their titles and who is online", group: groupMessages, arguments: []argument{argPerson}, command: peopleCommand,
+	{use: "me", short: "Show or change your display name, title, status and photo", group: groupAccount,
+		command: meCommand,
+		line:    `\me [PART TEXT]`, help: "show your profile, or set name, title, status or photo",
+		section: linemode.ForAccount, typed: typedMe},
+	{use: "people [WORDS…]", short: "List people, their titles and who is online", group: groupMessages,
+		arguments: []argument{argPerson}, command: peopleCommand,
 		line: `\people [WORDS]`, help: "list people and who is online", section: linemode.Anywhere, typed: typedPeople},
 
 	configureRow(chat.UnarchiveRoom, verb{
-		use: "room unarchive ROOM", short: "Unarchive a room if its name is still available (owner)", arguments: []argument{argNewRoom},
-		line: `\unarchive #ROOM`, help: "unarchive a room", section: linemode.Anywhere}),
+		use: "room unarchive ROOM", short: "Unarchive a room if its name is still available (owner)",
+		arguments: []argument{argNewRoom},
+		line:      `\unarchive #ROOM`, help: "unarchive a room", section: linemode.Anywhere}),
 	configureRow(chat.FreeRoomName, verb{
 		use: "room free OLD", short: "Release a renamed room's former name (owner)", arguments: []argument{argNewRoom},
 		line: `\free #OLD`, help: "release a room's former name", section: linemode.Anywhere}),
 	configureRow(0, verb{
-		use: "room info ROOM", short: "Show a room's details, former names and history visibility", arguments: []argument{argRoom},
-		line: `\info`, help: "show owners, former names and history visibility", section: linemode.InRoom}),
+		use: "room info ROOM", short: "Show a room's details, former names and history visibility",
+		arguments: []argument{argRoom},
+		line:      `\info`, help: "show owners, former names and history visibility", section: linemode.InRoom}),
 	configureRow(chat.RenameRoom, verb{
-		use: "room rename ROOM NEW", short: "Rename a room; the old name keeps working (owner)", arguments: []argument{argRoom, argNewRoom},
-		line: `\rename NEW`, help: "rename the room; the old name keeps working", section: linemode.InRoom}),
+		use: "room rename ROOM NEW", short: "Rename a room; the old name keeps working (owner)",
+		arguments: []argument{argRoom, argNewRoom},
+		line:      `\rename NEW`, help: "rename the room; the old name keeps working", section: linemode.InRoom}),
 	configureRow(chat.ShareHistory, verb{
-		use: "room share ROOM", short: "Let all members read a private room's full history (owner)", arguments: []argument{argRoom},
-		line: `\share`, help: "let new members read a private room's history", section: linemode.InRoom}),
+		use: "room share ROOM", short: "Let all members read a private room's full history (owner)",
+		arguments: []argument{argRoom},
+		line:      `\share`, help: "let new members read a private room's history", section: linemode.InRoom}),
 	configureRow(chat.HideHistory, verb{
-		use: "room unshare ROOM", short: "Hide messages sent before each member joined a private room (owner)", arguments: []argument{argRoom},
-		line: `\unshare`, help: "hide messages sent before each member joined", section: linemode.InRoom}),
+		use: "room unshare ROOM", short: "Hide messages sent before each member joined a private room (owner)",
+		arguments: []argument{argRoom},
+		line:      `\unshare`, help: "hide messages sent before each member joined", section: linemode.InRoom}),
 	optionRow(chat.OwnersOnly, verb{
 		use: "room owners-only ROOM on|off", short: "Allow only owners to post; others can reply in threads (owner)",
 		line: `\ownersonly on|off`, help: "allow only owners to post outside threads", section: linemode.InRoom}),
@@ -71,12 +79,15 @@ type personJSON struct {
 	Suspended   bool     `json:"suspended,omitempty"`
 }
 
-// notHereYet marks an imported person who has not signed in yet, as in the page. Only a screen gets it, since scripts may read these lists.
+// notHereYet marks an imported person who has not signed in yet, as in the page. Only a screen gets it, since scripts
+// may read these lists.
 const notHereYet = "not here yet"
 
 func personObject(p chat.Person) personJSON {
-	return personJSON{V: 1, T: "person", Name: p.Name, UID: p.UID, DisplayName: p.DisplayName, Title: p.Title, Status: p.Status,
-		Role: overview.Role(chat.Account{Admin: p.Admin, Guest: p.Guest}), Online: p.Online, Photo: photoKey(p.Photo), Bot: p.Bot, Suspended: p.Suspended}
+	return personJSON{V: 1, T: "person", Name: p.Name, UID: p.UID, DisplayName: p.DisplayName,
+		Title: p.Title, Status: p.Status,
+		Role: overview.Role(chat.Account{Admin: p.Admin, Guest: p.Guest}), Online: p.Online, Photo: photoKey(p.Photo),
+		Bot: p.Bot, Suspended: p.Suspended}
 }
 
 // roleText is the role for people, who also see that an account is a bot.
@@ -107,12 +118,15 @@ type profilePart struct {
 }
 
 var profileParts = []profilePart{
-	{"name", "display-name", chat.MaxDisplayName, chat.ProfileName, func(p *personJSON) *string { return &p.DisplayName }},
+	{"name", "display-name", chat.MaxDisplayName, chat.ProfileName, func(p *personJSON) *string {
+		return &p.DisplayName
+	}},
 	{"title", "title", chat.MaxTitle, chat.ProfileTitle, func(p *personJSON) *string { return &p.Title }},
 	statusPart,
 }
 
-var statusPart = profilePart{"status", "status", chat.MaxStatus, chat.ProfileStatus, func(p *personJSON) *string { return &p.Status }}
+var statusPart = profilePart{"status", "status", chat.MaxStatus, chat.ProfileStatus,
+	func(p *personJSON) *string { return &p.Status }}
 
 // photoWord is the flag for the photo, and its word in line mode. Its text is a path.
 const photoWord = "photo"
@@ -165,7 +179,8 @@ Use --until TIME to clear your status automatically.
 	until.zoneFlag(cmd)
 	cmd.Flags().String(photoWord, "", "your photo: a PNG, JPEG, GIF or WebP `FILE`")
 	for _, part := range profileParts {
-		cmd.Flags().String(part.word, "", fmt.Sprintf("your %s: `TEXT` of up to %d characters", strings.ReplaceAll(part.limit, "-", " "), part.most))
+		cmd.Flags().String(part.word, "", fmt.Sprintf("your %s: `TEXT` of up to %d characters",
+			strings.ReplaceAll(part.limit, "-", " "), part.most))
 	}
 	return cmd
 }
@@ -265,7 +280,8 @@ func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, text
 func (p personJSON) profileText() string {
 	lines := []string{"account: " + safe.Text(p.Name)}
 	for _, part := range profileParts {
-		lines = append(lines, strings.TrimSpace(fmt.Sprintf("%-8s %s", part.word+":", safe.Line(*part.in(&p), part.most))))
+		lines = append(lines,
+			strings.TrimSpace(fmt.Sprintf("%-8s %s", part.word+":", safe.Line(*part.in(&p), part.most))))
 	}
 	if p.Photo != "" {
 		lines = append(lines, "photo:   yes")
@@ -338,7 +354,9 @@ func listPeople(words string, onlyOnline bool) cluster.Job {
 
 func (p personJSON) matches(words string) bool {
 	text := accountname.Plain(strings.Join([]string{"@" + p.Name, p.DisplayName, p.roleText(), p.Title, p.Status}, " "))
-	return !slices.ContainsFunc(strings.Fields(accountname.Plain(words)), func(word string) bool { return !strings.Contains(text, word) })
+	return !slices.ContainsFunc(strings.Fields(accountname.Plain(words)), func(word string) bool {
+		return !strings.Contains(text, word)
+	})
 }
 
 // personState tells only a screen who is not here yet, because scripts do not know those words.
@@ -349,7 +367,8 @@ func personState(p chat.Person, onScreen bool) string {
 	return overview.State(chat.Account{Online: p.Online, Suspended: p.Suspended})
 }
 
-// cells is a row of the directory. What the person cannot choose stands first, so that a display name cannot pose as it.
+// cells is a row of the directory. What the person cannot choose stands first, so that a display name
+// cannot pose as it.
 func (p personJSON) cells(state string) []string {
 	status := safe.Line(p.Status, chat.MaxStatus)
 	if status != "" {

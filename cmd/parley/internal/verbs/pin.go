@@ -48,17 +48,22 @@ func setPin(m messageRef, remove bool) cluster.Job {
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		reply, err := s.Decide(ctx, chat.Pin{In: in, Seq: seq, Remove: remove}, problem.Details{Name: in.Name, Seq: seq})
-		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "pinned", Pos: uint64(reply.Pos.Index), Conv: format.Address(in.Name), Seq: seq}
+		reply, err := s.Decide(ctx, chat.Pin{In: in, Seq: seq, Remove: remove},
+			problem.Details{Name: in.Name, Seq: seq})
+		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "pinned", Pos: uint64(reply.Pos.Index),
+			Conv: format.Address(in.Name), Seq: seq}
 		if remove {
 			receipt.State = "unpinned"
 		}
-		return cluster.Decided(reply, receipt, fmt.Sprintf("Message %d in %s is %s.", seq, s.Painter().Address(in.Name), receipt.State)), err
+		return cluster.Decided(reply, receipt,
+			fmt.Sprintf("Message %d in %s is %s.", seq, s.Painter().Address(in.Name), receipt.State)), err
 	}
 }
 
 func pinsCommand(a *app.App) *cobra.Command {
-	return withLimit(0, &cobra.Command{Args: args(cobra.ExactArgs(1))}, func(cmd *cobra.Command, list []string, limit int) error {
+	return withLimit(0, &cobra.Command{Args: args(cobra.ExactArgs(1))}, func(
+		cmd *cobra.Command, list []string, limit int,
+	) error {
 		return runSingle(cmd.Context(), a, listPins(format.Bare(list[0]), limit))
 	})
 }
@@ -76,7 +81,8 @@ func listPins(name string, limit int) cluster.Job {
 		if err := s.CheckAddress(ctx, name); err != nil {
 			return r, err
 		}
-		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.Pins, In: chat.ParseWhere(name)}, limit, nil)
+		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.Pins, In: chat.ParseWhere(name)},
+			limit, nil)
 		r.AddMessages(s.Painter(), list)
 		if len(list) == 0 {
 			r.Notes = []string{"nothing is pinned"}
@@ -86,7 +92,9 @@ func listPins(name string, limit int) cluster.Job {
 }
 
 // withLimit gives a command that prints a list its flag --limit.
-func withLimit(usual int, cmd *cobra.Command, run func(cmd *cobra.Command, list []string, limit int) error) *cobra.Command {
+func withLimit(
+	usual int, cmd *cobra.Command, run func(cmd *cobra.Command, list []string, limit int) error,
+) *cobra.Command {
 	limit := cmd.Flags().Int("limit", usual, "show at most `N` messages (0 for no limit)")
 	cmd.RunE = func(cmd *cobra.Command, list []string) error {
 		if *limit < 0 {

@@ -47,7 +47,9 @@ message.`,
 
 // typedReact is \react and \unreact.
 func typedReact(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	return typedAbout(d, c, " EMOJI", func(m messageRef, words []string) cluster.Job { return react(m, words[0], c.Verb == "unreact") })
+	return typedAbout(d, c, " EMOJI", func(m messageRef, words []string) cluster.Job {
+		return react(m, words[0], c.Verb == "unreact")
+	})
 }
 
 func react(m messageRef, word string, remove bool) cluster.Job {
@@ -67,7 +69,8 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		reply, err := s.Decide(ctx, chat.React{In: in, Seq: seq, Emoji: emoji, Remove: remove}, problem.Details{Name: in.Name, Seq: seq})
+		reply, err := s.Decide(ctx, chat.React{In: in, Seq: seq, Emoji: emoji, Remove: remove},
+			problem.Details{Name: in.Name, Seq: seq})
 		if custom && problem.HasCode(err, string(chat.BadEmoji)) {
 			return r, unknownEmoji(word)
 		}
@@ -77,13 +80,16 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 			state = "reaction removed"
 			text = "Your %s is removed from message %d in %s."
 		}
-		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(in.Name), Seq: seq, Emoji: emoji}
-		return cluster.Decided(reply, receipt, fmt.Sprintf(text, safe.Text(emoji), seq, s.Painter().Address(in.Name))), err
+		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
+			Conv: format.Address(in.Name), Seq: seq, Emoji: emoji}
+		return cluster.Decided(reply, receipt, fmt.Sprintf(text, safe.Text(emoji), seq, s.Painter().Address(in.Name))),
+			err
 	}
 }
 
 func unknownEmoji(word string) error {
 	similar := problem.Similar(strings.Trim(word, ":"), render.EmojiNames(""))
 	return &problem.Error{Exit: exit.Data, Code: string(chat.BadEmoji), Class: problem.ClassName(session.Rejected),
-		Text: "no emoji is called " + strconv.Quote(word), Hint: problem.DidYouMean("", similar, "give the emoji itself, or its name, such as :tada:")}
+		Text: "no emoji is called " + strconv.Quote(word),
+		Hint: problem.DidYouMean("", similar, "give the emoji itself, or its name, such as :tada:")}
 }

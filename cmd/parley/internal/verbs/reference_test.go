@@ -23,11 +23,14 @@ func TestParleyReference(t *testing.T) {
 		t.Error(fault)
 	}
 	tree := os.DirFS(repository)
-	for _, name := range helppage.MissingVariables(t, tree, environmentHelp, "cmd/parley", "realnet/client", "realnet/progress") {
+	for _, name := range helppage.MissingVariables(
+		t, tree, environmentHelp, "cmd/parley", "realnet/client", "realnet/progress",
+	) {
 		t.Errorf("environmentHelp does not explain %s", name)
 	}
 	for _, name := range helppage.MissingExitCodes(t, tree, exit.Help, "cmd/parley/internal/exit/exit.go", "") {
 		t.Errorf("exit.Help does not explain %s", name)
 	}
-	refpage.Check(t, repository+"/docs/reference/parley.md", "go test -tags slow ./cmd/parley/internal/verbs -run Reference -rewrite", page, *rewrite)
+	refpage.Check(t, repository+"/docs/reference/parley.md",
+		"go test -tags slow ./cmd/parley/internal/verbs -run Reference -rewrite", page, *rewrite)
 }

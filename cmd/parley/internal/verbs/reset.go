@@ -70,7 +70,8 @@ func makeResetLink(name string, life trust.Lifetime) cluster.Job {
 			in.Code = code
 			link := trust.ResetLink{Invitation: in, Name: name}.Text(page)
 			warning, notes := warnOfNamesake(s, name, reply.Result.Recreated)
-			r.Add(resetLinkJSON{1, "reset", name, link, time.Duration(life).Milliseconds(), warning}, safe.Text(link)) // no Pos: --quiet prints it too
+			// no Pos: --quiet prints it too
+			r.Add(resetLinkJSON{1, "reset", name, link, time.Duration(life).Milliseconds(), warning}, safe.Text(link))
 			r.Notes = append(notes, overview.ResetNote(name, life))
 			return r, nil
 		}
@@ -116,7 +117,8 @@ signs you in without a password or code.`,
 	}
 	pw.flags(cmd.Flags())
 	codeFlag(cmd, &c.Proof)
-	cmd.Flags().StringVar(&c.Label, "label", "", "`TEXT` that identifies this device in your device list (default: the hostname)")
+	cmd.Flags().StringVar(&c.Label, "label", "",
+		"`TEXT` that identifies this device in your device list (default: the hostname)")
 	return cmd
 }
 
@@ -132,7 +134,8 @@ func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login,
 		return err
 	}
 	if c.Name != "" && !format.SameName(c.Name, link.Name) {
-		return &problem.Error{Exit: exit.Usage, Text: "this link is for the account " + link.Name, Hint: "leave out --name"}
+		return &problem.Error{Exit: exit.Usage, Text: "this link is for the account " + link.Name,
+			Hint: "leave out --name"}
 	}
 	if err := forgetIfClosed(ctx, a); err != nil {
 		return err
@@ -152,7 +155,8 @@ func readResetLink(ctx context.Context, text string) (link trust.ResetLink, err 
 	return link, nil
 }
 
-// forgetIfClosed clears a profile whose device was logged out from elsewhere. It asks the profile's own servers, not those of a link.
+// forgetIfClosed clears a profile whose device was logged out from elsewhere. It asks the profile's own servers, not
+// those of a link.
 func forgetIfClosed(ctx context.Context, a *app.App) error {
 	s, err := cluster.OpenLoggedIn(a, nil)
 	if err != nil {

@@ -79,7 +79,8 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 		}
 	}
 	if len(words) == 0 && given.Yes { // a script has lost its value, and would take the exit code for success
-		return nil, &problem.Error{Exit: exit.Usage, Text: "--yes needs a retention to set", Hint: "parley retention --help"}
+		return nil, &problem.Error{Exit: exit.Usage, Text: "--yes needs a retention to set",
+			Hint: "parley retention --help"}
 	}
 	if len(words) == 0 {
 		return func(context.Context, *cluster.Session) (cluster.Plan, error) {
@@ -88,7 +89,8 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 	}
 	seconds, err := overview.ParseRetention(strings.Join(words, " "), room != "")
 	if err != nil {
-		return nil, &problem.Error{Exit: exit.Data, Code: string(chat.BadRetention), Text: err.Error(), Hint: "parley retention --help"}
+		return nil, &problem.Error{Exit: exit.Data, Code: string(chat.BadRetention), Text: err.Error(),
+			Hint: "parley retention --help"}
 	}
 	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
 		p, object, err := preview(ctx, s, replica.PreviewErasure{
@@ -98,14 +100,16 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 			return cluster.Plan{}, err
 		}
 		rules, err := erasureRules(ctx, s)
-		return cluster.Plan{Warning: warningLines(overview.RetentionWarning(p, seconds, rules.RetentionSec)), Object: object,
+		return cluster.Plan{Warning: warningLines(overview.RetentionWarning(p, seconds, rules.RetentionSec)),
+			Object:   object,
 			Question: "Set this retention?", Do: setRetention(p, seconds, rules.RetentionSec)}, err
 	}, nil
 }
 
 // isRetention reports whether a word is meant as one, be it wrong.
 func isRetention(word string) bool {
-	return strings.EqualFold(word, "off") || strings.EqualFold(word, "cluster") || strings.IndexAny(word, "-+.0123456789") == 0
+	return strings.EqualFold(word, "off") || strings.EqualFold(word, "cluster") ||
+		strings.IndexAny(word, "-+.0123456789") == 0
 }
 
 // erasureRules asks for the settings of the cluster that everybody may know.
@@ -125,7 +129,8 @@ func showRetention(room string) cluster.Job {
 			if own == 0 {
 				own = chat.KeepForever
 			}
-			r.Add(retentionJSON{V: 1, T: "retention", Conv: name, Seconds: seconds}, safe.Text(overview.RetentionIs(name, own)))
+			r.Add(retentionJSON{V: 1, T: "retention", Conv: name, Seconds: seconds},
+				safe.Text(overview.RetentionIs(name, own)))
 		}
 		if room != "" {
 			c, err := s.Summary(ctx, room)
@@ -149,7 +154,8 @@ func showRetention(room string) cluster.Job {
 
 func setRetention(p chat.Preview, seconds, clusterSec int64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		reply, err := s.Decide(ctx, chat.SetRetention{Cluster: p.Room == 0, Room: p.Room, Seconds: seconds}, problem.Details{Room: p.Name})
+		reply, err := s.Decide(ctx, chat.SetRetention{Cluster: p.Room == 0, Room: p.Room, Seconds: seconds},
+			problem.Details{Room: p.Name})
 		out := retentionJSON{V: 1, T: "retention", Conv: p.Name, Seconds: max(seconds, 0), Pos: uint64(reply.Pos.Index)}
 		text := safe.Text(overview.RetentionIs(p.Name, seconds))
 		if p.Room != 0 && seconds == 0 {

@@ -70,7 +70,8 @@ func listRoomsCommand(a *app.App) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&mine, "mine", false, "list the rooms you belong to, including archived rooms")
-	cmd.Flags().BoolVar(&all, "all", false, "list all rooms and their owners, including private and archived rooms (admin)")
+	cmd.Flags().BoolVar(&all, "all", false,
+		"list all rooms and their owners, including private and archived rooms (admin)")
 	cmd.Flags().BoolVar(&archived, "archived", false, "list the archived rooms you can read")
 	cmd.MarkFlagsMutuallyExclusive("mine", "all", "archived")
 	return cmd
@@ -100,7 +101,8 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 	if v.op == chat.InviteMember { // for everybody, so that it gives no block away
 		cmd.PostRun = func(_ *cobra.Command, list []string) {
 			if !a.Settings.JSON && a.StdoutIsTerminal() { // a script's success stays silent
-				a.Note("an invitation adds nobody who blocks you; parley room members '%s' shows who is in", format.Room(list[0]))
+				a.Note("an invitation adds nobody who blocks you; parley room members '%s' shows who is in",
+					format.Room(list[0]))
 			}
 		}
 	}
@@ -123,7 +125,9 @@ func (v roomVerb) run(ctx context.Context, a *app.App, room string, words []stri
 }
 
 // askFirst has the user confirm who is meant, if the verb grants something, and then the verb's consequences.
-func (v roomVerb) askFirst(ctx context.Context, s *cluster.Session, room string, words []string) (meant cluster.Person, err error) {
+func (v roomVerb) askFirst(
+	ctx context.Context, s *cluster.Session, room string, words []string,
+) (meant cluster.Person, err error) {
 	name, question := v.grantsTo(words)
 	if name != "" {
 		if meant, err = confirmPerson(ctx, s, name, question); err != nil {
@@ -171,13 +175,15 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	case enters:
 		return d.RunAndEnter(do(cluster.Person{}), room)
 	case v.op == chat.LeaveRoom, v.op == chat.ArchiveRoom:
-		return d.Warn(v.warning(room, ""), func(d *linemode.Dialogue) []linemode.Action { return d.RunAndLeave(do(cluster.Person{}), room) })
+		return d.Warn(v.warning(room, ""), func(d *linemode.Dialogue) []linemode.Action {
+			return d.RunAndLeave(do(cluster.Person{}), room)
+		})
 	}
 	return d.Run(do(cluster.Person{}))
 }
 
-// grantsTo says to whom the words behind the room give access or rights, and what to ask if that is a namesake. The name is
-// empty if they give nothing.
+// grantsTo says to whom the words behind the room give access or rights, and what to ask if that is a namesake. The
+// name is empty if they give nothing.
 func (v roomVerb) grantsTo(words []string) (name, question string) {
 	switch {
 	case v.op == chat.InviteMember:
@@ -213,7 +219,8 @@ func (v roomVerb) job(room string, words []string, private bool) (func(meant clu
 	}
 	if v.op == chat.SetMemberRole {
 		if c.Owner = words[1] == "owner"; words[1] != format.Role(c.Owner) {
-			return nil, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not a role", words[1]), Hint: "the roles in a room are owner and member"}
+			return nil, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not a role", words[1]),
+				Hint: "the roles in a room are owner and member"}
 		}
 	}
 	return change, nil
@@ -221,7 +228,8 @@ func (v roomVerb) job(room string, words []string, private bool) (func(meant clu
 
 func checkTopic(topic string) error {
 	if len(topic) > chat.MaxTopic {
-		return &problem.Error{Exit: exit.Data, Code: "E_TOO_LARGE", Text: fmt.Sprintf("the topic has %d bytes", len(topic)),
+		return &problem.Error{Exit: exit.Data, Code: "E_TOO_LARGE",
+			Text: fmt.Sprintf("the topic has %d bytes", len(topic)),
 			Hint: fmt.Sprintf("shorten it to %d", chat.MaxTopic)}
 	}
 	if p := textinput.Check("the topic", topic); p != nil {
@@ -239,7 +247,8 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 			return cluster.JobResult{}, explainRoomRefusal(ctx, s, c, err)
 		}
 		text := d.Fill(v.done)
-		out := render.RoomJSON{V: 1, T: "room", Conv: d.Room, ID: uint64(reply.Result.Conversation), State: v.state, Pos: uint64(reply.Pos.Index),
+		out := render.RoomJSON{V: 1, T: "room", Conv: d.Room, ID: uint64(reply.Result.Conversation), State: v.state,
+			Pos:  uint64(reply.Pos.Index),
 			Name: c.User, Topic: c.Topic, Private: c.Private}
 		switch {
 		case c.Op == chat.SetMemberRole:
@@ -267,13 +276,17 @@ type roomChangeJSON struct {
 }
 
 // decideChange has a change decided, as a grant if it is one.
-func decideChange(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, meant cluster.Person, d problem.Details) (_ replica.Reply, namesake int64, _ error) {
+func decideChange(
+	ctx context.Context, s *cluster.Session, c chat.ChangeRoom, meant cluster.Person, d problem.Details,
+) (_ replica.Reply, namesake int64, _ error) {
 	decide := func() (replica.Reply, error) { return s.Decide(ctx, c, d) }
 	switch {
 	case c.Op == chat.InviteMember:
-		return grant{c.User, meant, fmt.Sprintf("parley room remove '%s' %s", c.Room.Name, c.User)}.decide(ctx, s, decide)
+		return grant{c.User, meant, fmt.Sprintf("parley room remove '%s' %s", c.Room.Name, c.User)}.decide(ctx,
+			s, decide)
 	case c.Op == chat.SetMemberRole && c.Owner:
-		return grant{c.User, meant, fmt.Sprintf("parley room role '%s' %s member", c.Room.Name, c.User)}.decide(ctx, s, decide)
+		return grant{c.User, meant, fmt.Sprintf("parley room role '%s' %s member", c.Room.Name, c.User)}.decide(ctx,
+			s, decide)
 	}
 	reply, err := decide()
 	return reply, 0, err
@@ -323,8 +336,10 @@ func listRooms(mine, archived bool) cluster.Job {
 				return replica.ListRooms{After: last.FullName(), Archived: archived}
 			})
 		}
-		if archived && len(rooms) > 0 && !rooms[0].Archived { // a server of 0.3 ignores the field, and lists the open rooms
-			return r, problem.Refusal(session.NotApplied, "E_OLDER_SERVER", problem.Details{Why: errOlder("the one that answered")})
+		// a server of 0.3 ignores the field, and lists the open rooms
+		if archived && len(rooms) > 0 && !rooms[0].Archived {
+			return r, problem.Refusal(session.NotApplied, "E_OLDER_SERVER",
+				problem.Details{Why: errOlder("the one that answered")})
 		}
 		width := nameColumns(rooms)
 		for _, c := range rooms {

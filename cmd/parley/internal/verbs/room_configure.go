@@ -88,7 +88,8 @@ func (v configureVerb) job(words []string) (cluster.Job, error) {
 	c := chat.ConfigureRoom{Op: v.op, Room: chat.ParseWhere(room)}
 	err := checkRoomName(c.Room.Name)
 	if v.option != 0 {
-		return setRoomOption(chat.SetRoomOption{Room: c.Room, Option: v.option, On: words[1] == "on"}), cmp.Or(err, checkOnOff(words[1]))
+		return setRoomOption(chat.SetRoomOption{Room: c.Room, Option: v.option, On: words[1] == "on"}),
+			cmp.Or(err, checkOnOff(words[1]))
 	}
 	switch v.op {
 	case 0:
@@ -180,7 +181,9 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 			return r, err
 		}
 		room := l.Conversations[0]
-		if c.Op == chat.FreeRoomName && !slices.ContainsFunc(l.OldNames, func(old string) bool { return format.SameName(old, c.Name) }) {
+		if c.Op == chat.FreeRoomName && !slices.ContainsFunc(l.OldNames, func(old string) bool {
+			return format.SameName(old, c.Name)
+		}) {
 			return r, &problem.Error{Exit: exit.NoSuch, Text: c.Name + " is not an old name",
 				Hint: "parley room info " + shell.Word(room.FullName()) + " shows the old names"}
 		}
@@ -249,12 +252,15 @@ func findArchived(ctx context.Context, s *cluster.Session, name string) (chat.Co
 	for _, id := range known {
 		names = append(names, fmt.Sprintf("%s:%d", name, id))
 	}
-	return 0, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%d archived rooms are called %s: %s", len(names), name, strings.Join(names, ", ")),
+	return 0, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%d archived rooms are called %s: %s",
+		len(names), name, strings.Join(names, ", ")),
 		Hint: "parley room unarchive " + shell.Word(names[len(names)-1]) + " opens the newest"}
 }
 
 // archivedRooms lists the archived rooms of a name that the account is in, and those that it manages.
-func archivedRooms(ctx context.Context, s *cluster.Session, name string) (joined, managed []chat.ConversationID, _ error) {
+func archivedRooms(
+	ctx context.Context, s *cluster.Session, name string,
+) (joined, managed []chat.ConversationID, _ error) {
 	mine, err := s.Conversations(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -281,7 +287,9 @@ func archivedRooms(ctx context.Context, s *cluster.Session, name string) (joined
 }
 
 // explainConfigureRefusal finds better words for the codes that have several meanings.
-func explainConfigureRefusal(ctx context.Context, s *cluster.Session, c chat.ConfigureRoom, room chat.Summary, err error) error {
+func explainConfigureRefusal(
+	ctx context.Context, s *cluster.Session, c chat.ConfigureRoom, room chat.Summary, err error,
+) error {
 	p := problem.From(err)
 	renames := c.Op == chat.RenameRoom
 	shares := c.Op == chat.ShareHistory || c.Op == chat.HideHistory

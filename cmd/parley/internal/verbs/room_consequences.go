@@ -13,11 +13,14 @@ import (
 	"parley/core/replica"
 )
 
-// Some changes of a room do more than their names say. Everybody is told afterwards, and a person at a terminal is asked first if the
-// effect cannot be undone. The command works without these look-ups, so they are brief, and their errors do not count.
+// Some changes of a room do more than their names say. Everybody is told afterwards, and a person at a terminal is
+// asked first if the effect cannot be undone. The command works without these look-ups, so they are brief, and their
+// errors do not count.
 
 // roomWithMember gives a room and one of its members. What is not found is zero.
-func roomWithMember(ctx context.Context, s *cluster.Session, in chat.Where, name string) (room chat.Summary, member chat.RoomMember) {
+func roomWithMember(
+	ctx context.Context, s *cluster.Session, in chat.Where, name string,
+) (room chat.Summary, member chat.RoomMember) {
 	l, err := s.Listing(ctx, replica.ListMembers{Room: in}, in.Name)
 	if err != nil || len(l.Conversations) == 0 {
 		return room, member
@@ -34,7 +37,8 @@ func hidesHistory(room chat.Summary) bool { return room.Private && !room.SharedH
 
 func guestReads(name string, room chat.Summary) string {
 	if hidesHistory(room) {
-		return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that is said in %s from now on", name, room.Name))
+		return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that is said in %s from now on",
+			name, room.Name))
 	}
 	return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that was ever said in %s", name, room.Name))
 }
@@ -47,7 +51,10 @@ func lastReader(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) []st
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	if room, _ := roomWithMember(ctx, s, c.Room, ""); room.Private && room.Member && room.Members == 1 {
-		return []string{safe.Text(room.Name) + " is private and has no other member: without you, nobody can read it or open it again"}
+		return []string{
+			safe.Text(room.Name) +
+				" is private and has no other member: without you, nobody can read it or open it again",
+		}
 	}
 	return nil
 }
@@ -57,7 +64,8 @@ func (v roomVerb) warning(name, user string) cluster.Planner {
 	in := chat.ParseWhere(name)
 	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 		if v.op != chat.InviteMember {
-			return cluster.Plan{Warning: lastReader(ctx, s, chat.ChangeRoom{Op: v.op, Room: in}), Question: "Leave it?"}, nil
+			return cluster.Plan{Warning: lastReader(ctx, s, chat.ChangeRoom{Op: v.op, Room: in}),
+				Question: "Leave it?"}, nil
 		}
 		ctx, cancel := s.Briefly(ctx)
 		defer cancel()
@@ -86,15 +94,18 @@ func roomNotes(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, id ch
 			if !member.OwnGuest && !room.Owner {
 				undo = "whoever manages the room can"
 			}
-			notes = append(notes, fmt.Sprintf("%s; %s undo that: %s", guestReads(c.User, room), undo, s.Complete("parley room remove "+word+" "+c.User)))
+			notes = append(notes, fmt.Sprintf("%s; %s undo that: %s",
+				guestReads(c.User, room), undo, s.Complete("parley room remove "+word+" "+c.User)))
 		} else if hidesHistory(room) && room.Last > 1 {
-			notes = append(notes, "new members do not see earlier messages, until an owner runs "+s.Complete("parley room share "+word))
+			notes = append(notes,
+				"new members do not see earlier messages, until an owner runs "+s.Complete("parley room share "+word))
 		}
 	case chat.ArchiveRoom:
 		hooks, _ := askHooks(ctx, s, in)
 		for _, h := range hooks {
-			notes = append(notes, fmt.Sprintf("the webhook %s is refused from now on: give its sender a webhook of another room, or run %s",
-				safe.Text(h.Name), s.Complete("parley room unarchive "+word)))
+			notes = append(notes,
+				fmt.Sprintf("the webhook %s is refused from now on: give its sender a webhook of another room, or run %s",
+					safe.Text(h.Name), s.Complete("parley room unarchive "+word)))
 		}
 	}
 	return notes

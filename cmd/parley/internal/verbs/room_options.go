@@ -24,7 +24,8 @@ func optionRow(option chat.RoomOption, row verb) verb {
 
 func checkOnOff(word string) error {
 	if word != "on" && word != "off" {
-		return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("an option of a room can be on or off, not %.40q", word)}
+		return &problem.Error{Exit: exit.Usage,
+			Text: fmt.Sprintf("an option of a room can be on or off, not %.40q", word)}
 	}
 	return nil
 }
@@ -46,7 +47,8 @@ func setRoomOption(c chat.SetRoomOption) cluster.Job {
 			return r, explainConfigureRefusal(ctx, s, chat.ConfigureRoom{}, room, err)
 		}
 		state, text := optionWords(c)
-		out := render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID), State: state, Pos: uint64(reply.Pos.Index)}
+		out := render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID), State: state,
+			Pos: uint64(reply.Pos.Index)}
 		return cluster.Decided(reply, out, safe.Text(fmt.Sprintf(text, room.Name))), nil
 	}
 }

@@ -102,20 +102,25 @@ func (request searchRequest) job(ctx context.Context, s *cluster.Session) (r clu
 	r.Add(end, "")
 	switch {
 	case end.More:
-		r.Notes = []string{"there may be older ones: add a word, or use " + s.Complete("parley search WORDS --limit NUMBER")}
+		r.Notes = []string{
+			"there may be older ones: add a word, or use " + s.Complete("parley search WORDS --limit NUMBER"),
+		}
 	case len(hits) == 0 && s.Painter().People:
 		r.Notes = []string{"nothing found; " + request.advice()}
 	case len(hits) == 0:
 		r.Notes = []string{"nothing found"}
 	}
 	if end.Indexed < end.Pos {
-		r.Notes = append(r.Notes, fmt.Sprintf("the index is at position %d of %d: newer messages may be missing", end.Indexed, end.Pos))
+		r.Notes = append(r.Notes, fmt.Sprintf("the index is at position %d of %d: newer messages may be missing",
+			end.Indexed, end.Pos))
 	}
 	return r, nil
 }
 
 // collectHits collects pages; limit 0 is all.
-func collectHits(ctx context.Context, s *cluster.Session, q replica.Search, limit int) ([]event.Event, render.SearchJSON, error) {
+func collectHits(
+	ctx context.Context, s *cluster.Session, q replica.Search, limit int,
+) ([]event.Event, render.SearchJSON, error) {
 	var list []event.Event
 	end := render.SearchJSON{V: 1, T: "search", More: true}
 	for end.More && (limit == 0 || len(list) < limit) {

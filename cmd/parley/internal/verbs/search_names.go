@@ -1,6 +1,7 @@
 package verbs
 
-// People type the names that they see, and servers know only those of accounts. The page has the same in parts/find/query.js.
+// People type the names that they see, and servers know only those of accounts. The page has the same in
+// parts/find/query.js.
 
 import (
 	"fmt"
@@ -19,8 +20,8 @@ const maxAliasBytes = 1024
 // authorFilter leaves out in:, behind which a name without a sign is a room's.
 var authorFilter = regexp.MustCompile(`(?i)(?:^|\s)[-−－]?from[:：]`)
 
-// withoutDisplayNames turns from:Nora Quist and @Nora Quist into from:@nq and @nq. It leaves alone what is in quotes, or may be
-// the name of a deleted account.
+// withoutDisplayNames turns from:Nora Quist and @Nora Quist into from:@nq and @nq. It leaves alone what is in quotes,
+// or may be the name of a deleted account.
 func withoutDisplayNames(people markup.Directory, text string) string {
 	isQuoted := func(at int) bool { return strings.Count(text[:at], `"`)%2 == 1 }
 	for _, filter := range slices.Backward(authorFilter.FindAllStringIndex(text, -1)) {
@@ -46,7 +47,9 @@ func beginsWithFullName(people markup.Directory, text string) bool {
 // aliasesOf lets a display name find the mentions that show it. Their text has the account's name.
 func aliasesOf(people markup.Directory, words string) string {
 	lines := ""
-	for _, part := range append(quotedPart.FindAllString(words, -1), strings.Fields(quotedPart.ReplaceAllString(words, " "))...) {
+	for _, part := range append(
+		quotedPart.FindAllString(words, -1), strings.Fields(quotedPart.ReplaceAllString(words, " "))...,
+	) {
 		name := strings.Trim(part, `"“”„«»＂@＠,.:!?`)
 		for _, p := range people.Called(name) {
 			if line := p.Name + " " + name + "\n"; len(lines+line) <= maxAliasBytes {

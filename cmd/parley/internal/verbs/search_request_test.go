@@ -22,7 +22,8 @@ func TestOnlyAMinusOutsideOfQuotesExcludes(t *testing.T) {
 
 // A display name works as a filter's value, with or without an @. Elsewhere it also finds the mentions of its account.
 func TestSearchKnowsDisplayNames(t *testing.T) {
-	people := markup.NewDirectory([]markup.Person{{Name: "nq", DisplayName: "Nora Quist"}, {Name: "nv", DisplayName: "Nora Vik"}})
+	people := markup.NewDirectory([]markup.Person{{Name: "nq", DisplayName: "Nora Quist"},
+		{Name: "nv", DisplayName: "Nora Vik"}})
 	for typed, want := range map[string]string{
 		"from:Nora Vik word":              "from:@nv word",
 		"-from:nora quist in:@Nora Vik x": "-from:@nq in:@nv x",

@@ -51,10 +51,13 @@ func askFactors(ctx context.Context, s *cluster.Session) (*chat.FactorList, erro
 func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 	l, err := askFactors(ctx, s)
 	if err != nil || len(l.List) == 0 {
-		return cluster.JobResult{Notes: []string{s.Complete("this account has no second factor; parley factor add adds an authenticator app")}}, err
+		return cluster.JobResult{Notes: []string{s.Complete(
+			"this account has no second factor; parley factor add adds an authenticator app",
+		)}}, err
 	}
 	for _, f := range l.List {
-		j := factorJSON{V: 1, T: "factor", Kind: "app", ID: f.ID, Name: f.Name, Host: f.Host, Added: render.TimeJSON(f.Added)}
+		j := factorJSON{V: 1, T: "factor", Kind: "app", ID: f.ID, Name: f.Name, Host: f.Host,
+			Added: render.TimeJSON(f.Added)}
 		what := "authenticator app"
 		used := "not used yet"
 		if f.Passkey {
@@ -67,7 +70,8 @@ func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, 
 		}
 		r.Add(j, safe.Text(fmt.Sprintf("%d  %s, added %s, %s", f.ID, what, format.Day(f.Added), used)))
 	}
-	r.Add(factorJSON{V: 1, T: "factor", Kind: "recovery", Left: &l.Recovery}, fmt.Sprintf("recovery codes left: %d", l.Recovery))
+	r.Add(factorJSON{V: 1, T: "factor", Kind: "recovery", Left: &l.Recovery},
+		fmt.Sprintf("recovery codes left: %d", l.Recovery))
 	return r, nil
 }
 
@@ -92,7 +96,9 @@ func addApp(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r c
 		return r, err
 	}
 	r = recoveryResult(s, proof.Enrolment.Recovery)
-	r.Notes = []string{s.Complete("the app is added. Your other devices stay logged in; parley device end others logs them out")}
+	r.Notes = []string{
+		s.Complete("the app is added. Your other devices stay logged in; parley device end others logs them out"),
+	}
 	return r, nil
 }
 
@@ -106,7 +112,8 @@ func addFactor(ctx context.Context, s *cluster.Session, p *prover, proof cluster
 // recoveryResult has no Pos, so --quiet prints the codes too.
 func recoveryResult(s *cluster.Session, codes []string) (r cluster.JobResult) {
 	s.Note(render.RecoveryNote)
-	r.Add(factorJSON{V: 1, T: "factor", Kind: "recovery", Left: new(len(codes)), Codes: codes}, strings.Join(codes, "\n"))
+	r.Add(factorJSON{V: 1, T: "factor", Kind: "recovery", Left: new(len(codes)), Codes: codes},
+		strings.Join(codes, "\n"))
 	return r
 }
 
@@ -118,7 +125,8 @@ func renewRecovery(ctx context.Context, s *cluster.Session, p *prover, _ []strin
 	if l, err := askFactors(ctx, s); err != nil {
 		return r, err
 	} else if len(l.List) == 0 {
-		return r, &problem.Error{Exit: exit.Refused, Text: "this account has no second factor, and so no recovery codes", Hint: "parley factor add"}
+		return r, &problem.Error{Exit: exit.Refused,
+			Text: "this account has no second factor, and so no recovery codes", Hint: "parley factor add"}
 	}
 	e := &onetime.Enrolment{Recovery: onetime.NewRecovery()}
 	if err := addFactor(ctx, s, p, cluster.Proof{Enrolment: e}); err != nil {
@@ -157,19 +165,24 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []str
 
 // provingUserCommand is provingCommand for an administrator's command about the account NAME.
 func provingUserCommand(a *app.App, long string, job func(p *prover, name string) cluster.Job) *cobra.Command {
-	return provingCommand(a, 1, long, func(ctx context.Context, s *cluster.Session, p *prover, list []string) (cluster.JobResult, error) {
+	return provingCommand(a, 1, long, func(
+		ctx context.Context, s *cluster.Session, p *prover, list []string,
+	) (cluster.JobResult, error) {
 		return aboutUser(list[0], func(name string) cluster.Job { return job(p, name) })(ctx, s)
 	})
 }
 
 // administer gives such a command. state and text describe the account afterwards, for programs and for people.
-func (p *prover) administer(ctx context.Context, s *cluster.Session, cmd chat.Command, name, state, text string) (cluster.JobResult, error) {
+func (p *prover) administer(
+	ctx context.Context, s *cluster.Session, cmd chat.Command, name, state, text string,
+) (cluster.JobResult, error) {
 	var reply replica.Reply
 	err := p.whenAsked(ctx, s, func() (err error) {
 		reply, err = administer(ctx, s, cmd, problem.Details{Name: name})
 		return err
 	})
-	return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: state}, name+" "+text+"."), err
+	return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID),
+		State: state}, name+" "+text+"."), err
 }
 
 func resetFactorsCommand(a *app.App) *cobra.Command {

@@ -15,8 +15,8 @@ import (
 	"parley/realnet/client"
 )
 
-// lineSender sends each line of standard input: many at once, in order. What asks for patience gets it; at anything else
-// it stops, and says which lines were sent.
+// lineSender sends each line of standard input: many at once, in order. What asks for patience gets it; at anything
+// else it stops, and says which lines were sent.
 type lineSender struct {
 	*cluster.Session
 	sending

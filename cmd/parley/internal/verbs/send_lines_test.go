@@ -23,8 +23,8 @@ import (
 	"parley/realnet/client"
 )
 
-// slowReader stands for the servers and for whoever reads: there is room for a few messages, and for more whenever one was
-// refused twice.
+// slowReader stands for the servers and for whoever reads: there is room for a few messages, and for more whenever one
+// was refused twice.
 type slowReader struct {
 	app.Link
 	room, more int
@@ -55,8 +55,8 @@ func (r *slowReader) Start(q client.Request) {
 	q.Done(o)
 }
 
-// Each line arrives once and in order, though the queue is full now and then; where that cannot be, the error says which
-// lines were sent.
+// Each line arrives once and in order, though the queue is full now and then; where that cannot be, the error says
+// which lines were sent.
 func TestSendLinesStops(t *testing.T) {
 	many := make([]string, 100)
 	for i := range many {
@@ -69,17 +69,21 @@ func TestSendLinesStops(t *testing.T) {
 		exit       int
 		why        string
 	}{
-		"all":           {"a\n\nb\r\n", 9, 0, []string{"a", "b"}, 0, ""},
-		"waits":         {strings.Join(many, "\n"), 7, 50, many, 0, ""},
-		"nobody reads":  {"a\nb\nc", 2, 0, []string{"a", "b"}, exit.NotApplied, "line 3: the queue of \"bob\" is full\nsent: lines 1 to 2, and nothing else"},
-		"too large":     {"a\n\nb\nlarge", 9, 0, []string{"a", "b"}, exit.Data, "line 4: the message is larger than the cluster takes\nsent: lines 1 to 3, and nothing else"},
-		"not known":     {"a\nlost", 9, 0, []string{"a"}, exit.Unknown, "not known yet: line 2"},
-		"not UTF-8":     {"a\nb\xff", 9, 0, []string{"a"}, exit.Data, "line 2: the message is not UTF-8: byte 0xff (character 2)\nsent: line 1, and nothing else"},
+		"all":   {"a\n\nb\r\n", 9, 0, []string{"a", "b"}, 0, ""},
+		"waits": {strings.Join(many, "\n"), 7, 50, many, 0, ""},
+		"nobody reads": {"a\nb\nc", 2, 0, []string{"a", "b"}, exit.NotApplied,
+			"line 3: the queue of \"bob\" is full\nsent: lines 1 to 2, and nothing else"},
+		"too large": {"a\n\nb\nlarge", 9, 0, []string{"a", "b"}, exit.Data,
+			"line 4: the message is larger than the cluster takes\nsent: lines 1 to 3, and nothing else"},
+		"not known": {"a\nlost", 9, 0, []string{"a"}, exit.Unknown, "not known yet: line 2"},
+		"not UTF-8": {"a\nb\xff", 9, 0, []string{"a"}, exit.Data,
+			"line 2: the message is not UTF-8: byte 0xff (character 2)\nsent: line 1, and nothing else"},
 		"nothing there": {"", 9, 0, nil, 0, ""},
 	} {
 		try := func(t *testing.T) {
 			servers := &slowReader{room: c.room, more: c.more, refused: map[string]bool{}}
-			a := &app.App{Stdin: strings.NewReader(c.in), Stdout: io.Discard, Stderr: &bytes.Buffer{}, Getenv: func(string) string { return "" }}
+			a := &app.App{Stdin: strings.NewReader(c.in), Stdout: io.Discard, Stderr: &bytes.Buffer{},
+				Getenv: func(string) string { return "" }}
 			s := &cluster.Session{App: a, Profile: newProfile(t), Link: servers, Timeout: 50 * time.Millisecond}
 			err := sendLines(t.Context(), s, sending{to: "bob"})
 			exit := problem.Report(io.Discard, err)
@@ -97,7 +101,8 @@ func TestSendLinesStops(t *testing.T) {
 // However long the input was silent, a full queue is waited for when the next line comes.
 func TestSendLinesWaitsAfterSilence(t *testing.T) {
 	servers := &slowReader{more: 1, refused: map[string]bool{"late": true}}
-	a := &app.App{Stdin: strings.NewReader("late"), Stdout: io.Discard, Stderr: io.Discard, Getenv: func(string) string { return "" }}
+	a := &app.App{Stdin: strings.NewReader("late"), Stdout: io.Discard, Stderr: io.Discard,
+		Getenv: func(string) string { return "" }}
 	s := &cluster.Session{App: a, Profile: newProfile(t), Link: servers, Timeout: time.Nanosecond}
 	if err := sendLines(t.Context(), s, sending{to: "bob"}); err != nil {
 		t.Error(err)

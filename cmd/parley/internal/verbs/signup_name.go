@@ -19,7 +19,8 @@ import (
 
 // How signup and join take "Zoë Müller". Line mode does the same in linemode/login_prompt.go.
 
-// checkLoginName refuses a name that no account can have. For a person who signs up at a terminal, it becomes the display name.
+// checkLoginName refuses a name that no account can have. For a person who signs up at a terminal, it becomes the
+// display name.
 func checkLoginName(a *app.App, c cluster.Login, pw *passwords) (cluster.Login, error) {
 	if format.ValidName(c.Name) || (c.Browser && c.Name == "") {
 		return c, nil
@@ -61,7 +62,8 @@ func askAccountName(ctx context.Context, a *app.App, proposal string) (string, e
 
 // chooseAccountName says why a second name is needed, and asks for it.
 func chooseAccountName(ctx context.Context, a *app.App, c cluster.Login) (string, error) {
-	a.Note("others will see you as %s. For logins and @mentions, your account also needs a short name in ASCII", safe.Text(c.DisplayName))
+	a.Note("others will see you as %s. For logins and @mentions, your account also needs a short name in ASCII",
+		safe.Text(c.DisplayName))
 	return askAccountName(ctx, a, c.Name)
 }
 

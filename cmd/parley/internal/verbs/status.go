@@ -48,8 +48,9 @@ func printStatus(a *app.App, list []client.ServerStatus) error {
 				return p
 			}
 		}
-		return &problem.Error{Exit: exit.NotApplied, Code: "E_UNAVAILABLE", Class: problem.ClassName(session.NotApplied),
-			Text: "no server answers", Hint: a.NoServerHint()}
+		return &problem.Error{Exit: exit.NotApplied, Code: "E_UNAVAILABLE",
+			Class: problem.ClassName(session.NotApplied),
+			Text:  "no server answers", Hint: a.NoServerHint()}
 	}
 	return nil
 }
@@ -59,7 +60,8 @@ func versionCommand(a *app.App) *cobra.Command {
 		Args:        args(cobra.NoArgs),
 		Annotations: map[string]string{offline: "here is nobody to talk to"},
 		RunE: func(*cobra.Command, []string) error {
-			return a.Show(render.VersionJSON{V: 1, T: "version", Version: realnet.BuildVersion(), Go: goVersion()}, "parley "+realnet.BuildVersion()+" "+goVersion())
+			return a.Show(render.VersionJSON{V: 1, T: "version", Version: realnet.BuildVersion(), Go: goVersion()},
+				"parley "+realnet.BuildVersion()+" "+goVersion())
 		},
 	}
 }

@@ -30,14 +30,16 @@ func threadFlag(cmd *cobra.Command, usage string) func() (uint64, error) {
 	return func() (uint64, error) {
 		root, err := strconv.ParseUint(*word, 10, 63)
 		if cmd.Flags().Changed("thread") && (err != nil || root == 0) {
-			return 0, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--thread: %q is not the number of a message", *word),
+			return 0, &problem.Error{Exit: exit.Usage,
+				Text: fmt.Sprintf("--thread: %q is not the number of a message", *word),
 				Hint: "parley history CONV shows the numbers"}
 		}
 		return root, nil
 	}
 }
 
-// typedThread is \thread [#ROOM|@NAME] N [TEXT], and \also. Alone, each shows the numbers, but \thread leaves the prompt's thread.
+// typedThread is \thread [#ROOM|@NAME] N [TEXT], and \also. Alone, each shows the numbers, but \thread leaves the
+// prompt's thread.
 func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	how := `\thread N shows a thread, and plain lines then go there; \thread N TEXT replies once`
 	placement := chat.InThread
@@ -62,7 +64,8 @@ func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Invalid(c.Line, how)
 	case text != "" && textinput.CheckBody(text) != nil:
 		return d.Refuse(textinput.CheckBody(text))
-	case m.seq == cluster.LastMessage && m.root == 0 && d.Unanswered(): // in a thread, each message leads into that thread
+	case m.seq == cluster.LastMessage && m.root == 0 && d.Unanswered():
+		// in a thread, each message leads into that thread
 		return d.Refuse(errStillOnItsWay)
 	default:
 		return d.OpenThread(m.name, text, placement, func(ctx context.Context, s *cluster.Session) (uint64, error) {
@@ -99,7 +102,8 @@ func setFollowing(m messageRef, stop bool) cluster.Job {
 			state = "unfollowed"
 			text = "You do not follow thread %d in %s."
 		}
-		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(in.Name), Thread: root}
+		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
+			Conv: format.Address(in.Name), Thread: root}
 		return cluster.Decided(reply, receipt, fmt.Sprintf(text, root, s.Painter().Address(in.Name))), err
 	}
 }
@@ -112,19 +116,24 @@ func markThread(name string, root, seq uint64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		in := chat.ParseWhere(s.WholeName(name))
 		root, reply, err := cluster.InThread(root, func(root uint64) (replica.Reply, error) {
-			return s.Decide(ctx, chat.MarkThread{In: in, Root: root, Seq: seq}, problem.Details{Name: in.Name, Seq: root})
+			return s.Decide(ctx, chat.MarkThread{In: in, Root: root, Seq: seq},
+				problem.Details{Name: in.Name, Seq: root})
 		})
 		if reply.Result.Seq == 0 {
-			return cluster.JobResult{Notes: []string{fmt.Sprintf("you do not follow thread %d, so nothing in it is unread", root)}}, err
+			return cluster.JobResult{Notes: []string{fmt.Sprintf(
+				"you do not follow thread %d, so nothing in it is unread", root,
+			)}}, err
 		}
-		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "read", Pos: uint64(reply.Pos.Index), Conv: format.Address(in.Name),
-			Seq: reply.Result.Seq, Thread: root}
-		return cluster.Decided(reply, receipt, fmt.Sprintf("Thread %d in %s is read up to message %d.", root, s.Painter().Address(in.Name), receipt.Seq)), err
+		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "read", Pos: uint64(reply.Pos.Index),
+			Conv: format.Address(in.Name),
+			Seq:  reply.Result.Seq, Thread: root}
+		return cluster.Decided(reply, receipt, fmt.Sprintf("Thread %d in %s is read up to message %d.",
+			root, s.Painter().Address(in.Name), receipt.Seq)), err
 	}
 }
 
-// markThreadUnread marks a thread as unread from reply seq on, or from the last one of others. For a script, and for a message
-// that is no reply there, it marks the conversation.
+// markThreadUnread marks a thread as unread from reply seq on, or from the last one of others. For a script, and for a
+// message that is no reply there, it marks the conversation.
 func markThreadUnread(name string, root, seq uint64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		if !s.Painter().People {
@@ -132,11 +141,14 @@ func markThreadUnread(name string, root, seq uint64) cluster.Job {
 		}
 		var e event.Event
 		if seq == cluster.LastMessage {
-			e, err = s.LastOf(ctx, name, root, "from others", func(e *event.Event) bool { return !e.Own() && !e.Unsent() })
+			e, err = s.LastOf(ctx, name, root, "from others", func(e *event.Event) bool {
+				return !e.Own() && !e.Unsent()
+			})
 		} else {
 			e, err = s.MessageToAnswer(ctx, name, seq)
 		}
-		if err == nil && e.Placement != chat.InThread { // a reply that both show is read once the conversation's mark has passed it
+		// a reply that both show is read once the conversation's mark has passed it
+		if err == nil && e.Placement != chat.InThread {
 			r, err = markUnread(name, e.Seq)(ctx, s)
 		}
 		if err != nil || e.Root() == 0 {
@@ -167,7 +179,8 @@ func markAllThreads(ctx context.Context, s *cluster.Session) (int, error) {
 // showUnreadThreads prints the news of the threads that begin with these messages, and marks them as read.
 func showUnreadThreads(ctx context.Context, s *cluster.Session, roots []event.Event) error {
 	for _, e := range roots {
-		shown, err := printHistory(ctx, s, replica.History{Conversation: e.Conversation, Root: e.Seq, After: e.Activity.Read}, 0)
+		shown, err := printHistory(ctx, s,
+			replica.History{Conversation: e.Conversation, Root: e.Seq, After: e.Activity.Read}, 0)
 		if err != nil {
 			return err
 		}

@@ -12,8 +12,8 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// The full screen asks before a command that ends somebody's access, or that the person cannot undo. Its users know other
-// chat programs, where the same word may do less. Commands that erase have plans, and ask everywhere.
+// The full screen asks before a command that ends somebody's access, or that the person cannot undo. Its users know
+// other chat programs, where the same word may do less. Commands that erase have plans, and ask everywhere.
 
 // typedCall is a command whose words the verb has accepted.
 type typedCall struct {
@@ -36,7 +36,8 @@ var screenQuestions = map[string]func(typedCall) string{
 		if c.word(1) != "" && c.word(1) != allOthers {
 			where = "on the device " + c.word(1)
 		}
-		return fmt.Sprintf("/kick takes nobody out of a room; /remove %[1]s does. Sign %[1]s out %[2]s?", c.word(0), where)
+		return fmt.Sprintf("/kick takes nobody out of a room; /remove %[1]s does. Sign %[1]s out %[2]s?",
+			c.word(0), where)
 	},
 	"end": func(c typedCall) string {
 		if c.word(0) == allOthers {
@@ -54,7 +55,8 @@ var screenQuestions = map[string]func(typedCall) string{
 		return "Let all members of " + c.room + " read all that was ever said there?"
 	},
 	"role": func(c typedCall) string {
-		return fmt.Sprintf("Owners can remove members and other owners. Give %s the role %s in %s?", c.word(0), c.word(1), c.room)
+		return fmt.Sprintf("Owners can remove members and other owners. Give %s the role %s in %s?",
+			c.word(0), c.word(1), c.room)
 	},
 	"unsend": func(c typedCall) string {
 		return askIf(c.word(0) != "", "Take this message back? That cannot be undone.")
@@ -70,7 +72,8 @@ var screenQuestions = map[string]func(typedCall) string{
 		return askIf(endsURL, "The webhook's present URL stops working for good. Go on?")
 	},
 	"bot": func(c typedCall) string {
-		return askIf(c.word(0) == "token" || c.word(0) == "revoke", "The present token of "+c.word(1)+" stops working for good. Go on?")
+		return askIf(c.word(0) == "token" || c.word(0) == "revoke",
+			"The present token of "+c.word(1)+" stops working for good. Go on?")
 	},
 }
 
@@ -124,7 +127,8 @@ func questionBefore(call linemode.Call, open string) cluster.Planner {
 	}
 }
 
-// planLeavingPrivate asks unless the room is public, so that one can join it again. The last member is asked by the verb itself.
+// planLeavingPrivate asks unless the room is public, so that one can join it again. The last member is
+// asked by the verb itself.
 func planLeavingPrivate(name string) cluster.Planner {
 	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 		room, err := s.Summary(ctx, format.NormalRoom(name))

@@ -46,7 +46,9 @@ func TestQuestionsOfTheFullScreen(t *testing.T) {
 		}
 	}
 	for name := range screenQuestions {
-		if !slices.ContainsFunc(LineMode(), func(v linemode.Verb) bool { return strings.HasPrefix(v.Usage+" ", `\`+name+" ") }) {
+		if !slices.ContainsFunc(LineMode(), func(v linemode.Verb) bool {
+			return strings.HasPrefix(v.Usage+" ", `\`+name+" ")
+		}) {
 			t.Errorf("there is no verb %s", name)
 		}
 	}

@@ -23,7 +23,8 @@ import (
 	"parley/core/replica"
 )
 
-// Read marks belong to the account, and count on all its devices. What one device has printed is another matter: see inbox.
+// Read marks belong to the account, and count on all its devices. What one device has printed is another
+// matter: see inbox.
 
 func unreadCommand(a *app.App) *cobra.Command {
 	var show bool
@@ -47,7 +48,9 @@ many of those messages appear only in threads.`,
 			if !show {
 				return runSingle(cmd.Context(), a, countUnread(name, "parley threads", nil))
 			}
-			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+			return runSingle(cmd.Context(), a, func(
+				ctx context.Context, s *cluster.Session,
+			) (cluster.JobResult, error) {
 				return cluster.JobResult{}, showUnread(ctx, s, name)
 			})
 		},
@@ -116,7 +119,8 @@ func markAll(ctx context.Context, s *cluster.Session) (cluster.JobResult, error)
 	return r, err
 }
 
-// typedMark is \mark read|unread [CONV] [N]. In a thread, \mark read alone marks the thread, and so does \mark unread [N].
+// typedMark is \mark read|unread [CONV] [N]. In a thread, \mark read alone marks the thread, and so does
+// \mark unread [N].
 func typedMark(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\mark unread or \mark read, then #ROOM or @NAME, then perhaps the number of a message`
 	words := strings.Fields(c.Rest)
@@ -170,7 +174,8 @@ func unreadFor(s *cluster.Session, c chat.Summary) uint64 {
 	return c.Unread
 }
 
-// countUnread counts in one conversation, or without a name in all. threads is the command that lists the threads with news.
+// countUnread counts in one conversation, or without a name in all. threads is the command that lists the
+// threads with news.
 func countUnread(name, threads string, seen attention.Replies) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		list, signs, err := listWaiting(ctx, s, name, seen)
@@ -189,13 +194,15 @@ func countUnread(name, threads string, seen attention.Replies) cluster.Job {
 		}
 		for i, c := range list {
 			if isListed(signs[i]) {
-				object := render.UnreadJSON{V: 1, T: "unread", Conv: format.Address(c.FullName()), Unread: c.Unread, Mentions: c.Mentions,
-					Read: c.Read, Last: c.Last, UnreadReplies: c.UnreadReplies}
+				object := render.UnreadJSON{V: 1, T: "unread", Conv: format.Address(c.FullName()), Unread: c.Unread,
+					Mentions: c.Mentions,
+					Read:     c.Read, Last: c.Last, UnreadReplies: c.UnreadReplies}
 				r.Add(object, overview.Pad(p.Address(c.FullName()), width)+"  "+countsText(signs[i]))
 			}
 		}
 		if news > 0 {
-			r.Notes = []string{fmt.Sprintf("news in %s that you follow: %s", format.Count(news, "thread"), s.Complete(threads))}
+			r.Notes = []string{fmt.Sprintf("news in %s that you follow: %s",
+				format.Count(news, "thread"), s.Complete(threads))}
 		} else if len(r.Lines) == 0 {
 			r.Notes = []string{nothingUnread}
 		}
@@ -221,7 +228,9 @@ func countsText(sign attention.Sign) string {
 }
 
 // listWaiting is listNamedOrAll with what waits in each conversation. A script gets the servers' counts.
-func listWaiting(ctx context.Context, s *cluster.Session, name string, seen attention.Replies) ([]chat.Summary, []attention.Sign, error) {
+func listWaiting(
+	ctx context.Context, s *cluster.Session, name string, seen attention.Replies,
+) ([]chat.Summary, []attention.Sign, error) {
 	list, err := listNamedOrAll(ctx, s, name)
 	if err != nil {
 		return nil, nil, err
@@ -263,7 +272,8 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 		if c.Unread == 0 || (name == "" && !signs[i].Waits()) {
 			continue
 		}
-		shown, err := s.Messages(ctx, replica.History{Conversation: c.ID, After: c.Read, WithoutReplies: people && c.Mentions == 0}, int(c.Last-c.Read))
+		shown, err := s.Messages(ctx, replica.History{Conversation: c.ID, After: c.Read,
+			WithoutReplies: people && c.Mentions == 0}, int(c.Last-c.Read))
 		if people { // the conversation's mark also clears the mentions in threads that are not printed below
 			shown = slices.DeleteFunc(shown, func(e event.Event) bool {
 				return e.Placement == chat.InThread && (!e.IsMention() || threads.Unread(&e))
@@ -341,8 +351,10 @@ func moveMark(ctx context.Context, s *cluster.Session, c chat.Summary, cmd chat.
 	}
 	cmd.In = chat.Where{ID: c.ID}
 	reply, err := s.Decide(ctx, cmd, d)
-	out := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(d.Name), Seq: reply.Result.Seq + behind}
-	return cluster.Decided(reply, out, fmt.Sprintf("%s is %s message %d.", s.Painter().Address(d.Name), words, out.Seq)), err
+	out := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
+		Conv: format.Address(d.Name), Seq: reply.Result.Seq + behind}
+	return cluster.Decided(reply, out,
+		fmt.Sprintf("%s is %s message %d.", s.Painter().Address(d.Name), words, out.Seq)), err
 }
 
 const notMarked = "your other devices may still count these messages as unread"

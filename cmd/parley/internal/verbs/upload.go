@@ -180,7 +180,9 @@ func checkRecipient(ctx context.Context, s *cluster.Session, to string) error {
 }
 
 // uploadFiles uploads all files, or leaves none. keys may be nil.
-func uploadFiles(ctx context.Context, s *cluster.Session, list []outgoing, keys []uint64) (files []event.File, _ error) {
+func uploadFiles(
+	ctx context.Context, s *cluster.Session, list []outgoing, keys []uint64,
+) (files []event.File, _ error) {
 	for i, f := range list {
 		u := client.Upload{Name: f.name, Size: f.Size(), Content: f, Progress: progress.From(ctx).Set}
 		if keys != nil {
@@ -249,8 +251,8 @@ func sendFiles(ctx context.Context, s *cluster.Session, o sending, text string, 
 	return err
 }
 
-// sendFilesOnce is sendFiles under a key. The record is saved before the uploads, so a run after a crash gets the same files, and
-// again before the message, so a later run can repeat that.
+// sendFilesOnce is sendFiles under a key. The record is saved before the uploads, so a run after a crash gets the same
+// files, and again before the message, so a later run can repeat that.
 func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing) error {
 	record, err := s.Profile.OpenUploadRecord(ctx, o.id)
 	if err != nil {
@@ -266,7 +268,8 @@ func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text stri
 	} else {
 		err = uploadAndSend(ctx, s, o, text, list, record)
 	}
-	if problem.HasCode(err, string(chat.NoSuchFile)) { // the uploads of an earlier run have expired. The refusal has freed the key
+	// the uploads of an earlier run have expired. The refusal has freed the key
+	if problem.HasCode(err, string(chat.NoSuchFile)) {
 		record.Files = nil
 		err = uploadAndSend(ctx, s, o, text, list, record)
 	}
@@ -274,7 +277,9 @@ func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text stri
 }
 
 // repeatMessage gives the message of an earlier run again, if the files are the same. Nothing is uploaded.
-func repeatMessage(ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing, record *profile.UploadRecord) error {
+func repeatMessage(
+	ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing, record *profile.UploadRecord,
+) error {
 	if len(record.Files) != len(list) {
 		return keyUsed(o.id)
 	}
@@ -296,7 +301,9 @@ func repeatMessage(ctx context.Context, s *cluster.Session, o sending, text stri
 	return sendOne(ctx, s, o, event.WithFiles(text, o.files))
 }
 
-func uploadAndSend(ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing, record *profile.UploadRecord) error {
+func uploadAndSend(
+	ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing, record *profile.UploadRecord,
+) error {
 	if err := prepare(ctx, s, o.to, text, list); err != nil {
 		return err
 	}
@@ -334,7 +341,8 @@ func uploadAndSend(ctx context.Context, s *cluster.Session, o sending, text stri
 
 func saveRecord(record *profile.UploadRecord) error {
 	if err := record.Save(); err != nil {
-		return &problem.Error{Exit: exit.IO, Text: "nothing was sent: note the files of --id in the profile: " + problem.Cause(err)}
+		return &problem.Error{Exit: exit.IO,
+			Text: "nothing was sent: note the files of --id in the profile: " + problem.Cause(err)}
 	}
 	return nil
 }
@@ -376,7 +384,9 @@ func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 // uploadTyped uploads the files that a verb of line mode names.
-func uploadTyped(ctx context.Context, s *cluster.Session, verb, to, text string, list []outgoing) ([]event.File, error) {
+func uploadTyped(
+	ctx context.Context, s *cluster.Session, verb, to, text string, list []outgoing,
+) ([]event.File, error) {
 	if err := atTerminalOnly(s, verb); err != nil {
 		return nil, err
 	}
@@ -394,7 +404,8 @@ func uploadTyped(ctx context.Context, s *cluster.Session, verb, to, text string,
 	return uploadFiles(ctx, s, list, nil)
 }
 
-// atTerminalOnly refuses a verb that reads or writes this machine's files in a pipe. A script may pass on lines that others wrote.
+// atTerminalOnly refuses a verb that reads or writes this machine's files in a pipe. A script may pass on lines that
+// others wrote.
 func atTerminalOnly(s *cluster.Session, verb string) error {
 	if s.StdinIsTerminal() {
 		return nil
@@ -404,7 +415,9 @@ func atTerminalOnly(s *cluster.Session, verb string) error {
 }
 
 // setPhoto uploads a picture and makes it the account's photo. An empty path removes the photo.
-func setPhoto(ctx context.Context, s *cluster.Session, path string) (reply replica.Reply, none chat.FileKey, err error) {
+func setPhoto(
+	ctx context.Context, s *cluster.Session, path string,
+) (reply replica.Reply, none chat.FileKey, err error) {
 	if path == "" {
 		reply, err = s.Decide(ctx, chat.SetPhoto{}, problem.Details{})
 		return reply, none, err
@@ -430,7 +443,8 @@ func setPhoto(ctx context.Context, s *cluster.Session, path string) (reply repli
 	return reply, stored[0].Key(), err
 }
 
-// drawPhoto leaves a picture's metadata and its name behind, because everybody can fetch a photo. The result needs no Close.
+// drawPhoto leaves a picture's metadata and its name behind, because everybody can fetch a photo. The
+// result needs no Close.
 func drawPhoto(f outgoing) (outgoing, error) {
 	picture, err := io.ReadAll(f)
 	if err != nil {

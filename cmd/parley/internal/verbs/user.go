@@ -40,7 +40,8 @@ revoked and their webhooks are disabled.
 For someone who is leaving the team, use parley user offboard.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return withUser(a, list[0], func(s *cluster.Session, name string) error {
-				return restrictUser(cmd.Context(), s, chat.Suspend{Name: name}, departure.Suspension, render.AccountJSON{Name: name, State: "suspended"}, "is suspended.")
+				return restrictUser(cmd.Context(), s, chat.Suspend{Name: name}, departure.Suspension,
+					render.AccountJSON{Name: name, State: "suspended"}, "is suspended.")
 			})
 		},
 	}
@@ -51,7 +52,8 @@ func resumeCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return withUser(a, list[0], func(s *cluster.Session, name string) error {
-				return changeUser(cmd.Context(), s, chat.Resume{Name: name}, render.AccountJSON{Name: name, State: "resumed"}, "may log in again.")
+				return changeUser(cmd.Context(), s, chat.Resume{Name: name},
+					render.AccountJSON{Name: name, State: "resumed"}, "may log in again.")
 			})
 		},
 	}
@@ -109,14 +111,16 @@ Guests see only their own rooms and the people in them. A user who becomes a
 guest stays in their current rooms.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) != 2 || !overview.IsRole(list[1]) {
-				return &problem.Error{Exit: exit.Usage, Text: "it is parley user " + cmd.Use, Hint: cmd.CommandPath() + " --help"}
+				return &problem.Error{Exit: exit.Usage, Text: "it is parley user " + cmd.Use,
+					Hint: cmd.CommandPath() + " --help"}
 			}
 			return withUser(a, list[0], func(s *cluster.Session, name string) error {
 				if list[1] == "admin" {
 					return promote(cmd.Context(), s, name)
 				}
 				set := chat.SetRole{Name: name, Guest: list[1] == "guest"}
-				err := restrictUser(cmd.Context(), s, set, departure.Demotion, render.AccountJSON{Name: name, State: "role set", Role: list[1]}, "has the role "+list[1]+".")
+				err := restrictUser(cmd.Context(), s, set, departure.Demotion,
+					render.AccountJSON{Name: name, State: "role set", Role: list[1]}, "has the role "+list[1]+".")
 				if err == nil {
 					noteAll(s, dismissFromWarningRoom(cmd.Context(), s, name))
 				}
@@ -134,7 +138,8 @@ func promote(ctx context.Context, s *cluster.Session, name string) error {
 	if err != nil {
 		return err
 	}
-	reply, namesake, err := grant{name, meant, "parley user role " + name + " member"}.decide(ctx, s, func() (replica.Reply, error) {
+	reply, namesake, err := grant{name, meant,
+		"parley user role " + name + " member"}.decide(ctx, s, func() (replica.Reply, error) {
 		return administer(ctx, s, chat.SetRole{Name: name, Admin: true}, problem.Details{Name: name})
 	})
 	if err != nil {
@@ -144,7 +149,8 @@ func promote(ctx context.Context, s *cluster.Session, name string) error {
 	s.ShowDone(struct {
 		render.AccountJSON
 		namesakeJSON
-	}{render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "role set", Role: "admin"}, warning}, name+" has the role admin.")
+	}{render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "role set",
+		Role: "admin"}, warning}, name+" has the role admin.")
 	noteAll(s, notes)
 	return nil
 }
@@ -167,7 +173,9 @@ func withUser(a *app.App, name string, do func(s *cluster.Session, name string) 
 }
 
 // changeUser has a command decided, and shows the account: as out, or as its name followed by text.
-func changeUser(ctx context.Context, s *cluster.Session, cmd chat.Command, out render.AccountJSON, text string, passwords ...string) error {
+func changeUser(
+	ctx context.Context, s *cluster.Session, cmd chat.Command, out render.AccountJSON, text string, passwords ...string,
+) error {
 	reply, err := administer(ctx, s, cmd, problem.Details{Name: out.Name}, passwords...)
 	if err != nil {
 		return err
@@ -180,7 +188,10 @@ func changeUser(ctx context.Context, s *cluster.Session, cmd chat.Command, out r
 }
 
 // restrictUser is changeUser, and says what follows for the account's belongings.
-func restrictUser(ctx context.Context, s *cluster.Session, cmd chat.Command, change departure.Change, out render.AccountJSON, text string) error {
+func restrictUser(
+	ctx context.Context, s *cluster.Session, cmd chat.Command, change departure.Change,
+	out render.AccountJSON, text string,
+) error {
 	notes := consequences(ctx, s, out.Name, change)
 	err := changeUser(ctx, s, cmd, out, text)
 	if err == nil {
@@ -189,9 +200,12 @@ func restrictUser(ctx context.Context, s *cluster.Session, cmd chat.Command, cha
 	return err
 }
 
-// administer is Decide for the commands of administrators. It asks first whether this account is one, which servers of every
-// version can answer. An older server could not read the command, and a newer one would raise the feature level for nothing.
-func administer(ctx context.Context, s *cluster.Session, cmd chat.Command, d problem.Details, passwords ...string) (replica.Reply, error) {
+// administer is Decide for the commands of administrators. It asks first whether this account is one, which servers of
+// every version can answer. An older server could not read the command, and a newer one would raise the feature level
+// for nothing.
+func administer(
+	ctx context.Context, s *cluster.Session, cmd chat.Command, d problem.Details, passwords ...string,
+) (replica.Reply, error) {
 	me, err := s.Identity(ctx)
 	if err != nil {
 		return replica.Reply{}, err

@@ -30,21 +30,26 @@ var (
 
 // userGroupVerbs are the rows of the table for user groups.
 var userGroupVerbs = []verb{
-	{use: "usergroup", short: "List and manage user groups, such as @oncall", group: groupMessages, command: parentCommand,
-		line: `\usergroup [NAME]`, help: "list user groups or members; also add NAME PERSON…", section: linemode.Anywhere,
-		words:       []string{"list", "show", "create", "add", "remove", "set", "managers", "rename", "describe", "delete"},
+	{use: "usergroup", short: "List and manage user groups, such as @oncall", group: groupMessages,
+		command: parentCommand,
+		line:    `\usergroup [NAME]`, help: "list user groups or members; also add NAME PERSON…",
+		section: linemode.Anywhere,
+		words: []string{"list", "show", "create", "add", "remove", "set", "managers", "rename",
+			"describe", "delete"},
 		namesFollow: true, typed: typedUserGroup},
 	{use: "usergroup list", short: "List user groups", command: userGroupCommand("list")},
 	{use: "usergroup show NAME", short: "Show a user group's members and managers", arguments: oneUserGroup,
 		command: userGroupCommand("show")},
-	{use: "usergroup create NAME [PERSON…]", short: "Create a user group (admin)", arguments: []argument{argText, argPeople},
-		command: userGroupCommand("create")},
+	{use: "usergroup create NAME [PERSON…]", short: "Create a user group (admin)",
+		arguments: []argument{argText, argPeople},
+		command:   userGroupCommand("create")},
 	{use: "usergroup add NAME PERSON…", short: "Add people to a user group", arguments: userGroupAndPeople,
 		command: userGroupCommand("add")},
 	{use: "usergroup remove NAME PERSON…", short: "Remove people from a user group", arguments: userGroupAndPeople,
 		command: userGroupCommand("remove")},
-	{use: "usergroup set NAME [PERSON…]", short: "Replace all members of a user group atomically", arguments: userGroupAndPeople,
-		command: userGroupCommand("set")},
+	{use: "usergroup set NAME [PERSON…]", short: "Replace all members of a user group atomically",
+		arguments: userGroupAndPeople,
+		command:   userGroupCommand("set")},
 	{use: "usergroup managers NAME [PERSON…]", short: "Choose who can manage a user group's members (admin)",
 		arguments: userGroupAndPeople, command: userGroupCommand("managers")},
 	{use: "usergroup rename NAME NEW", short: "Rename a user group (admin)", arguments: oneUserGroup,
@@ -88,7 +93,8 @@ called here, channel or everyone. Only administrators can create groups.`},
 		Long: `Replace all members of a user group atomically, so that a mention reaches either
 the old members or the new members. If any name is invalid, nothing changes.
 ` + whoChangesMembers},
-	"managers": {op: chat.SetUserGroupManagers, state: "managers set", least: 1, most: anyNumber, flags: []string{"nobody", "members"},
+	"managers": {op: chat.SetUserGroupManagers, state: "managers set", least: 1, most: anyNumber,
+		flags: []string{"nobody", "members"},
 		Long: `Choose who can change a user group's members, in addition to administrators.
 This replaces the current list of managers. Bots can be managers. Only
 administrators can use this command.`},
@@ -255,7 +261,8 @@ func userGroupName(typed string) (string, error) {
 	return name, nil
 }
 
-// people joins names, which may have an @ and commas. An empty list needs a flag: it is most likely a shell variable that is not set.
+// people joins names, which may have an @ and commas. An empty list needs a flag: it is most likely a shell variable
+// that is not set.
 func (c userGroupCall) people(words []string) (string, error) {
 	var names []string
 	for _, word := range words {
@@ -304,7 +311,8 @@ type userGroupChangeJSON struct {
 }
 
 func userGroupObject(g chat.UserGroup) userGroupJSON {
-	return userGroupJSON{V: 1, T: "usergroup", ID: g.ID, Name: g.Name, Description: g.Description, Members: render.UserGroupNames(g.Members),
+	return userGroupJSON{V: 1, T: "usergroup", ID: g.ID, Name: g.Name, Description: g.Description,
+		Members:  render.UserGroupNames(g.Members),
 		Managers: render.UserGroupNames(g.Managers), MembersManage: g.MembersManage, MayChange: g.MayChange}
 }
 
@@ -313,7 +321,8 @@ func listUserGroups(ctx context.Context, s *cluster.Session) (r cluster.JobResul
 	rows := make([][]string, len(list))
 	for i, g := range list {
 		members := render.SomeNames(render.UserGroupNames(g.Members), len(g.Members))
-		rows[i] = []string{"@" + safe.Text(g.Name), format.Count(len(g.Members), "member"), members, safe.Text(g.Description)}
+		rows[i] = []string{"@" + safe.Text(g.Name), format.Count(len(g.Members), "member"), members,
+			safe.Text(g.Description)}
 	}
 	for i, line := range overview.Table(rows) {
 		r.Add(userGroupObject(list[i]), line)
@@ -376,7 +385,8 @@ func planUserGroupDeletion(cmd chat.ChangeUserGroup) cluster.Planner {
 		g, err := findUserGroup(ctx, s, cmd.Name)
 		byID := cmd
 		byID.ID = g.ID // the name may pass to another one while the question is open
-		warning := fmt.Sprintf("@%s has %s, and will mention nobody", safe.Text(g.Name), format.Count(len(g.Members), "member"))
+		warning := fmt.Sprintf("@%s has %s, and will mention nobody",
+			safe.Text(g.Name), format.Count(len(g.Members), "member"))
 		do := changeUserGroup(byID, userGroupActions["delete"].state)
 		return cluster.Plan{Warning: []string{warning}, Question: "Delete it?", Scripted: true, Do: do}, err
 	}

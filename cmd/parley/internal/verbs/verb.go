@@ -16,14 +16,17 @@ import (
 // verb is a row of the table: a single command, a verb of line mode, or both.
 // TestEveryVerbIsComplete says what a row lacks.
 type verb struct {
-	use       string                        // what follows "parley": the command's words in lower case, then its arguments
-	short     string                        // its line in --help
-	group     group                         // where that line stands; a subcommand has none
-	arguments []argument                    // for Tab and --room; nothing is offered behind the last one
-	words     []string                      // what Tab offers for argWord, and in line mode
-	command   func(*app.App) *cobra.Command // makes the rest: flags, long help, the check of the arguments, and what it does
+	// what follows "parley": the command's words in lower case, then its arguments
+	use       string
+	short     string     // its line in --help
+	group     group      // where that line stands; a subcommand has none
+	arguments []argument // for Tab and --room; nothing is offered behind the last one
+	words     []string   // what Tab offers for argWord, and in line mode
+	// makes the rest: flags, long help, the check of the arguments, and what it does
+	command func(*app.App) *cobra.Command
 
-	line      string                                                    // as \help shows it. A row that does not begin with \ is only shown
+	// as \help shows it. A row that does not begin with \ is only shown
+	line      string
 	help      string                                                    // what stands beside it there
 	section   linemode.Section                                          // where it stands there
 	typed     func(*linemode.Dialogue, linemode.Call) []linemode.Action // what it does in line mode
@@ -81,7 +84,9 @@ func (v verb) parent() string {
 
 // addCommands puts the single commands of the table below root.
 func addCommands(root *cobra.Command, a *app.App) {
-	for _, g := range []group{groupMessages, groupList, groupNotifications, groupAccount, groupAdministration, groupServers} {
+	for _, g := range []group{
+		groupMessages, groupList, groupNotifications, groupAccount, groupAdministration, groupServers,
+	} {
 		root.AddGroup(&cobra.Group{ID: string(g), Title: string(g)})
 	}
 	single := slices.DeleteFunc(slices.Clone(table), func(v verb) bool { return v.use == "" })
@@ -124,9 +129,11 @@ func parentCommand(*app.App) *cobra.Command {
 func LineMode() (list linemode.Verbs) {
 	for _, v := range table {
 		if v.line != "" {
-			list = append(list, linemode.Verb{Usage: v.line, Help: v.help, Section: v.section, Do: v.typed, Command: v.path(),
-				Multiline: v.multiline, RoomOnly: slices.Equal(v.arguments, []argument{argRoom}), Emoji: slices.Contains(v.arguments, argEmoji),
-				Paths: slices.Contains(v.arguments, argPaths), Words: v.words, NamesFollow: v.namesFollow})
+			list = append(list,
+				linemode.Verb{Usage: v.line, Help: v.help, Section: v.section, Do: v.typed, Command: v.path(),
+					Multiline: v.multiline, RoomOnly: slices.Equal(v.arguments, []argument{argRoom}),
+					Emoji: slices.Contains(v.arguments, argEmoji),
+					Paths: slices.Contains(v.arguments, argPaths), Words: v.words, NamesFollow: v.namesFollow})
 		}
 	}
 	return list

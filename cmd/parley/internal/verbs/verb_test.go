@@ -23,17 +23,20 @@ func lacks(v verb, rows []verb) (faults []string) {
 	count := func(fits func(verb) bool) int {
 		return len(slices.DeleteFunc(slices.Clone(rows), func(row verb) bool { return !fits(row) }))
 	}
-	word := func(v verb) string { return strings.Split(strings.Replace(v.line, " --", "--", 1), " ")[0] } // a flag may have a row of its own
+	// a flag may have a row of its own
+	word := func(v verb) string { return strings.Split(strings.Replace(v.line, " --", "--", 1), " ")[0] }
 
 	want(v.use != "" || v.line != "", "use (for a single command) and line (for line mode) are both missing")
 	want(v.use != "" || (v.short == "" && v.group == "" && v.command == nil), "use is missing")
 	if v.use != "" {
 		want(v.path() != "", "use must begin with the command's name, in lower case")
 		want(count(func(row verb) bool { return row.path() == v.path() }) == 1, "another row has the same command")
-		want(v.parent() == "" || count(func(row verb) bool { return row.path() == v.parent() }) > 0, "the row of parley "+v.parent()+" is missing")
+		want(v.parent() == "" || count(func(row verb) bool { return row.path() == v.parent() }) > 0,
+			"the row of parley "+v.parent()+" is missing")
 		want(v.parent() != "" || v.group != "", "group is missing")
 		want(v.parent() == "" || v.group == "", "a subcommand has no group")
-		want(len(v.arguments) > 0 || (!strings.Contains(v.use, "CONV") && !strings.Contains(v.use, "ROOM")), "arguments is missing")
+		want(len(v.arguments) > 0 || (!strings.Contains(v.use, "CONV") && !strings.Contains(v.use, "ROOM")),
+			"arguments is missing")
 		want(v.command != nil, "command is missing")
 	}
 	if v.command != nil {
@@ -41,12 +44,14 @@ func lacks(v verb, rows []verb) (faults []string) {
 		want(v.short != "" || cmd.Hidden, "short is missing")
 		want(cmd.Example == "", "its command sets Example, which comes from examples.go")
 		want(cmd.RunE != nil, "its command has no RunE")
-		want(cmd.Use == "" && cmd.Short == "" && cmd.ValidArgsFunction == nil, "its command sets Use, Short or ValidArgsFunction, which come from the row")
+		want(cmd.Use == "" && cmd.Short == "" && cmd.ValidArgsFunction == nil,
+			"its command sets Use, Short or ValidArgsFunction, which come from the row")
 	}
 
 	want(v.line != "" || (v.help == "" && v.section == 0 && v.typed == nil), "line is missing")
 	if v.line != "" {
-		want(count(func(row verb) bool { return word(row) == word(v) }) == 1, "another row has the same verb in line mode")
+		want(count(func(row verb) bool { return word(row) == word(v) }) == 1,
+			"another row has the same verb in line mode")
 		want(v.help != "", "help is missing")
 		want(v.section != 0, "section is missing")
 		want(v.typed != nil || v.line[0] != '\\', "typed is missing")
@@ -66,8 +71,9 @@ func TestEveryVerbIsComplete(t *testing.T) {
 
 // Whichever part of a row is left out or wrong, TestEveryVerbIsComplete names it.
 func TestIncompleteVerbIsNamed(t *testing.T) {
-	whole := verb{use: "poke CONV", short: "Poke", group: groupMessages, arguments: []argument{argConversation}, command: parentCommand,
-		line: `\poke`, help: "poke", section: linemode.InConversation, typed: typedUnread}
+	whole := verb{use: "poke CONV", short: "Poke", group: groupMessages, arguments: []argument{argConversation},
+		command: parentCommand,
+		line:    `\poke`, help: "poke", section: linemode.InConversation, typed: typedUnread}
 	for want, damage := range map[string]func(*verb){
 		"":                          func(*verb) {},
 		"use is missing":            func(v *verb) { v.use = "" },

@@ -13,13 +13,16 @@ var (
 	separatorPattern = regexp.MustCompile(`^([^\n]*?)(?:^| )--(?: |\n|$)`)
 	delayPartPattern = regexp.MustCompile(`(\d+ *|\ban? +)([a-z]+)`)
 
-	openers = slices.Concat(fillers, strings.Fields("in a an every next this around @")) // a time does not end with one of these
+	// a time does not end with one of these
+	openers = slices.Concat(fillers, strings.Fields("in a an every next this around @"))
 	closers = strings.Fields("today tomorrow yesterday noon midnight am pm weekday")
 
 	// People mean these as a part of the time. Parse refuses them, which is better than a text that begins with one.
 	unsupported = strings.Fields("morning afternoon evening night tonight o'clock half weekdays a.m p.m " +
 		"utc gmt bst cet cest eet eest msk ist jst aest aedt est edt cst cdt mst mdt pst pdt")
-	zonePattern = regexp.MustCompile(`^((utc|gmt)[+-]\d|[+-]\d\d:?\d\d$|(africa|america|asia|australia|europe|pacific)/)`)
+	zonePattern = regexp.MustCompile(
+		`^((utc|gmt)[+-]\d|[+-]\d\d:?\d\d$|(africa|america|asia|australia|europe|pacific)/)`,
+	)
 )
 
 // Cut splits a line into the time that it begins with, and the text behind that, byte for byte. The time ends at a --
@@ -51,13 +54,15 @@ func isPartOfTime(word string) bool {
 	word = strings.TrimRight(word, ".:;!")
 	_, isUnit := units[word]
 	isNumber := strings.IndexAny(word, "0123456789") == 0
-	isName := named(weekdays, word) >= 0 || named(months, word) >= 0 || slices.Contains(weekdays, strings.TrimSuffix(word, "s"))
+	isName := named(weekdays, word) >= 0 || named(months, word) >= 0 ||
+		slices.Contains(weekdays, strings.TrimSuffix(word, "s"))
 	isWord := slices.Contains(closers, word) || slices.Contains(unsupported, word) || zonePattern.MatchString(word)
 	return isUnit || isNumber || isName || isWord
 }
 
 // MayHoldText reports whether a delay that Cut has found may end with words of the text, as in "in 1h 2 days left" or
-// "in 20 minutes a second look". People write the parts of a delay from the largest unit down, and only the first with "a".
+// "in 20 minutes a second look". People write the parts of a delay from the largest unit down, and only
+// the first with "a".
 func MayHoldText(delay string) bool {
 	var before time.Duration
 	for _, m := range delayPartPattern.FindAllStringSubmatch(strings.ToLower(delay), -1) {

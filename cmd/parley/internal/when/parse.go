@@ -136,7 +136,9 @@ func (p *parser) parse(text string) (Time, error) {
 	if err != nil {
 		return Time{}, err
 	}
-	text = strings.Join(slices.DeleteFunc(strings.Fields(text), func(word string) bool { return slices.Contains(fillers, word) }), " ")
+	text = strings.Join(slices.DeleteFunc(strings.Fields(text), func(word string) bool {
+		return slices.Contains(fillers, word)
+	}), " ")
 	if p.midnight && text != "" && text != "every day" {
 		return Time{}, p.ambiguous("midnight may begin that day or end it", `"0:00" or "23:59"`)
 	}
@@ -170,7 +172,8 @@ func (p *parser) takeClock(text string) (string, error) {
 			return "", p.impossible("time of day")
 		}
 		if bare && hour > 0 && hour < firstPlainHour {
-			return "", p.ambiguous("that may be at night or in the afternoon", fmt.Sprintf(`"%dpm" or "%d:00"`, hour, hour))
+			return "", p.ambiguous("that may be at night or in the afternoon",
+				fmt.Sprintf(`"%dpm" or "%d:00"`, hour, hour))
 		}
 		switch m[5] {
 		case "a":

@@ -15,8 +15,8 @@ import (
 	"parley/cmd/parleybench/gauge"
 )
 
-// RoomSizes are the kinds of rooms. Everybody is in one room of each kind. Percent says how much happens in rooms of that kind:
-// a message reaches 100 people on average.
+// RoomSizes are the kinds of rooms. Everybody is in one room of each kind. Percent says how much happens in rooms of
+// that kind: a message reaches 100 people on average.
 var RoomSizes = [...]struct{ Members, Percent int }{{5, 40}, {20, 31}, {100, 22}, {1000, 7}}
 
 // ActiveEvery says who does anything: people 0, 5, 10 and so on. The others only receive.
@@ -102,8 +102,8 @@ func (p *Phase) Await(ctx context.Context, patience time.Duration) (missing int6
 	return p.missing()
 }
 
-// CollectSeldom lets the load's heap grow fivefold, until restore is called. A collection stops thousands of its clients at once,
-// which no real client would notice.
+// CollectSeldom lets the load's heap grow fivefold, until restore is called. A collection stops thousands of its
+// clients at once, which no real client would notice.
 func CollectSeldom() (restore func()) {
 	before := debug.SetGCPercent(400)
 	return func() { debug.SetGCPercent(before) }

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// fake is a system with 1,000 people. copies says how often a delivery is made and how late; they are numbered from 1 in each step.
+// fake is a system with 1,000 people. copies says how often a delivery is made and how late; they are numbered from 1
+// in each step.
 func fake(t *testing.T, copies func(n int) (int, time.Duration)) *Bench {
 	before := began
 	began = time.Now() // of the bubble

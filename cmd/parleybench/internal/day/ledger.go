@@ -66,8 +66,8 @@ func (l *Ledger) Await(ctx context.Context, until, giveUp time.Duration) (last t
 }
 
 // CaughtUp is called right after a fault, and says when everybody had all messages again. People go on writing, so that
-// takes two steps. It writes to all the largest rooms, and waits until everybody has got that message. Then it waits for
-// all that became due meanwhile. write must count its messages in l.
+// takes two steps. It writes to all the largest rooms, and waits until everybody has got that message. Then it waits
+// for all that became due meanwhile. write must count its messages in l.
 func (l *Ledger) CaughtUp(ctx context.Context, people int, write Action, giveUp time.Duration) (time.Duration, bool) {
 	const largest = len(RoomSizes) - 1
 	at := Clock()

@@ -108,7 +108,8 @@ func search(measure func(rate float64) Step) {
 // Measure makes one step of full length.
 func (b *Bench) Measure(ctx context.Context, rate float64) Step { return b.measure(ctx, rate, false) }
 
-// measure may give up when the system is a second behind. The step has failed by then, and a longer queue would spoil the next.
+// measure may give up when the system is a second behind. The step has failed by then, and a longer queue
+// would spoil the next.
 func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step {
 	s := Step{Rate: rate}
 	p := NewPhase(Clock()+b.Warmup, b.Duration)

@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// Relay stands in front of a server. It delays connections with TLS, which servers speak among themselves, in both directions.
-// Clients that speak clear text pass at once, as if they stood beside the server. It loses nothing, and limits no bandwidth.
+// Relay stands in front of a server. It delays connections with TLS, which servers speak among themselves, in both
+// directions. Clients that speak clear text pass at once, as if they stood beside the server. It loses nothing, and
+// limits no bandwidth.
 type Relay struct {
 	listener net.Listener
 	running  sync.WaitGroup

@@ -43,7 +43,8 @@ func (d *Device) decrypt(body []byte) ([]byte, error) {
 		return nil, err
 	}
 	// With these lengths none of the following can fail.
-	secret, _ := hkdf.Key(sha256.New, shared, d.Auth, "WebPush: info\x00"+string(d.PublicKey)+string(sender.Bytes()), 32)
+	secret, _ := hkdf.Key(sha256.New, shared, d.Auth,
+		"WebPush: info\x00"+string(d.PublicKey)+string(sender.Bytes()), 32)
 	key, _ := hkdf.Key(sha256.New, secret, body[:saltEnd], "Content-Encoding: aes128gcm\x00", 16)
 	nonce, _ := hkdf.Key(sha256.New, secret, body[:saltEnd], "Content-Encoding: nonce\x00", 12)
 	block, _ := aes.NewCipher(key)

@@ -125,7 +125,8 @@ type Round struct {
 func (s *Service) Expect() *Round {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.round = &Round{devices: s.devices, bodies: make([][]byte, len(s.devices)), left: len(s.devices), done: make(chan struct{})}
+	s.round = &Round{devices: s.devices, bodies: make([][]byte, len(s.devices)), left: len(s.devices),
+		done: make(chan struct{})}
 	return s.round
 }
 

@@ -40,7 +40,8 @@ require feature level 7 (see parleyd upgrade).`,
 	cli.DataFlag(bot.PersistentFlags(), &f.data, cli.RunningServer)
 	cli.JSONFlag(bot.PersistentFlags(), &f.json)
 	add := func(use, exampleArgs, short string, run func(ctx context.Context, name string) error) *cobra.Command {
-		cmd := &cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
+		cmd := &cobra.Command{Use: use +
+			" --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || f.data == "" {
 				return cli.Usage("it is parleyd bot %s", cmd.Use)
 			}
@@ -90,7 +91,8 @@ func (f *botFlags) set(cmd *cobra.Command, args []string) error {
 	err = f.change(cmd.Context(), set, set.Name, "", overview.BotSettingIs(set))
 	if legacy, isLegacy := strings.CutPrefix(args[1], "legacy-"); err != nil && isLegacy && set.Value == 0 {
 		if level := status.AskOwn(cmd.Context(), f.data).GetLevel(); level != 0 && level < uint32(chat.Everyday) {
-			return cli.Fail(cli.ExitNo, err, "to turn it off for all bots now, restart every server with --no-legacy "+legacy)
+			return cli.Fail(cli.ExitNo, err,
+				"to turn it off for all bots now, restart every server with --no-legacy "+legacy)
 		}
 	}
 	return err
@@ -121,13 +123,17 @@ func (f *botFlags) change(ctx context.Context, cmd chat.Command, name, token, do
 func explainBotRefusal(err error, code chat.Code, name string) error {
 	switch code {
 	case chat.BadName:
-		return cli.Usage("%.40q cannot be a bot's name: that is 1 to 32 ASCII letters, digits, '.', '_' or '-', begins with a letter or digit, and is not parley or system", name)
+		return cli.Usage(
+			"%.40q cannot be a bot's name: that is 1 to 32 ASCII letters, digits, '.', '_' or '-', begins with a letter or digit, and is not parley or system", name,
+		)
 	case chat.NameTaken:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s is taken", name), "choose another one; if it is this bot's, parleyd bot token "+name+" makes a new token")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s is taken", name),
+			"choose another one; if it is this bot's, parleyd bot token "+name+" makes a new token")
 	case chat.NoSuchUser:
 		return cli.Fail(cli.ExitNo, errors.New("no bot has that name"), "parleyd bot list shows the bots")
 	case chat.NotBot:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is a person, and has no token", name), "parleyd bot list shows the bots")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is a person, and has no token", name),
+			"parleyd bot list shows the bots")
 	}
 	return err
 }
@@ -161,7 +167,8 @@ func botTable(bots []chat.Account, details bool) string {
 			token = "yes"
 			holder = cmp.Or(a.TokenHolder, "not known")
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), token, a.Devices, a.Queued, holder)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n",
+			a.Name, overview.Role(a), overview.State(a), token, a.Devices, a.Queued, holder)
 	}
 	_ = t.Flush() // it writes to memory
 	lines := strings.Split(table.String(), "\n")

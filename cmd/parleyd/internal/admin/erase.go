@@ -20,8 +20,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Each command that erases first asks the cluster what would go, and says so. The answer also has the id of the room or the account,
-// so the command spares one that takes the name while a person reads the question.
+// Each command that erases first asks the cluster what would go, and says so. The answer also has the id of the room or
+// the account, so the command spares one that takes the name while a person reads the question.
 
 const confirmUsage = "confirm by repeating the `NAME` instead of being prompted"
 
@@ -58,21 +58,26 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 		return err
 	}
 	isName := func(typed string) bool {
-		return strings.EqualFold(roomArgument(typed), p.Name) || strings.EqualFold(roomArgument(typed), fmt.Sprintf("%s:%d", p.Name, p.Room))
+		return strings.EqualFold(roomArgument(typed), p.Name) ||
+			strings.EqualFold(roomArgument(typed), fmt.Sprintf("%s:%d", p.Name, p.Room))
 	}
-	if err := confirmName(ctx, io, overview.RoomWarning(p), strings.TrimPrefix(p.Name, "#"), f.confirmed, isName); err != nil {
+	if err := confirmName(
+		ctx, io, overview.RoomWarning(p), strings.TrimPrefix(p.Name, "#"), f.confirmed, isName,
+	); err != nil {
 		return err
 	}
 	did, err := erase(ctx, f.data, f.record, chat.DeleteRoom{Room: p.Room, Name: p.Name})
 	if did.Code == chat.NotConfirmed {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s was renamed meanwhile: nothing was changed", p.Name), listRoomsRemedy)
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s was renamed meanwhile: nothing was changed", p.Name),
+			listRoomsRemedy)
 	} else if err != nil {
 		return err
 	}
 	p.Messages = max(p.Messages, did.Discarded) // people may have written since; a repeated command counts none
 	tellPurge(io, f.data)
 	if f.json {
-		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "room": p.Name, "id": p.Room, "erased": overview.PreviewOf(p)})
+		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "room": p.Name, "id": p.Room,
+			"erased": overview.PreviewOf(p)})
 	}
 	_, err = fmt.Fprintf(io.Out, "%s is deleted, with %s\n", p.Name, overview.Erased(p))
 	return err
@@ -80,10 +85,13 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 
 // erase is user delete --erase.
 func (f *userFlags) erase(ctx context.Context, name string) error {
-	p, err := preview(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: strings.ToValidUTF8(name, "?"), Deleted: f.deleted})
+	p, err := preview(ctx, f.data,
+		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: strings.ToValidUTF8(name, "?"), Deleted: f.deleted})
 	if cli.RefusalOf(err) == chat.NoSuchUser {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %.40q, or it is erased already", cli.Either(f.deleted, "deleted ", ""), name),
-			"parleyd user list shows the accounts that are not deleted"+cli.Either(f.deleted, "", "; --deleted means an earlier account of that name"))
+		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %.40q, or it is erased already",
+			cli.Either(f.deleted, "deleted ", ""), name),
+			"parleyd user list shows the accounts that are not deleted"+cli.Either(f.deleted, "",
+				"; --deleted means an earlier account of that name"))
 	} else if err != nil {
 		return err
 	}
@@ -110,7 +118,8 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	return f.report(nil, p.Name, "is deleted, and what it wrote is erased")
 }
 
-// confirmName says what will be erased, and fails unless it gets the name again: from a person, or as given with --confirm.
+// confirmName says what will be erased, and fails unless it gets the name again: from a person, or as
+// given with --confirm.
 func confirmName(ctx context.Context, io cli.Stdio, warning, name, given string, isName func(string) bool) error {
 	fmt.Fprintln(io.Err, warning)
 	remedy := "--confirm " + shell.Word(name) + " does it without a question"
@@ -118,9 +127,11 @@ func confirmName(ctx context.Context, io cli.Stdio, warning, name, given string,
 	case given != "" && isName(given):
 		return nil
 	case given != "":
-		return cli.Fail(cli.ExitUsage, fmt.Errorf("--confirm %.40q is not the name: nothing was changed", given), remedy)
+		return cli.Fail(cli.ExitUsage,
+			fmt.Errorf("--confirm %.40q is not the name: nothing was changed", given), remedy)
 	case !typed:
-		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: this needs the name again, and there is no terminal to ask at"), remedy)
+		return cli.Fail(cli.ExitUsage,
+			errors.New("nothing was changed: this needs the name again, and there is no terminal to ask at"), remedy)
 	}
 	answer, err := cli.PromptLine(ctx, io, "Type "+name+" to go on: ", false)
 	if err == nil && !isName(strings.TrimSpace(answer)) {
@@ -142,23 +153,27 @@ func preview(ctx context.Context, data string, q replica.PreviewErasure) (p chat
 
 const listRoomsRemedy = "parleyd room list shows all rooms"
 
-// previewRoom is preview for a room as a person has named it. The cluster goes by an id alone, so a mistyped one is caught here.
+// previewRoom is preview for a room as a person has named it. The cluster goes by an id alone, so a
+// mistyped one is caught here.
 func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (chat.Preview, error) {
 	q.Name = roomArgument(q.Name)
 	p, err := preview(ctx, data, q)
 	named := chat.ParseWhere(q.Name)
-	if wrongID := err == nil && named.ID != 0 && !strings.EqualFold(named.Name, p.Name); !wrongID && cli.RefusalOf(err) != chat.NoSuchRoom {
+	if wrongID := err == nil && named.ID != 0 && !strings.EqualFold(named.Name, p.Name); !wrongID &&
+		cli.RefusalOf(err) != chat.NoSuchRoom {
 		return p, err
 	}
 	rooms, _ := realnet.ReadRooms(ctx, data) // only for the remedy
 	if r, ok := overview.FindRoom(rooms, q.Name); ok && r.Archived {
-		return p, cli.Fail(cli.ExitNo, fmt.Errorf("%s, so its name alone does not tell which room is meant", whyInactive(r)),
+		return p, cli.Fail(cli.ExitNo,
+			fmt.Errorf("%s, so its name alone does not tell which room is meant", whyInactive(r)),
 			"name it with its id, such as "+shell.Word(overview.RoomName(r))+". "+listRoomsRemedy)
 	}
 	return p, cli.Fail(cli.ExitNo, fmt.Errorf("there is no room %.40q", q.Name), listRoomsRemedy)
 }
 
-// roomArgument gives a room's name as the cluster spells it. People may leave out the #, at which a shell begins a comment.
+// roomArgument gives a room's name as the cluster spells it. People may leave out the #, at which a shell
+// begins a comment.
 func roomArgument(typed string) string {
 	return wire.NormalRoomName("#" + strings.TrimPrefix(strings.ToValidUTF8(typed, "?"), "#"))
 }
@@ -176,6 +191,7 @@ func erase(ctx context.Context, data, record string, cmd chat.Command) (chat.Res
 }
 
 func tellPurge(io cli.Stdio, data string) {
-	fmt.Fprintf(io.Err, "the servers remove the bytes within ten minutes; backups keep them until they are pruned. To see how far that is: %s\n",
+	fmt.Fprintf(io.Err,
+		"the servers remove the bytes within ten minutes; backups keep them until they are pruned. To see how far that is: %s\n",
 		cli.DirOf(data).Command("parleyd status"))
 }

@@ -17,7 +17,8 @@ func addHoldFlag(cmd *cobra.Command, io cli.Stdio, data *string) {
 	cmd.PostRunE = func(cmd *cobra.Command, args []string) error {
 		if !*hold {
 			if cli.OnScreen(io) && status.AskOwn(cmd.Context(), *data).GetLevel() >= uint32(chat.Safeguards) {
-				fmt.Fprintln(cli.Remarks(io), "parleyd: scheduled messages are not held. If someone else had access, run:",
+				fmt.Fprintln(cli.Remarks(io),
+					"parleyd: scheduled messages are not held. If someone else had access, run:",
 					cli.DirOf(*data).Command("parleyd user logout "+args[0]+" --"+overview.HoldFlag))
 			}
 			return nil

@@ -67,10 +67,12 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	}
 	in := keys.Invitation(nil)
 	if len(in.Keys) == 0 {
-		return cli.Misconfigured(errors.New("this server has no key yet"), "start it with this version: "+cli.DirOf(f.data).StartCommand())
+		return cli.Misconfigured(errors.New("this server has no key yet"),
+			"start it with this version: "+cli.DirOf(f.data).StartCommand())
 	}
 	if !keys.Required {
-		fmt.Fprintln(io.Err, "parleyd: not all servers have a key yet. People who join with this cannot use those of an older version")
+		fmt.Fprintln(io.Err,
+			"parleyd: not all servers have a key yet. People who join with this cannot use those of an older version")
 	}
 	if !f.noCode {
 		code, create := realnet.NewInvite(f.uses, time.Duration(f.life), f.admin)
@@ -177,7 +179,8 @@ func printInvites(io cli.Stdio, open []chat.OpenInvite, asJSON bool, key, prefix
 	return err
 }
 
-// inviteText is an invitation in the form to pass on: a link, if a server with a known key has a page for other machines.
+// inviteText is an invitation in the form to pass on: a link, if a server with a known key has a page for
+// other machines.
 func inviteText(ctx context.Context, keys realnet.ClusterKeys, in realnet.Invitation) string {
 	public := cli.Invitation(keys, in.Code)
 	if in.Code == nil {

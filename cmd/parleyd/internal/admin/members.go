@@ -46,7 +46,8 @@ copy of every attachment.`,
 			advice := dnsAdvice(data, args)
 			left, err := removeMembers(cmd.Context(), io, data, args)
 			if err == nil {
-				fmt.Fprintf(io.Out, "removed %s: %s from now on\n", strings.Join(args, ", "), status.QuorumText(len(left.Voters)))
+				fmt.Fprintf(io.Out, "removed %s: %s from now on\n",
+					strings.Join(args, ", "), status.QuorumText(len(left.Voters)))
 				status.AdviseOdd(io.Out, len(left.Voters))
 				fmt.Fprint(io.Out, advice)
 			}
@@ -98,12 +99,15 @@ func removeMembers(ctx context.Context, io cli.Stdio, data string, names []strin
 			changed = time.Now()
 			fmt.Fprintln(io.Err, "waiting:", cli.DirOf(data).Complete(why))
 		case time.Since(changed) > filesWithin:
-			return nil, cli.Fail(cli.ExitNo, errors.New("nothing was changed: "+cli.DirOf(data).Complete(why)), status.ChangeWaitsRemedy+". Then give this command again")
+			return nil, cli.Fail(cli.ExitNo, errors.New("nothing was changed: "+cli.DirOf(data).Complete(why)),
+				status.ChangeWaitsRemedy+". Then give this command again")
 		}
 	}
 }
 
-func changeMembers(ctx context.Context, data string, kind replica.ChangeKind, names []string) (members *raft.Members, err error) {
+func changeMembers(
+	ctx context.Context, data string, kind replica.ChangeKind, names []string,
+) (members *raft.Members, err error) {
 	change := replica.Change{Kind: kind}
 	for _, name := range names {
 		id, err := realnet.ParseNode(name)

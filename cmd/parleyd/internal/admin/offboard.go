@@ -40,10 +40,12 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	}
 	fmt.Fprintln(f.io.Err, strings.Join(slices.Concat(departure.Plan(before, cmd), notes, backNotes), "\n"))
 	if f.leaving.EndInvites && back.Unknown {
-		return cli.Fail(cli.ExitNo, errors.New("the open invites could not be listed: nothing was changed"), "try again")
+		return cli.Fail(cli.ExitNo, errors.New("the open invites could not be listed: nothing was changed"),
+			"try again")
 	}
 	if len(before.Hooks) > 0 && cmd.To == "" && !cmd.EndHooks {
-		return cli.Fail(cli.ExitUsage, fmt.Errorf("%s has webhooks: nothing was changed", cmd.Name), "add --to NAME to hand them over, or --end-hooks")
+		return cli.Fail(cli.ExitUsage, fmt.Errorf("%s has webhooks: nothing was changed", cmd.Name),
+			"add --to NAME to hand them over, or --end-hooks")
 	}
 	if err := confirmYes(ctx, f.io, f.leaving.Yes, "offboarding", "Offboarding"); err != nil {
 		return err
@@ -109,7 +111,8 @@ func (f *userFlags) warningRoomNotes(ctx context.Context, b *chat.Belongings) []
 
 func (f *userFlags) printDeparture(listed departure.Listed, text string) error {
 	if f.json {
-		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.leaving.DryRun, "belongings": listed})
+		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.leaving.DryRun,
+			"belongings": listed})
 	}
 	_, err := fmt.Fprintln(f.io.Out, text)
 	return err
@@ -135,16 +138,19 @@ func (f *userFlags) checkHandover(ctx context.Context, cmd chat.Offboard) error 
 }
 
 func badHandover(name string) error {
-	return cli.Fail(cli.ExitNo, fmt.Errorf("%.40q cannot take over: that needs another member or administrator, who is not suspended and not a bot", name),
+	return cli.Fail(cli.ExitNo,
+		fmt.Errorf("%.40q cannot take over: that needs another member or administrator, who is not suspended and not a bot", name),
 		"parleyd user list shows the accounts")
 }
 
 func (f *userFlags) belongings(ctx context.Context, name string) (*chat.Belongings, error) {
-	b, err := realnet.ReadHandover(ctx, f.data, strings.ToValidUTF8(name, "?"), strings.ToValidUTF8(f.leaving.To(), "?"))
+	b, err := realnet.ReadHandover(ctx, f.data, strings.ToValidUTF8(name, "?"),
+		strings.ToValidUTF8(f.leaving.To(), "?"))
 	return b, cli.ExplainCallError(ctx, f.data, err)
 }
 
-// consequences is asked before a change. Without an answer, as from an older server, it says nothing: the change must not depend on it.
+// consequences is asked before a change. Without an answer, as from an older server, it says nothing: the change must
+// not depend on it.
 func (f *userFlags) consequences(ctx context.Context, name string, change departure.Change) []string {
 	b := f.tryBelongings(ctx, name)
 	if b == nil {
@@ -185,7 +191,8 @@ func (f *userFlags) tell(lines []string) {
 	}
 }
 
-// confirmYes asks before something that is hard to undo, unless yes is set. The error calls that inError, and the question inPrompt.
+// confirmYes asks before something that is hard to undo, unless yes is set. The error calls that inError, and the
+// question inPrompt.
 func confirmYes(ctx context.Context, io cli.Stdio, yes bool, inError, inPrompt string) error {
 	if yes {
 		return nil

@@ -44,7 +44,9 @@ func recordCall(ctx context.Context, path, data string, call lin.Event) error {
 	if err != nil {
 		return cli.Misconfigured(fmt.Errorf("--record: %w", err), "each command records into a file of its own")
 	}
-	multi := slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "login-policy" && s.Value == "multi" })
+	multi := slices.ContainsFunc(settings, func(s chat.Setting) bool {
+		return s.Name == "login-policy" && s.Value == "multi"
+	})
 	now := uint64(time.Now().UnixMicro())
 	enc := lin.NewEncoder(f, lin.Meta{Clock: lin.ClockMono, Positions: lin.PositionsEvery, Began: now,
 		Rules:   lin.Rules{Login: cli.Either(multi, lin.LoginMulti, lin.LoginExclusive), Expiry: lin.ExpiryAny},

@@ -76,7 +76,8 @@ retry. It requires feature level 7.`,
 
 // meansRetention tells a single argument from a room. A room with such a name needs its #.
 func meansRetention(arg string) bool {
-	return strings.ContainsAny(arg[:1], "0123456789+-") || strings.EqualFold(arg, setup.Off) || strings.EqualFold(arg, "cluster")
+	return strings.ContainsAny(arg[:1], "0123456789+-") || strings.EqualFold(arg, setup.Off) ||
+		strings.EqualFold(arg, "cluster")
 }
 
 // clusterRetention asks for the preview of no retention, which reads no messages.
@@ -127,8 +128,11 @@ func (f *retentionFlags) showRoom(ctx context.Context, io cli.Stdio, room string
 }
 
 // preview says what a retention would erase in a room, or with "" in the cluster.
-func (f *retentionFlags) preview(ctx context.Context, room string, seconds int64) (p chat.Preview, clusterSec int64, err error) {
-	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds, DateMs: time.Now().UnixMilli(), Pins: true}
+func (f *retentionFlags) preview(
+	ctx context.Context, room string, seconds int64,
+) (p chat.Preview, clusterSec int64, err error) {
+	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds,
+		DateMs: time.Now().UnixMilli(), Pins: true}
 	if room == "" {
 		p, err = preview(ctx, f.data, q)
 		return p, p.Seconds, err
@@ -155,7 +159,9 @@ func (f *retentionFlags) change(ctx context.Context, io cli.Stdio, room, value s
 	if err := f.confirm(ctx, io, warning); err != nil {
 		return err
 	}
-	if _, err := erase(ctx, f.data, f.record, chat.SetRetention{Cluster: room == "", Room: p.Room, Seconds: seconds}); err != nil {
+	if _, err := erase(
+		ctx, f.data, f.record, chat.SetRetention{Cluster: room == "", Room: p.Room, Seconds: seconds},
+	); err != nil {
 		return err
 	}
 	if p.Messages > 0 {
@@ -174,7 +180,9 @@ func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning stri
 		return nil
 	}
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: this needs a confirmation, and there is no terminal to ask at"), "add --yes to do it")
+		return cli.Fail(cli.ExitUsage,
+			errors.New("nothing was changed: this needs a confirmation, and there is no terminal to ask at"),
+			"add --yes to do it")
 	}
 	answer, err := cli.PromptLine(ctx, io, "Type yes to go on: ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "yes") {

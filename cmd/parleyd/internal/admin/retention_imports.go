@@ -38,7 +38,8 @@ func readImportedAge(ctx context.Context, data string, now time.Time) (age impor
 		}
 	}
 	for name, seconds := range retentions {
-		p, err := preview(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: name, Seconds: seconds, DateMs: now.UnixMilli()})
+		p, err := preview(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: name,
+			Seconds: seconds, DateMs: now.UnixMilli()})
 		if err != nil && cli.RefusalOf(err) != chat.NoSuchRoom { // a room may have been deleted meanwhile
 			return age, err
 		}
@@ -55,7 +56,8 @@ func (a importedAge) tell(io cli.Stdio) {
 	}
 }
 
-// TellImportedAge says what the retentions mean for imported messages. It is only a note, so it says nothing if it cannot find out.
+// TellImportedAge says what the retentions mean for imported messages. It is only a note, so it says nothing if it
+// cannot find out.
 func TellImportedAge(ctx context.Context, io cli.Stdio, data string) {
 	if age, err := readImportedAge(ctx, data, time.Now()); err == nil {
 		age.tell(io)

@@ -72,7 +72,8 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 		did, err := cli.OperateFor(ctx, f.data, cmd)
 		switch {
 		case did.Code == chat.NoSuchUser:
-			return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %q", cli.Either(f.deleted, "deleted ", ""), cmd.Name),
+			return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %q",
+				cli.Either(f.deleted, "deleted ", ""), cmd.Name),
 				"the first message of a room names its creator")
 		case err != nil:
 			return err

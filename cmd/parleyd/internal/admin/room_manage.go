@@ -19,7 +19,8 @@ import (
 
 func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list --data DIR", Short: "List all rooms and their owners, including private and archived rooms", Args: cli.NoArgs,
+		Use: "list --data DIR", Short: "List all rooms and their owners, including private and archived rooms",
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			rooms, err := f.read(cmd.Context())
 			if err != nil {
@@ -31,7 +32,8 @@ func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
 				fmt.Fprintln(&lines, line)
 			}
 			if f.json {
-				return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "rooms": append([]chat.RoomOverview{}, rooms...)})
+				return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1,
+					"rooms": append([]chat.RoomOverview{}, rooms...)})
 			}
 			_, err = fmt.Fprint(io.Out, lines.String())
 			return err
@@ -42,7 +44,8 @@ func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
 }
 
 func (f *roomFlags) newArchive(io cli.Stdio) *cobra.Command {
-	cmd := f.newManage(io, "archive ROOM", "ops", "Archive a room that has no owner; only an administrator can undo this")
+	cmd := f.newManage(io, "archive ROOM", "ops",
+		"Archive a room that has no owner; only an administrator can undo this")
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
@@ -54,7 +57,8 @@ func (f *roomFlags) newOwner(io cli.Stdio) *cobra.Command {
 func (f *roomFlags) newManage(io cli.Stdio, use, exampleArgs, short string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use + " --data DIR", Short: short,
-		Long: short + ".\n\nWrite ROOM as ops or '#ops'. You can run this command on any running server, and it is safe to\n" +
+		Long: short +
+			".\n\nWrite ROOM as ops or '#ops'. You can run this command on any running server, and it is safe to\n" +
 			"retry. It requires feature level 7.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || slices.Contains(args, "") {
@@ -96,7 +100,8 @@ func whyInactive(r chat.RoomOverview) string {
 func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string) error {
 	room, err := f.find(ctx, name)
 	if room.Importing { // archiving it would succeed, and the end of the import would undo this
-		return cli.Fail(cli.ExitNo, errors.New(whyInactive(room)), "give this command again when the import has finished")
+		return cli.Fail(cli.ExitNo, errors.New(whyInactive(room)),
+			"give this command again when the import has finished")
 	}
 	if err == nil && owner == "" && len(room.Owners) == 0 && !room.Archived {
 		err = f.confirm(ctx, io)
@@ -110,9 +115,11 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	}
 	switch did, err := cli.OperateFor(ctx, f.data, cmd); {
 	case did.Code == chat.NotAllowed:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has an owner, and only owners manage it", room.Name), "parleyd room list shows who that is")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has an owner, and only owners manage it", room.Name),
+			"parleyd room list shows who that is")
 	case did.Code == chat.NotMember:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is not a member of %s", owner, room.Name), "choose a member, or have a member invite "+owner)
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is not a member of %s", owner, room.Name),
+			"choose a member, or have a member invite "+owner)
 	case did.Code == chat.NoSuchRoom:
 		return fmt.Errorf("%s is archived", room.Name)
 	case err != nil:

@@ -74,7 +74,9 @@ value replaces the whole list, and none clears it. Removing a host cancels its s
 
 func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error {
 	if set.Name == "retention" {
-		return cli.Fail(cli.ExitUsage, errors.New("retention has a command of its own, which first says how much will go"), "parleyd retention DAYS")
+		return cli.Fail(cli.ExitUsage,
+			errors.New("retention has a command of its own, which first says how much will go"),
+			"parleyd retention DAYS")
 	}
 	if set.Name == backupcrypt.Setting && set.Value != setup.Off {
 		keys, err := backupcrypt.ParseRecipients(set.Value)
@@ -112,7 +114,8 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 		fmt.Fprintf(io.Err, "new people need an invite: %s\n", cli.DirOf(f.data).Command("parleyd invite"))
 	}
 	if strings.HasPrefix(set.Name, "backup-") && set.Name != backupcrypt.Setting {
-		fmt.Fprintf(io.Err, "a server's own flags win; this shows its schedule and its folder: %s\n", cli.DirOf(f.data).Command("parleyd backup schedule"))
+		fmt.Fprintf(io.Err, "a server's own flags win; this shows its schedule and its folder: %s\n",
+			cli.DirOf(f.data).Command("parleyd backup schedule"))
 	}
 	f.tellIfOff(ctx, io, set)
 	return nil
@@ -123,8 +126,10 @@ func (f *setFlags) tellOfEncryption(io cli.Stdio, keys string) {
 		fmt.Fprintln(io.Err, "new backups are not encrypted. Keep the secret key as long as an encrypted one is left")
 		return
 	}
-	fmt.Fprintf(io.Err, "%s\neach server with a schedule makes an encrypted backup now. Earlier backups stay as they are, and need their own keys\n"+
-		"this names the unencrypted ones: %s\n", backupcrypt.LostKeyWarning, cli.DirOf(f.data).Command("parleyd status"))
+	fmt.Fprintf(io.Err,
+		"%s\neach server with a schedule makes an encrypted backup now. Earlier backups stay as they are, and need their own keys\n"+
+			"this names the unencrypted ones: %s\n", backupcrypt.LostKeyWarning,
+		cli.DirOf(f.data).Command("parleyd status"))
 }
 
 // inForce is the value that was just set. The cluster rewrites a list of hosts, so it is asked for that.
@@ -138,14 +143,16 @@ func (f *setFlags) inForce(ctx context.Context, set chat.Set) string {
 	return set.Value
 }
 
-// tellIfOff says that a limit which was just set has no effect yet. The change is made, so a failure to ask is no error.
+// tellIfOff says that a limit which was just set has no effect yet. The change is made, so a failure to
+// ask is no error.
 func (f *setFlags) tellIfOff(ctx context.Context, io cli.Stdio, set chat.Set) {
 	if !set.LimitsWriting() {
 		return
 	}
 	list, _ := cli.ReadSettings(ctx, f.data)
 	if slices.ContainsFunc(list, func(s chat.Setting) bool { return s.Name == "send-rate" && s.Value == "0" }) {
-		fmt.Fprintf(io.Err, "this limit is off while send-rate is 0; to put it in force: %s\n", cli.DirOf(f.data).Command("parleyd set send-rate 5"))
+		fmt.Fprintf(io.Err, "this limit is off while send-rate is 0; to put it in force: %s\n",
+			cli.DirOf(f.data).Command("parleyd set send-rate 5"))
 	}
 }
 

@@ -74,7 +74,8 @@ func askProvider(ctx context.Context, data string, request *wire.ProviderRequest
 	}
 	reply, err := realnet.AskProvider(ctx, data, request)
 	if reply.GetProblem() != "" {
-		return reply, cli.Fail(cli.ExitNo, errors.New(reply.GetProblem()), "nothing was changed. docs/operating/company-sign-in.md lists the usual causes")
+		return reply, cli.Fail(cli.ExitNo, errors.New(reply.GetProblem()),
+			"nothing was changed. docs/operating/company-sign-in.md lists the usual causes")
 	}
 	return reply, cli.ExplainCallError(ctx, data, err)
 }
@@ -105,14 +106,18 @@ func (f *ssoFlags) show(ctx context.Context) error {
 	switch claim := cmp.Or(o.GroupsClaim, "groups"); {
 	case err != nil:
 	case f.json:
-		err = json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "issuer": p.Issuer, "client_id": p.ClientID, "name": p.Name, "url": o.Page,
-			"domains": append([]string{}, p.Domains...), "groups": append([]string{}, p.Groups...), "everybody": p.Everybody, "groups_claim": claim,
+		err = json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "issuer": p.Issuer, "client_id": p.ClientID,
+			"name": p.Name, "url": o.Page,
+			"domains": append([]string{}, p.Domains...), "groups": append([]string{}, p.Groups...),
+			"everybody": p.Everybody, "groups_claim": claim,
 			"scopes": append([]string{}, o.Scopes...), "refresh_every_ms": time.Duration(p.RefreshNs()).Milliseconds()})
 	case p.Issuer == "":
 		_, err = fmt.Fprintln(f.io.Out, ssoIsOff)
 	default:
-		_, err = fmt.Fprintf(f.io.Out, "issuer:        %s\nclient ID:     %s\nredirect URI:  %s\nlogout URI:    %s\nadmits:        %s\nchecked every: %v\n",
-			p.Issuer, p.ClientID, o.Page+openid.ReturnPath, o.Page+openid.LogoutPath, describeAdmission(p, claim), refreshInterval(p))
+		_, err = fmt.Fprintf(f.io.Out,
+			"issuer:        %s\nclient ID:     %s\nredirect URI:  %s\nlogout URI:    %s\nadmits:        %s\nchecked every: %v\n",
+			p.Issuer, p.ClientID, o.Page+openid.ReturnPath, o.Page+openid.LogoutPath, describeAdmission(p, claim),
+			refreshInterval(p))
 	}
 	return err
 }
@@ -143,25 +148,32 @@ func (f *ssoFlags) off(ctx context.Context) error {
 		if err := f.warnOfPasswords(ctx); err != nil {
 			return err
 		}
-		if err := f.confirmLockOut(ctx, p, lockedOut, "to go on, and print a link with which each chooses a password: parleyd sso off --yes --reset-links"); err != nil {
+		if err := f.confirmLockOut(
+			ctx, p, lockedOut,
+			"to go on, and print a link with which each chooses a password: parleyd sso off --yes --reset-links",
+		); err != nil {
 			return err
 		}
 		if err := cli.Operate(ctx, f.data, chat.SetProvider{}); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintln(f.io.Err, "parleyd:", ssoIsOff+cli.Either(p.Issuer == "" && len(lockedOut) == 0, "", ". People who are suspended, or whose sign-in the provider had ended, get no link"))
-	if _, lockedOut, err = readProvider(ctx, f.data); err != nil || len(lockedOut) == 0 { // somebody may have signed in during the question
+	fmt.Fprintln(f.io.Err, "parleyd:", ssoIsOff+cli.Either(p.Issuer == "" && len(lockedOut) == 0, "",
+		". People who are suspended, or whose sign-in the provider had ended, get no link"))
+	// somebody may have signed in during the question
+	if _, lockedOut, err = readProvider(ctx, f.data); err != nil || len(lockedOut) == 0 {
 		return err
 	}
 	if !f.resetLinks && (f.yes || !f.agrees(ctx, "Print a reset link for each person who has no way in?")) {
-		fmt.Fprintln(f.io.Err, "parleyd: for those who have no way in:", cli.DirOf(f.data).Command("parleyd sso off --reset-links"))
+		fmt.Fprintln(f.io.Err, "parleyd: for those who have no way in:",
+			cli.DirOf(f.data).Command("parleyd sso off --reset-links"))
 		return nil
 	}
 	return f.printResetLinks(ctx, lockedOut, openid.OptionsOf(p).Page)
 }
 
-// nameRemoved tells of those whom the provider has signed out. They may have left, so they get no link. But a mistyped rule does the same.
+// nameRemoved tells of those whom the provider has signed out. They may have left, so they get no link. But a mistyped
+// rule does the same.
 func (f *ssoFlags) nameRemoved(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
@@ -175,7 +187,8 @@ func (f *ssoFlags) nameRemoved(ctx context.Context) error {
 		}
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(f.io.Err, "The provider has signed these people out, so they get no link: %s\nFor one who has not left, run afterwards: %s\n",
+		fmt.Fprintf(f.io.Err,
+			"The provider has signed these people out, so they get no link: %s\nFor one who has not left, run afterwards: %s\n",
 			strings.Join(names, ", "), cli.DirOf(f.data).Command("parleyd user reset NAME"))
 	}
 	return nil
@@ -186,7 +199,8 @@ func (f *ssoFlags) confirmLockOut(ctx context.Context, p chat.Provider, lockedOu
 	if len(lockedOut) == 0 {
 		return nil
 	}
-	fmt.Fprintf(f.io.Err, "Without %s, these people stay signed in, but cannot sign in again: %s\n", p.Issuer, strings.Join(lockedOut, ", "))
+	fmt.Fprintf(f.io.Err, "Without %s, these people stay signed in, but cannot sign in again: %s\n",
+		p.Issuer, strings.Join(lockedOut, ", "))
 	if f.yes || f.agrees(ctx, "Go on?") {
 		return nil
 	}
@@ -208,7 +222,9 @@ func (f *ssoFlags) printResetLinks(ctx context.Context, names []string, page str
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(f.io.Err, "parleyd: each link works once, within %v. Whoever has it gets the account, so pass it on in private\n", overview.ResetLife)
+	fmt.Fprintf(f.io.Err,
+		"parleyd: each link works once, within %v. Whoever has it gets the account, so pass it on in private\n",
+		overview.ResetLife)
 	for _, name := range names {
 		code, create := trust.NewReset(name, time.Duration(overview.ResetLife))
 		switch err = cli.Operate(ctx, f.data, create); {

@@ -13,7 +13,8 @@ import (
 	"parley/realnet"
 )
 
-// What a change means for company sign-in. The change is made by then, so a server that does not answer costs only the advice.
+// What a change means for company sign-in. The change is made by then, so a server that does not answer
+// costs only the advice.
 
 const adviseWithin = 5 * time.Second
 
@@ -42,7 +43,8 @@ func (f *ssoSetFlags) warnOfFlags(next chat.Provider) {
 const everybodyWarning = "some providers check who may use Parley only at a sign-in. With --allow-everybody, " +
 	"somebody who loses that right there then stays signed in. Parley checks --allow-group at each renewal"
 
-// unlinkedPeople names the members and administrators without a company account. Those who have never signed in are unclaimed.
+// unlinkedPeople names the members and administrators without a company account. Those who have never
+// signed in are unclaimed.
 func unlinkedPeople(ctx context.Context, data string) (claimed, unclaimed []string) {
 	ctx, stop := context.WithTimeout(ctx, adviseWithin)
 	defer stop()
@@ -78,16 +80,20 @@ func warnOfSecondAccounts(ctx context.Context, w io.Writer, data string) {
 			"Ask them to link theirs first, in the page under Settings, Signing in\n", someNames(claimed))
 	}
 	if len(unclaimed) > 0 {
-		fmt.Fprintf(w, "\nwarning: these imported people get a second account unless they open their personal invite: %s\n"+
-			"That does not happen after an import with --claim-by-email, which you can still add by repeating it\n", someNames(unclaimed))
+		fmt.Fprintf(w,
+			"\nwarning: these imported people get a second account unless they open their personal invite: %s\n"+
+				"That does not happen after an import with --claim-by-email, which you can still add by repeating it\n",
+			someNames(unclaimed))
 	}
 }
 
 // warnOfUnlinked names those whose password no longer signs them in.
 func warnOfUnlinked(ctx context.Context, w io.Writer, data string) {
 	if claimed, _ := unlinkedPeople(ctx, data); len(claimed) > 0 {
-		fmt.Fprintf(w, "warning: these people stay signed in, but cannot sign in again until they link their account: %s\n"+
-			"Whoever is signed in to no page needs a reset link for that: %s\n", someNames(claimed), cli.DirOf(data).Command("parleyd user reset NAME"))
+		fmt.Fprintf(w,
+			"warning: these people stay signed in, but cannot sign in again until they link their account: %s\n"+
+				"Whoever is signed in to no page needs a reset link for that: %s\n", someNames(claimed),
+			cli.DirOf(data).Command("parleyd user reset NAME"))
 	}
 }
 
@@ -96,6 +102,7 @@ func remindOfSecret(ctx context.Context, w io.Writer, data string) {
 	ctx, stop := context.WithTimeout(ctx, adviseWithin)
 	defer stop()
 	if p, _, _ := readProvider(ctx, data); p.Issuer != "" {
-		fmt.Fprintln(w, "once the new server runs, give it the client secret of company sign-in. Run this there:  parleyd sso set --client-secret-file FILE")
+		fmt.Fprintln(w,
+			"once the new server runs, give it the client secret of company sign-in. Run this there:  parleyd sso set --client-secret-file FILE")
 	}
 }

@@ -31,8 +31,9 @@ func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, locked
 		return f.move(ctx, chat.MoveProvider{Provider: next, From: from})
 	}
 	if replacesIssuer {
-		fmt.Fprintf(f.io.Err, "Another issuer knows none of the linked accounts. If it is the same provider at a new address, "+
-			"with the same subjects, add --moved-from %s\n", shell.Word(old.Issuer))
+		fmt.Fprintf(f.io.Err,
+			"Another issuer knows none of the linked accounts. If it is the same provider at a new address, "+
+				"with the same subjects, add --moved-from %s\n", shell.Word(old.Issuer))
 		if err := f.warnOfPasswords(ctx); err != nil {
 			return err
 		}
@@ -58,7 +59,8 @@ func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
 			overview.Count(did.Queued, "link"), cli.DirOf(f.data).Command("parleyd user unlink NAME"))
 	}
 	if did.Seq+did.Queued == 0 {
-		fmt.Fprintf(f.io.Err, "No account is linked to %q: the links have moved already, or the issuer was another.\n", cmd.From)
+		fmt.Fprintf(f.io.Err, "No account is linked to %q: the links have moved already, or the issuer was another.\n",
+			cmd.From)
 	}
 	return nil
 }
@@ -66,9 +68,13 @@ func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
 // warnOfPasswords comes before a change that ends the requirement of company sign-in.
 func (f *ssoFlags) warnOfPasswords(ctx context.Context) error {
 	settings, err := cli.ReadSettings(ctx, f.data)
-	if slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "company-sign-in" && s.Value == "required" }) {
-		fmt.Fprintf(f.io.Err, "warning: this sets company-sign-in to optional, so passwords and passkeys sign people in again.\n"+
-			"Once an administrator is linked anew: %s\n", cli.DirOf(f.data).Command("parleyd set company-sign-in required"))
+	if slices.ContainsFunc(settings, func(s chat.Setting) bool {
+		return s.Name == "company-sign-in" && s.Value == "required"
+	}) {
+		fmt.Fprintf(f.io.Err,
+			"warning: this sets company-sign-in to optional, so passwords and passkeys sign people in again.\n"+
+				"Once an administrator is linked anew: %s\n",
+			cli.DirOf(f.data).Command("parleyd set company-sign-in required"))
 	}
 	return err
 }

@@ -37,7 +37,8 @@ type ssoSetFlags struct {
 func newSSOSet(shared *ssoFlags) *cobra.Command {
 	f := &ssoSetFlags{ssoFlags: shared}
 	cmd := &cobra.Command{
-		Use: "set --issuer URL --client-id ID --client-secret-file FILE --data DIR", Short: "Turn on SSO or change its configuration", Args: cli.NoArgs,
+		Use:   "set --issuer URL --client-id ID --client-secret-file FILE --data DIR",
+		Short: "Turn on SSO or change its configuration", Args: cli.NoArgs,
 		Long: `Turn on SSO for the whole cluster after checking that the provider works. To change the
 configuration later, pass only the flags that change. The client secret is stored only in DIR, so
 also run this command with --client-secret-file on every other server.
@@ -53,7 +54,8 @@ replaces the previous list, and "" clears it.`,
 	f.flags.StringVar(&f.movedFrom, "moved-from", "",
 		"the provider's previous issuer `URL`, to keep accounts linked (requires feature level 9)")
 	f.flags.StringVar(&f.provider.ClientID, "client-id", "", "Parley's client `ID` at the provider")
-	f.flags.StringVar(&f.secretFile, "client-secret-file", "", "read the client secret from `FILE` (- for standard input)")
+	f.flags.StringVar(&f.secretFile, "client-secret-file", "",
+		"read the client secret from `FILE` (- for standard input)")
 	f.flags.StringVar(&f.provider.Name, "name", "", "the provider `NAME` to show on the sign-in button")
 	f.flags.StringVar(&f.options.Page, "url", "", "the web app's public `URL` (default: as reported by the servers)")
 	f.flags.StringSliceVar(&f.provider.Domains, "allow-domain", nil,
@@ -65,7 +67,8 @@ replaces the previous list, and "" clears it.`,
 		"the `CLAIM` that lists a user's groups, such as roles or realm_access.roles")
 	f.flags.StringVar(&f.scopes, "scopes", "",
 		"the `LIST` of scopes to request (default: openid, email and profile, plus offline_access and groups if offered)")
-	cli.DurationFlag(f.flags, &f.refreshEvery, "refresh-every", time.Hour, "how often to recheck each user's access with the provider")
+	cli.DurationFlag(f.flags, &f.refreshEvery, "refresh-every", time.Hour,
+		"how often to recheck each user's access with the provider")
 	f.flags.BoolVar(&f.yes, "yes", false,
 		"skip the confirmation prompt, even if a new issuer or stricter rules would lock users out")
 	return cmd
@@ -89,7 +92,9 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 	}
 	set := chat.SetProvider{Provider: p}
 	if changesClient(old, p) { // all else can be changed while the provider is away
-		if _, err := askProvider(ctx, f.data, &wire.ProviderRequest{Check: chat.EncodeCommand(set), Secret: secret}); err != nil {
+		if _, err := askProvider(
+			ctx, f.data, &wire.ProviderRequest{Check: chat.EncodeCommand(set), Secret: secret},
+		); err != nil {
 			return err
 		}
 	}
@@ -151,7 +156,8 @@ func (f *ssoSetFlags) showChange(ctx context.Context, old, next chat.Provider, s
 	return nil
 }
 
-// admitsFewer reports whether somebody who has an account may pass the old rules, but not the next. Without any rule, all of them pass.
+// admitsFewer reports whether somebody who has an account may pass the old rules, but not the next. Without any rule,
+// all of them pass.
 func admitsFewer(old, next chat.Provider) bool {
 	drops := func(old, next []string) bool {
 		return slices.ContainsFunc(old, func(s string) bool { return !slices.Contains(next, s) })
@@ -161,13 +167,15 @@ func admitsFewer(old, next chat.Provider) bool {
 	hasRules := len(next.Domains)+len(next.Groups) > 0
 	hadRules := len(old.Domains)+len(old.Groups) > 0
 	dropsRule := drops(old.Domains, next.Domains) || drops(old.Groups, next.Groups)
-	readsOtherClaims := (len(old.Groups) > 0 && was.GroupsClaim != is.GroupsClaim) || !slices.Equal(was.Scopes, is.Scopes)
+	readsOtherClaims := (len(old.Groups) > 0 && was.GroupsClaim != is.GroupsClaim) ||
+		!slices.Equal(was.Scopes, is.Scopes)
 	return hasRules && (!hadRules || dropsRule || readsOtherClaims)
 }
 
 // normalize checks the flags that need no server.
 func (f *ssoSetFlags) normalize() (err error) {
-	pasted := []*string{&f.provider.Issuer, &f.provider.ClientID, &f.provider.Name, &f.options.Page, &f.options.GroupsClaim}
+	pasted := []*string{&f.provider.Issuer, &f.provider.ClientID, &f.provider.Name, &f.options.Page,
+		&f.options.GroupsClaim}
 	for _, text := range pasted {
 		*text = strings.TrimSpace(*text)
 	}
@@ -182,7 +190,8 @@ func (f *ssoSetFlags) normalize() (err error) {
 	if f.refreshEvery < time.Second || f.refreshEvery > 24*time.Hour {
 		return cli.Usage("--refresh-every is %v, want 1s to 24h", f.refreshEvery)
 	}
-	if f.options.Scopes = strings.Fields(strings.ReplaceAll(f.scopes, ",", " ")); f.scopes != "" && !slices.Contains(f.options.Scopes, "openid") {
+	if f.options.Scopes = strings.Fields(strings.ReplaceAll(f.scopes, ",", " ")); f.scopes != "" &&
+		!slices.Contains(f.options.Scopes, "openid") {
 		return cli.Usage("--scopes must include openid")
 	}
 	for i, typed := range f.provider.Domains {
@@ -252,9 +261,12 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 	case p.Issuer == "" || p.ClientID == "" || (secret == "" && isNewClient):
 		return p, cli.Usage("a new provider or client needs --issuer, --client-id and --client-secret-file")
 	case p.Everybody && len(p.Domains)+len(p.Groups) > 0:
-		return p, cli.Usage(`domains and groups limit nothing while everybody is admitted: add --allow-everybody=false, or --allow-domain "" --allow-group ""`)
+		return p, cli.Usage(
+			`domains and groups limit nothing while everybody is admitted: add --allow-everybody=false, or --allow-domain "" --allow-group ""`,
+		)
 	case p.Everybody && openid.IsPublic(p.Issuer):
-		return p, cli.Usage("anybody can get an account at %s: use --allow-domain in place of --allow-everybody", p.Issuer)
+		return p, cli.Usage("anybody can get an account at %s: use --allow-domain in place of --allow-everybody",
+			p.Issuer)
 	}
 	home, err := realnet.LoadHome(f.data)
 	if err != nil {
@@ -262,7 +274,9 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 	}
 	if o.Page == "" {
 		if o.Page, err = f.findPage(ctx, home); err != nil {
-			return p, cli.Fail(cli.ExitConfig, errors.New("the provider needs a page to return to, and no server names one"), "parleyd domain set NAME makes one. Or add --url https://NAME")
+			return p, cli.Fail(cli.ExitConfig,
+				errors.New("the provider needs a page to return to, and no server names one"),
+				"parleyd domain set NAME makes one. Or add --url https://NAME")
 		}
 	}
 	p.Options = o.String()

@@ -39,7 +39,8 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	}
 	proof := openid.NewProof()
 	state := trialPrefix + rand.Text()
-	reply, err := askProvider(ctx, f.data, &wire.ProviderRequest{State: state, Challenge: proof.Challenge(), Fresh: true})
+	reply, err := askProvider(ctx, f.data,
+		&wire.ProviderRequest{State: state, Challenge: proof.Challenge(), Fresh: true})
 	if err != nil {
 		return err
 	}
@@ -115,7 +116,8 @@ func queryOf(address string) url.Values {
 func codeIn(pasted, state string) (string, error) {
 	switch query := queryOf(pasted); {
 	case query.Has("error"):
-		return "", fmt.Errorf("the provider has refused the sign-in: %.400s", cli.OneLine(query.Get("error")+" "+query.Get("error_description")))
+		return "", fmt.Errorf("the provider has refused the sign-in: %.400s",
+			cli.OneLine(query.Get("error")+" "+query.Get("error_description")))
 	case query.Get("code") == "":
 		return "", errors.New("that is not the address: want all of …" + openid.ReturnPath + "?code=…")
 	case query.Get("state") != state:
@@ -138,14 +140,16 @@ func (f *ssoFlags) printVerdict(v *wire.TrialVerdict) {
 	}
 	fmt.Fprintln(f.io.Out, "verdict:", describeVerdict(v))
 	if v.GetNew() && v.GetCode() == "" {
-		fmt.Fprintln(f.io.Err, "If this person has an account already, they must link it first: in the page under Settings, Signing in")
+		fmt.Fprintln(f.io.Err,
+			"If this person has an account already, they must link it first: in the page under Settings, Signing in")
 	}
 }
 
 func describeVerdict(v *wire.TrialVerdict) string {
 	switch code := chat.Code(v.GetCode()); {
 	case code == chat.NotAdmitted && v.GetAccount() != "":
-		return "refused: the suspended account " + v.GetAccount() + " has this person's name, or was offboarded with this address. " +
+		return "refused: the suspended account " + v.GetAccount() +
+			" has this person's name, or was offboarded with this address. " +
 			"An invite lets a namesake in"
 	case code == chat.NotAdmitted:
 		return "refused: no allowed domain or group matches. A new person can still get in with an invite"

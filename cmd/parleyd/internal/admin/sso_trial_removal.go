@@ -17,7 +17,8 @@ import (
 )
 
 // A token that works says nothing about a removal: some providers go on renewing for a disabled person. So sso test
-// names a time only after it has seen one. Only --removal waits for that, because scripts give one line, even at a terminal.
+// names a time only after it has seen one. Only --removal waits for that, because scripts give one line,
+// even at a terminal.
 
 // checkRenewals goes on from the reply to the sign-in, which the server has renewed once.
 func (t trial) checkRenewals(ctx context.Context, first *wire.ProviderReply, removal bool) error {
@@ -48,7 +49,8 @@ func (t trial) checkRenewals(ctx context.Context, first *wire.ProviderReply, rem
 	}
 	switch {
 	case !removal:
-		fmt.Fprintln(t.io.Out, "removal: the refresh token works. A removal was not tried: parleyd sso test --removal leads through one")
+		fmt.Fprintln(t.io.Out,
+			"removal: the refresh token works. A removal was not tried: parleyd sso test --removal leads through one")
 		return nil
 	case dead == nil:
 		return errors.New("the server runs an older version, which cannot try a removal: restart it with this one")
@@ -74,10 +76,12 @@ func lifeOf(r *wire.ProviderReply) time.Duration {
 func (t trial) printLifetime(life time.Duration) {
 	switch every := refreshInterval(t.provider); {
 	case life == 0:
-		fmt.Fprintf(t.io.Err, "lifetime: the provider does not say how long its refresh token lasts. It must last more than %s\n", every)
+		fmt.Fprintf(t.io.Err,
+			"lifetime: the provider does not say how long its refresh token lasts. It must last more than %s\n", every)
 	case life < 2*time.Duration(t.provider.RefreshNs()):
-		fmt.Fprintf(t.io.Err, "warning: the refresh token lasts only %s, so Parley renews it sooner than --refresh-every %s. "+
-			"An outage of %s can make people sign in again\n", shortDuration(life), every, shortDuration(life/2))
+		fmt.Fprintf(t.io.Err,
+			"warning: the refresh token lasts only %s, so Parley renews it sooner than --refresh-every %s. "+
+				"An outage of %s can make people sign in again\n", shortDuration(life), every, shortDuration(life/2))
 	default:
 		fmt.Fprintln(t.io.Err, "lifetime: the provider says that the refresh token lasts", shortDuration(life))
 	}
@@ -86,7 +90,8 @@ func (t trial) printLifetime(life time.Duration) {
 	}
 }
 
-// tryDeadToken makes a token up. To revoke or replay the real one would end the person's other tokens at some providers.
+// tryDeadToken makes a token up. To revoke or replay the real one would end the person's other tokens at
+// some providers.
 func (t trial) tryDeadToken(ctx context.Context) *wire.ProviderReply {
 	reply, err := askProvider(ctx, t.data, &wire.ProviderRequest{Renew: rand.Text()})
 	if err != nil {
@@ -123,7 +128,8 @@ func describeDeadToken(r *wire.ProviderReply) string {
 
 // tryRemoval lets a person at a terminal try again, because a provider may need a moment, or another kind of removal.
 func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
-	fmt.Fprintln(t.io.Err, "\nNow remove this person at the provider, exactly as you would somebody who leaves. Then press Enter.")
+	fmt.Fprintln(t.io.Err,
+		"\nNow remove this person at the provider, exactly as you would somebody who leaves. Then press Enter.")
 	token := first.GetToken()
 	life := lifeOf(first)
 	renewedAt := time.Now()

@@ -98,7 +98,8 @@ func reportUpgrade(io cli.Stdio, before, level uint32) {
 	if before >= level {
 		fmt.Fprintln(cli.Remarks(io), "nothing was changed: that level was in force already")
 	} else if before != 0 {
-		fmt.Fprintf(cli.Remarks(io), "the level has risen from %d to %d: no server can go back to a version without it\n",
+		fmt.Fprintf(cli.Remarks(io),
+			"the level has risen from %d to %d: no server can go back to a version without it\n",
 			before, level)
 	}
 	if before < uint32(chat.Teams) {

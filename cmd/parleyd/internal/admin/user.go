@@ -40,7 +40,8 @@ type userFlags struct {
 }
 
 // recordedAs has the commands that the judge of histories must know of.
-var recordedAs = map[string]string{"passwd": lin.AdminReset, "suspend": lin.AdminSuspend, "resume": lin.AdminResume, "delete": lin.AdminDelete}
+var recordedAs = map[string]string{"passwd": lin.AdminReset, "suspend": lin.AdminSuspend, "resume": lin.AdminResume,
+	"delete": lin.AdminDelete}
 
 // UserCommand returns parleyd user.
 func UserCommand(io cli.Stdio) *cobra.Command {
@@ -58,8 +59,10 @@ require level 7 (see parleyd upgrade).`,
 	}
 	cli.DataFlag(user.PersistentFlags(), &f.data, cli.RunningServer)
 	add := func(use, exampleArgs, short string, run func(context.Context, []string) error) *cobra.Command {
-		cmd := &cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
-			if most := strings.Count(use, " "); len(args) > most || len(args) < most-strings.Count(use, "[") || f.data == "" {
+		cmd := &cobra.Command{Use: use +
+			" --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
+			if most := strings.Count(use, " "); len(args) > most ||
+				len(args) < most-strings.Count(use, "[") || f.data == "" {
 				return cli.Usage("it is parleyd user %s", cmd.Use)
 			}
 			if recordedAs[cmd.Name()] != "" && !f.erases { // an erasure is recorded once its account is known
@@ -77,11 +80,14 @@ require level 7 (see parleyd upgrade).`,
 		return cmd
 	}
 	cli.JSONFlag(add("list", "", "List all accounts", f.list).Flags(), &f.json)
-	cli.JSONFlag(add("devices NAME", "ada", "List the devices on which a user is signed in", f.devices).Flags(), &f.json)
-	logout := add("logout NAME [ID]", "ada", "Sign a user out of one or all devices without changing the password", f.logout)
+	cli.JSONFlag(add("devices NAME", "ada", "List the devices on which a user is signed in", f.devices).Flags(),
+		&f.json)
+	logout := add("logout NAME [ID]", "ada", "Sign a user out of one or all devices without changing the password",
+		f.logout)
 	cli.JSONFlag(logout.Flags(), &f.json)
 	logout.Flags().StringVar(&f.record, "record", "", recordUsage)
-	rescue := add("rescue NAME", "ada --expires 15m", "Create a one-time sign-in link that bypasses SSO and 2FA", f.rescue)
+	rescue := add("rescue NAME", "ada --expires 15m", "Create a one-time sign-in link that bypasses SSO and 2FA",
+		f.rescue)
 	rescue.Long = rescueHelp
 	cli.JSONFlag(rescue.Flags(), &f.json)
 	rescue.Flags().Var(&f.rescueLife, "expires", "how long the link is valid, up to 1d")
@@ -90,19 +96,25 @@ require level 7 (see parleyd upgrade).`,
 	cli.JSONFlag(reset.Flags(), &f.json)
 	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires",
 		"how long the link is valid, such as 2h; up to 7d, or 30d for an unclaimed imported account")
-	passwd := add("passwd NAME", "ada", "Set a password from a prompt or standard input and sign the user out everywhere", f.passwd)
+	passwd := add("passwd NAME", "ada",
+		"Set a password from a prompt or standard input and sign the user out everywhere", f.passwd)
 	factors := add("reset-factors NAME", "ada", "Reset a user's 2FA and sign them out everywhere", f.resetFactors)
 	factors.Long = overview.ResetFactorsHelp
 	factors.Flags().StringVar(&f.record, "record", "", recordUsage)
 	for _, cmd := range []*cobra.Command{passwd, logout, factors} {
 		addHoldFlag(cmd, io, &f.data)
 	}
-	role := add("role NAME admin|member|guest", "ada admin", "Make a user an administrator, a member or a guest", f.role)
+	role := add("role NAME admin|member|guest",
+		"ada admin", "Make a user an administrator, a member or a guest", f.role)
 	role.Flags().StringVar(&f.record, "record", "", recordUsage)
-	add("suspend NAME", "eve", "Sign a user out everywhere and block new sign-ins", func(ctx context.Context, args []string) error {
-		return f.change(ctx, chat.Suspend{Name: args[0]}, departure.Suspension, args[0], "is suspended, and logged out everywhere")
-	})
-	add("resume NAME", "eve", "Allow a suspended user to sign in again", func(ctx context.Context, args []string) error {
+	add("suspend NAME", "eve", "Sign a user out everywhere and block new sign-ins",
+		func(ctx context.Context, args []string) error {
+			return f.change(ctx, chat.Suspend{Name: args[0]}, departure.Suspension, args[0],
+				"is suspended, and logged out everywhere")
+		})
+	add("resume NAME", "eve", "Allow a suspended user to sign in again", func(
+		ctx context.Context, args []string,
+	) error {
 		return f.report(cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
 	})
 	offboard := add("offboard NAME", "", "Suspend a departing user and transfer or revoke what they own", f.offboard)
@@ -157,7 +169,8 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED\tREMARK")
 	for _, a := range accounts {
 		remark := overview.Remark(a, cli.Size(a.FileBytes).Rounded(), onScreen)
-		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued, remark)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n",
+			a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued, remark)
 	}
 	return t.Flush()
 }
@@ -183,14 +196,17 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 		return err
 	}
 	before, _ := readInvites(ctx, f.data) // only for a note
-	err = cli.AskServer(ctx, f.data, func(ctx context.Context) error { return realnet.ResetPassword(ctx, f.data, args[0], password) })
+	err = cli.AskServer(ctx, f.data, func(ctx context.Context) error {
+		return realnet.ResetPassword(ctx, f.data, args[0], password)
+	})
 	if err == nil && account.Admin {
 		f.warnOfInvites(ctx, account.Name, before)
 	}
 	return f.report(err, args[0], "has the new password, and is logged out everywhere")
 }
 
-// warnOfInvites tells of invites that have ended with their creator's password, or have outlived it, as they do below feature level 7.
+// warnOfInvites tells of invites that have ended with their creator's password, or have outlived it, as they do below
+// feature level 7.
 func (f *userFlags) warnOfInvites(ctx context.Context, name string, before []chat.OpenInvite) {
 	open, err := readInvites(ctx, f.data)
 	if err != nil { // the password is set all the same
@@ -200,8 +216,9 @@ func (f *userFlags) warnOfInvites(ctx context.Context, name string, before []cha
 		fmt.Fprintln(f.io.Err, "parleyd:", text)
 	}
 	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return v.By == name }) {
-		fmt.Fprintf(f.io.Err, "parleyd: warning: the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
-			"To end them: %s\n", name, cli.DirOf(f.data).Command("parleyd user role "+name+" member"))
+		fmt.Fprintf(f.io.Err,
+			"parleyd: warning: the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
+				"To end them: %s\n", name, cli.DirOf(f.data).Command("parleyd user role "+name+" member"))
 	}
 }
 
@@ -228,14 +245,16 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	return err
 }
 
-// appoint makes an administrator. Below level Upkeep the cluster repeats no warning, so the operator must pass the open ones on.
+// appoint makes an administrator. Below level Upkeep the cluster repeats no warning, so the operator must
+// pass the open ones on.
 func (f *userFlags) appoint(ctx context.Context, set chat.SetRole) error {
 	if err := f.report(cli.Operate(ctx, f.data, set), set.Name, "has the role admin"); err != nil {
 		return err
 	}
 	own := status.AskOwn(ctx, f.data)
 	if open := len(own.GetToldWarnings()); open > 0 && own.GetLevel() < uint32(chat.Upkeep) {
-		fmt.Fprintf(f.io.Err, "parleyd: the cluster has %s, which it does not repeat for a new administrator. Tell %s what this shows: %s\n",
+		fmt.Fprintf(f.io.Err,
+			"parleyd: the cluster has %s, which it does not repeat for a new administrator. Tell %s what this shows: %s\n",
 			overview.Count(open, "open warning"), set.Name, f.command("status"))
 	}
 	return nil
@@ -288,7 +307,8 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 
 func confirmDeletion(ctx context.Context, io cli.Stdio, name string) error {
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New("deleting an account cannot be undone"), "add --yes to do it; parleyd user suspend NAME can be undone")
+		return cli.Fail(cli.ExitUsage, errors.New("deleting an account cannot be undone"),
+			"add --yes to do it; parleyd user suspend NAME can be undone")
 	}
 	answer, err := cli.PromptLine(ctx, io, "This cannot be undone. Type the name to delete "+name+": ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), name) {

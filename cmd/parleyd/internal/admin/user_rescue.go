@@ -32,16 +32,20 @@ func (f *userFlags) rescue(ctx context.Context, args []string) error {
 		return err
 	}
 	code, reset := trust.NewReset(name, life)
-	link, err := f.createLink(ctx, name, code, openid.OptionsOf(p).Page, chat.CreateRescue{Name: name, Hash: reset.Hash, LifeNs: int64(life)})
+	link, err := f.createLink(ctx, name, code, openid.OptionsOf(p).Page,
+		chat.CreateRescue{Name: name, Hash: reset.Hash, LifeNs: int64(life)})
 	if err != nil {
 		return err
 	}
 	return f.printLink(name, strings.Replace(link, "/reset#", "/rescue#", 1), f.rescueLife,
-		fmt.Sprintf("for %s, once, within %v. It bypasses provider and second factor, so pass it on in private. Its use is recorded", name, shortDuration(life)))
+		fmt.Sprintf("for %s, once, within %v. It bypasses provider and second factor, so pass it on in private. Its use is recorded",
+			name, shortDuration(life)))
 }
 
 // createLink gives the command that makes code a reset link or a rescue link, and returns it as linkWriter does.
-func (f *userFlags) createLink(ctx context.Context, name string, code []byte, page string, create chat.Command) (string, error) {
+func (f *userFlags) createLink(
+	ctx context.Context, name string, code []byte, page string, create chat.Command,
+) (string, error) {
 	did, err := cli.OperateFor(ctx, f.data, create)
 	if did.Code == chat.Suspended {
 		return "", cli.Fail(cli.ExitNo, fmt.Errorf("%s is suspended", name), "parleyd user resume "+name+" comes first")
@@ -60,7 +64,8 @@ func (f *userFlags) createLink(ctx context.Context, name string, code []byte, pa
 
 func (f *userFlags) printLink(name, link string, life realnet.Lifetime, note string) error {
 	if f.json {
-		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": name, "link": link, "expires_in_ms": time.Duration(life).Milliseconds()})
+		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": name, "link": link,
+			"expires_in_ms": time.Duration(life).Milliseconds()})
 	}
 	fmt.Fprintln(f.io.Err, "parleyd:", note)
 	_, err := fmt.Fprintln(f.io.Out, link)
@@ -87,5 +92,6 @@ func linkWriter(ctx context.Context, data, fallback string) (func(name string, c
 
 func (f *userFlags) unlink(ctx context.Context, args []string) error {
 	return f.report(cli.Operate(ctx, f.data, chat.Unlink{Name: args[0]}), args[0],
-		"is linked to no company account. To link one or choose a password: "+cli.DirOf(f.data).Command("parleyd user reset "+args[0]))
+		"is linked to no company account. To link one or choose a password: "+
+			cli.DirOf(f.data).Command("parleyd user reset "+args[0]))
 }

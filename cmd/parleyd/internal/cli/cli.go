@@ -27,8 +27,8 @@ func NoArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// OutliveBrokenPipes keeps the process running when the reader of its output has gone: the write fails instead. signal.Ignore would
-// do that too, but a SIGPIPE from any socket ends the process if it arrives during that call.
+// OutliveBrokenPipes keeps the process running when the reader of its output has gone: the write fails instead.
+// signal.Ignore would do that too, but a SIGPIPE from any socket ends the process if it arrives during that call.
 func OutliveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
 
 // OneFile wants one argument, a file.

@@ -21,7 +21,8 @@ const (
 	DataVariable = "PARLEYD_DATA"
 )
 
-// FindCluster gives the directory of any server of the one cluster here, if possible of one that runs. It is empty if there is none.
+// FindCluster gives the directory of any server of the one cluster here, if possible of one that runs. It is empty if
+// there is none.
 func FindCluster() (string, error) {
 	dirs, err := ServerDirs()
 	if running := slices.DeleteFunc(slices.Clone(dirs), stopped); len(running) > 0 {
@@ -32,7 +33,8 @@ func FindCluster() (string, error) {
 	}
 	for _, dir := range dirs[1:] {
 		if clusterOf(dir) != clusterOf(dirs[0]) {
-			return "", &Error{ExitUsage, fmt.Errorf("%s and %s are of different clusters", dirs[0], dir), "say which with --data DIR"}
+			return "", &Error{ExitUsage, fmt.Errorf("%s and %s are of different clusters", dirs[0], dir),
+				"say which with --data DIR"}
 		}
 	}
 	return dirs[0], nil
@@ -46,11 +48,13 @@ func FindServer() (string, error) {
 	case 1:
 		return dirs[0], nil
 	default:
-		return "", &Error{ExitUsage, fmt.Errorf("there are several servers here: %s", strings.Join(dirs, ", ")), "say which with --data DIR"}
+		return "", &Error{ExitUsage, fmt.Errorf("there are several servers here: %s", strings.Join(dirs, ", ")),
+			"say which with --data DIR"}
 	}
 }
 
-// FindBackupSource gives a directory to back up. All servers that run give the same backup, but stopped ones may differ.
+// FindBackupSource gives a directory to back up. All servers that run give the same backup, but stopped
+// ones may differ.
 func FindBackupSource() (string, error) {
 	if dir, err := FindCluster(); err != nil || (dir != "" && !stopped(dir)) {
 		return dir, err

@@ -15,17 +15,19 @@ import (
 const freeSpaceRemedy = "delete other files on that disk, such as logs or old backups, or enlarge it. " +
 	"Delete nothing in the folders store and files. The server goes on by itself"
 
-// FullDiskRemedy names the ways out for a server that refuses messages. canErase: the cluster still takes commands that erase.
+// FullDiskRemedy names the ways out for a server that refuses messages. canErase: the cluster still takes
+// commands that erase.
 func FullDiskRemedy(canErase bool) string {
 	if canErase {
 		return freeSpaceRemedy + ".\nOr erase, which frees space within ten minutes:" +
 			"\n  parleyd room delete ROOM\n  parleyd retention DAYS"
 	}
-	return freeSpaceRemedy + ".\nTo get room for erasing, restart each full server with --ballast 0: docs/operating/troubleshooting.md"
+	return freeSpaceRemedy +
+		".\nTo get room for erasing, restart each full server with --ballast 0: docs/operating/troubleshooting.md"
 }
 
-// NoRoomForSnapshot reports whether a running server could not give its rows, because it writes them to its own disk first.
-// Only the text of that error crosses the socket.
+// NoRoomForSnapshot reports whether a running server could not give its rows, because it writes them to its own disk
+// first. Only the text of that error crosses the socket.
 func NoRoomForSnapshot(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "no room for a snapshot")
 }
@@ -40,7 +42,8 @@ func noSpaceError(data string, refused *realnet.RefusedError) error {
 	return &Error{ExitNo, explainedRefusal{refused, text}, freeSpaceRemedy + "; parleyd status says how much it needs"}
 }
 
-// FullDisksError is a call that got no answer while servers had full disks. It wraps the call's error, on which exit codes depend.
+// FullDisksError is a call that got no answer while servers had full disks. It wraps the call's error, on which exit
+// codes depend.
 type FullDisksError struct {
 	Servers []string
 	Err     error

@@ -13,8 +13,8 @@ import (
 	"parley/realnet"
 )
 
-// A command in a hint must work as it is printed: it names the server's directory, and suits a server that runs as a service
-// or in a pod.
+// A command in a hint must work as it is printed: it names the server's directory, and suits a server that runs as a
+// service or in a pod.
 
 const (
 	serviceUser = "parley"
@@ -37,7 +37,8 @@ func DirOf(path string) ServerDir {
 		return ServerDir{path: Either(path == "DIR", pod.data, path), pod: pod}
 	}
 	for _, units := range []string{"/usr/lib", "/usr/local/lib", "/etc"} {
-		if _, err := os.Stat(units + "/systemd/system/parleyd.service"); err == nil && filepath.Clean(path) == ServiceData {
+		if _, err := os.Stat(units + "/systemd/system/parleyd.service"); err == nil &&
+			filepath.Clean(path) == ServiceData {
 			return ServerDir{path: path, Service: true}
 		}
 	}
@@ -71,14 +72,17 @@ func (d ServerDir) frozenRemedy() string {
 		return d.pod.expand("check the pod's volume and node. Then  {kubectl} delete pod {pod}  restarts it, and keeps the volume. " +
 			"Other pods take this command too")
 	}
-	restart := Either(d.Service, "sudo systemctl restart parleyd", "end it with kill -9 PID, and start it again: "+d.StartCommand())
-	return "if its process was stopped, kill -CONT PID lets it go on. If not, check the disk (see dmesg); then " + restart +
+	restart := Either(d.Service, "sudo systemctl restart parleyd",
+		"end it with kill -9 PID, and start it again: "+d.StartCommand())
+	return "if its process was stopped, kill -CONT PID lets it go on. If not, check the disk (see dmesg); then " +
+		restart +
 		". Other servers of the cluster take this command too"
 }
 
-// dataCommand matches a command that works on an existing directory with its flags and placeholders, and then the words that
-// show it to be meant for another server.
-var dataCommand = regexp.MustCompile(`(?:` + AsService + `)?(parleyd (?:status|members(?: remove)?|set|upgrade|retention(?: general)?|domain(?: set| off| renew)?|user [a-z][a-z-]*|sso (?:set|test|off)|bot (?:list|token [\w.-]+)|room list|files(?: lost| import| bucket)?|invite(?: server| list| revoke)?|` +
+// dataCommand matches a command that works on an existing directory with its flags and placeholders, and then the words
+// that show it to be meant for another server.
+var dataCommand = regexp.MustCompile(`(?:` + AsService +
+	`)?(parleyd (?:status|members(?: remove)?|set|upgrade|retention(?: general)?|domain(?: set| off| renew)?|user [a-z][a-z-]*|sso (?:set|test|off)|bot (?:list|token [\w.-]+)|room list|files(?: lost| import| bucket)?|invite(?: server| list| revoke)?|` +
 	`verify|condemn|confirm-restore|backup create (?:\\'|'[^']*'|,\S|[^\s,])+)(?: (?:--[a-z-]+|[A-Z_]+\b|n\d+\b))*)( on | there\b)?`)
 
 // otherTarget matches the flags with which a command needs no directory from us.

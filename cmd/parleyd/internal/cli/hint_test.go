@@ -13,10 +13,13 @@ func TestHintsAreCompleted(t *testing.T) {
 		"parleyd status --server HOST:PORT asks"
 	for _, c := range []struct{ got, want string }{
 		{plain.Complete("run parleyd members remove n4, then"), "run parleyd members remove n4 --data './-a b', then"},
-		{plain.Complete("parleyd backup create FILE --data DIR --damaged"), "parleyd backup create FILE --damaged --data './-a b'"},
-		{plain.Complete(`parleyd backup create 'it'\''s mine' --data x`), `parleyd backup create 'it'\''s mine' --data x`},
+		{plain.Complete("parleyd backup create FILE --data DIR --damaged"),
+			"parleyd backup create FILE --damaged --data './-a b'"},
+		{plain.Complete(`parleyd backup create 'it'\''s mine' --data x`),
+			`parleyd backup create 'it'\''s mine' --data x`},
 		{plain.Complete("parleyd user reset-factors NAME"), "parleyd user reset-factors NAME --data './-a b'"},
-		{plain.Complete("parleyd sso off --yes; parleyd bot list"), "parleyd sso off --yes --data './-a b'; parleyd bot list --data './-a b'"},
+		{plain.Complete("parleyd sso off --yes; parleyd bot list"),
+			"parleyd sso off --yes --data './-a b'; parleyd bot list --data './-a b'"},
 		{plain.Complete(another), another},
 		{service.Complete("parleyd status shows"), "sudo -u parley parleyd status --data /var/lib/parley shows"},
 		{service.Complete(service.Command("parleyd upgrade")), "sudo -u parley parleyd upgrade --data /var/lib/parley"},

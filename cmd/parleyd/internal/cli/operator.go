@@ -47,7 +47,8 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 	case errors.As(err, &refused) && refused.Code == chat.Code(replica.NoSpace):
 		return noSpaceError(data, refused)
 	case NoRoomForSnapshot(err):
-		return &Error{ExitNo, fmt.Errorf("the disk of %s has no room for a copy of the server's rows", data), FullDiskRemedy(true)}
+		return &Error{ExitNo, fmt.Errorf("the disk of %s has no room for a copy of the server's rows", data),
+			FullDiskRemedy(true)}
 	case errors.Is(err, realnet.ErrNotRunning):
 		if _, err := realnet.LoadHome(data); err != nil {
 			return ExplainDataError(data, err)
@@ -60,7 +61,8 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 	case errors.Is(err, realnet.ErrBadPassword):
 		return err
 	case err != nil && strings.Contains(err.Error(), "waits for parleyd upgrade"):
-		return &Error{ExitNo, err, "once all servers run this version: parleyd upgrade. Older versions cannot take part afterwards"}
+		return &Error{ExitNo, err,
+			"once all servers run this version: parleyd upgrade. Older versions cannot take part afterwards"}
 	case err != nil:
 		return &Error{ExitNo, err, "parleyd status shows all servers. This command can be given again at any time"}
 	}
@@ -81,23 +83,29 @@ func (e explainedRefusal) Unwrap() error { return e.refused }
 func ExplainRefused(err *realnet.RefusedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
-		return &Error{ExitNo, explainedRefusal{err, "no account has that name"}, "the person signs up first; parleyd user list shows all names"}
+		return &Error{ExitNo, explainedRefusal{err, "no account has that name"},
+			"the person signs up first; parleyd user list shows all names"}
 	case chat.RegistrationClosed:
 		return errors.New("registration is closed: this cluster takes no new accounts, not even by invite")
 	case chat.BadInvite:
-		return Usage("an invite has 1 to %d uses, and lasts %d days at most", chat.MaxInviteUses, chat.MaxInviteLifeNs/int64(24*time.Hour))
+		return Usage("an invite has 1 to %d uses, and lasts %d days at most",
+			chat.MaxInviteUses, chat.MaxInviteLifeNs/int64(24*time.Hour))
 	case chat.BadReset:
 		return Usage("a reset link lasts %v at most, or %v for an imported account that is unclaimed",
 			realnet.Lifetime(chat.MaxResetLifeNs), realnet.Lifetime(chat.MaxClaimLifeNs))
 	case chat.IsBot:
-		return &Error{ExitNo, explainedRefusal{err, "a bot has a token, and no password"}, "parleyd bot token NAME gives it a new one"}
+		return &Error{ExitNo, explainedRefusal{err, "a bot has a token, and no password"},
+			"parleyd bot token NAME gives it a new one"}
 	case chat.CompanySignIn:
-		return &Error{ExitNo, explainedRefusal{err, "this account signs in with the company's account, and gets no password"},
+		return &Error{ExitNo,
+			explainedRefusal{err, "this account signs in with the company's account, and gets no password"},
 			"parleyd user rescue NAME lets the person in once, and parleyd user unlink NAME ends the link"}
 	case chat.NoProvider:
-		return &Error{ExitNo, explainedRefusal{err, "company sign-in is off"}, "parleyd sso set --help says how to turn it on"}
+		return &Error{ExitNo, explainedRefusal{err, "company sign-in is off"},
+			"parleyd sso set --help says how to turn it on"}
 	case chat.LinkNeeded:
-		return explainedRefusal{err, "company sign-in can be required only after an administrator has used it. One links their account in the page, under Settings, Signing in"}
+		return explainedRefusal{err,
+			"company sign-in can be required only after an administrator has used it. One links their account in the page, under Settings, Signing in"}
 	case chat.NoPasswords:
 		return errors.New("this cluster has no passwords: its auth is open")
 	case chat.TooManyInvites:

@@ -14,10 +14,12 @@ import (
 
 var namesRemedy = regexp.MustCompile(`chown|sudo|--scratch`)
 
-// explainPermission gives a hint to an error about a path that this user may not use. With sudo -u, that is most often the working
-// directory, which is somebody else's home. For other paths, a hint that already names a remedy for this stays.
+// explainPermission gives a hint to an error about a path that this user may not use. With sudo -u, that is most often
+// the working directory, which is somebody else's home. For other paths, a hint that already names a remedy for this
+// stays.
 func explainPermission(err error) error {
-	if err == nil || !strings.Contains(err.Error(), syscall.EACCES.Error()) { // some errors have only the text of their cause
+	// some errors have only the text of their cause
+	if err == nil || !strings.Contains(err.Error(), syscall.EACCES.Error()) {
 		return err
 	}
 	exit, ok := errors.AsType[*Error](err)
@@ -35,7 +37,8 @@ func explainPermission(err error) error {
 		return &Error{exit.Code, fmt.Errorf("%s may not enter the current directory: %w", who, err),
 			"change to a folder that this user may use, such as with cd /tmp, or give a whole path to one"}
 	case (named || (exit.Hint == "" && strings.Contains(err.Error(), " /"))) && !namesRemedy.MatchString(exit.Hint):
-		return &Error{exit.Code, err, who + " may not use that path, or a folder above it. Choose a place that this user may use, such as /tmp"}
+		return &Error{exit.Code, err,
+			who + " may not use that path, or a folder above it. Choose a place that this user may use, such as /tmp"}
 	}
 	return err
 }

@@ -26,10 +26,12 @@ func ThisPod() (pod Pod, in bool) {
 	if namespace == "" || name == "" {
 		return Pod{}, false
 	}
-	return Pod{namespace, name, cmp.Or(os.Getenv(releaseVariable), "RELEASE"), cmp.Or(os.Getenv(DataVariable), "DIR")}, true
+	return Pod{namespace, name, cmp.Or(os.Getenv(releaseVariable), "RELEASE"), cmp.Or(os.Getenv(DataVariable), "DIR")},
+		true
 }
 
-// expand fills in the names in braces. No value has a quote, a backslash or a line break, because it may go into a line of JSON.
+// expand fills in the names in braces. No value has a quote, a backslash or a line break, because it may
+// go into a line of JSON.
 func (p Pod) expand(text string) string {
 	kubectl := "kubectl -n " + p.namespace
 	return strings.NewReplacer(
@@ -41,7 +43,8 @@ func (p Pod) expand(text string) string {
 		"{unhold}", kubectl+" annotate pod "+p.name+" parley/hold-",
 		"{empty}", kubectl+" delete pvc/data-"+p.name+" pod/"+p.name,
 		"{upgrade}", "upgrade the Helm release "+p.release,
-		"{shell}", "the image has no shell, but  "+kubectl+" debug -it POD --image=busybox --target=parleyd --profile=restricted  "+
+		"{shell}", "the image has no shell, but  "+kubectl+
+			" debug -it POD --image=busybox --target=parleyd --profile=restricted  "+
 			"has the pod's files below /proc/1/root",
 	).Replace(text)
 }
@@ -63,7 +66,8 @@ func ForPod(text string) string {
 	return text
 }
 
-// WriterForPod returns a writer that applies ForPod to each write. It is for messages, and never for data. Outside a pod it returns w.
+// WriterForPod returns a writer that applies ForPod to each write. It is for messages, and never for data. Outside a
+// pod it returns w.
 func WriterForPod(w io.Writer) io.Writer {
 	if pod, in := ThisPod(); in {
 		return podWriter{w, pod}

@@ -11,8 +11,8 @@ import (
 // Hints are written for a machine with a shell. This table has what a pod prints instead, for all packages.
 // TestHintsFitAPod fails for a hint that needs a row.
 
-// podHints are applied in order, and their results match no row again. Pod.expand fills in the braces. A text that parleyd status
-// may show for another server must not name this pod.
+// podHints are applied in order, and their results match no row again. Pod.expand fills in the braces. A text that
+// parleyd status may show for another server must not name this pod.
 var podHints = []struct{ pattern, instead string }{
 	// Addresses. A pod keeps its name, and the chart gives the flags.
 	{`Open or forward port (\S+) \(firewall, NAT\), or start it once with the right --advertise HOST:PORT`,
@@ -25,7 +25,8 @@ var podHints = []struct{ pattern, instead string }{
 		`(if it is behind NAT[^"\n]*if all have moved|or, if that is meant[^"\n]*--listen [^\s"]+)`,
 		"Take --listen and --advertise out of extraArgs, and {upgrade}"},
 	{`start it once with  --advertise \S+ --listen [^\s"]+`, "take --listen out of extraArgs, and {upgrade}"},
-	{`(for other machines, )start the servers once with --advertise HOST:PORT, and make a new token`, "${1}make a token in a pod"},
+	{`(for other machines, )start the servers once with --advertise HOST:PORT, and make a new token`,
+		"${1}make a token in a pod"},
 	{`check that its process is not stopped, the firewall and --advertise\. Behind NAT, [^"\n]* asks it where it listens`,
 		"DNS may need a minute to find a new pod. If this lasts, check the cluster's DNS and the network policies"},
 	{`check the name and the firewall between`, "wait a minute for DNS, and check the network policies between"},
@@ -40,9 +41,10 @@ var podHints = []struct{ pattern, instead string }{
 	{regexp.QuoteMeta(retrieveRemedy), "Keep this pod's volume. Hold the pod, and save its data with  " +
 		"{exec} parleyd backup create - --data {data} > FILE"},
 	{`(they are permanently lost), restart this server`, "$1, delete this pod"},
-	{regexp.QuoteMeta(damagedRemedy), "there is no other server that has what is missing. Both of these need a held pod, and keep " +
-		"the damaged store.  {exec} parleyd recover --data {data}  goes on with all that is sound. With --from NAME it restores " +
-		"one of the backups that  {exec} parleyd backup list  shows"},
+	{regexp.QuoteMeta(damagedRemedy),
+		"there is no other server that has what is missing. Both of these need a held pod, and keep " +
+			"the damaged store.  {exec} parleyd recover --data {data}  goes on with all that is sound. With --from NAME it restores " +
+			"one of the backups that  {exec} parleyd backup list  shows"},
 	{regexp.QuoteMeta(restoreCommand) + `( makes a new cluster of a backup)`,
 		"{exec} parleyd recover --data {data} --from NAME$1 that parleyd backup list shows"},
 	{regexp.QuoteMeta(restoreCommand), "{exec} parleyd recover --data {data} --from - < FILE"},
@@ -54,36 +56,44 @@ var podHints = []struct{ pattern, instead string }{
 			"Then  parleyd recover --data {data}  goes on in the pod that has most"},
 	{`stop them, and recover the one whose log ends latest \(parleyd log inspect --data EACH_DIR\)`,
 		"hold their pods too, and recover the one whose log ends latest (parleyd log inspect in each)"},
-	{`start this server again, or stop that one and recover there`, "end this pod's hold, or hold that pod and recover there"},
+	{`start this server again, or stop that one and recover there`,
+		"end this pod's hold, or hold that pod and recover there"},
 	{`start the server that is to be believed`, "end the hold of the pod that is to be believed"},
 	{`parleyd condemn --help`, "hold the pods that are wrong, and see parleyd help condemn"},
 	{`parleyd join --data NEW_DIR here(, with an empty directory)?`,
 		"parleyd found join here, after  {empty}  has deleted all of this pod's data"},
 	{`parleyd join --data NEW_DIR makes a new one, in an empty directory`,
 		"parleyd found join makes a new one, in a pod with an empty volume"},
-	{`run  parleyd join --data DIR  on [^\n]* and paste`, "run  {kubectl} exec -i POD -- parleyd found join  for the empty pod, and paste"},
-	{`parleyd init --token-file FILE writes one, and so does (parleyd invite server --token-file FILE)`, "$1 writes one"},
+	{`run  parleyd join --data DIR  on [^\n]* and paste`,
+		"run  {kubectl} exec -i POD -- parleyd found join  for the empty pod, and paste"},
+	{`parleyd init --token-file FILE writes one, and so does (parleyd invite server --token-file FILE)`,
+		"$1 writes one"},
 	{`choose another --data, or move the data away yourself`,
 		"to restore in place, hold the pod with  {hold}  and give the backup to  {exec} parleyd recover --data {data} --from -"},
 	{`choose another --data, or move this one away`, "if nobody needs what is there,  {empty}  deletes it"},
-	{`put that file back, or empty the directory`, "in a held pod, parleyd backup cat saves the newest backup. Then  {empty}  deletes all"},
+	{`put that file back, or empty the directory`,
+		"in a held pod, parleyd backup cat saves the newest backup. Then  {empty}  deletes all"},
 	{`empty the directories of all, and start them again`, "delete all pods together with their volume claims"},
 	{`check --data\. parleyd init --data DIR makes the first one of a new cluster`,
 		"the pod is held, or waits for a cluster or a token.  {kubectl} logs {pod}  says which"},
-	{`Run the same parleyd init, join or backup restore again`, "Run the same parleyd found join or backup restore again"},
+	{`Run the same parleyd init, join or backup restore again`,
+		"Run the same parleyd found join or backup restore again"},
 	{`parleyd init makes a store, for a server that never had one|run parleyd init again`,
 		"see Replacing a server, and Backups and restoring, in docs/operating/kubernetes.md"},
 	{`Stop it, and disable its service`, "Hold its pod, or uninstall what runs it"},
 	{`stop (n\S+), and disable its service`, "hold the pod of $1, or uninstall what runs it"},
 	{`Disable its service\. parleyd backup create - --data OLD_DIR > FILE saves`,
 		"Hold its pod: parleyd backup create - > FILE there saves"},
-	{`stop the other, and let its machines join with empty directories`, "hold the other's pods, and let them join with empty volumes"},
+	{`stop the other, and let its machines join with empty directories`,
+		"hold the other's pods, and let them join with empty volumes"},
 	{`parleyd dev starts three on this machine`, "{kubectl} get pods  shows which pods run"},
 
 	// Starting and stopping.
 	{`is in use: stop (its|the) server`, "is in use: first hold the pod with  {hold}"},
-	{`is parleyd running already\?`, "the pod's server runs, or another command is at work. This needs a held pod:  {hold}"},
-	{`give this command where an empty server waits`, "give this command in a pod that has an empty volume, and is not held"},
+	{`is parleyd running already\?`,
+		"the pod's server runs, or another command is at work. This needs a held pod:  {hold}"},
+	{`give this command where an empty server waits`,
+		"give this command in a pod that has an empty volume, and is not held"},
 	{`stop the server and give this command again`, "hold the pod with  {hold}  and give this command again"},
 	{`stop this server, delete (\S+) in its directory, and start it`,
 		"hold its pod, delete $1 in its directory ({shell}), and end the hold"},
@@ -92,7 +102,8 @@ var podHints = []struct{ pattern, instead string }{
 	{`[,;]? then start the server again`, ". Kubernetes starts the server again by itself"},
 	{`then restart the server`, "then delete its pod, which keeps the volume"},
 	{`Restart each server with this version`, "Wait until the rollout of this version has ended"},
-	{`(restart it|(end it, and )?start it) with this (version|one)`, "wait until the rollout of this version has ended"},
+	{`(restart it|(end it, and )?start it) with this (version|one)`,
+		"wait until the rollout of this version has ended"},
 	{`restart each full server with (--ballast 0)`, "{upgrade} with $1 in extraArgs"},
 	{`Start it without (--diary), and delete that folder`, "Take $1 out of extraArgs, and delete its folder ({shell})"},
 	{`start (?:it|the server|each server|this one) (?:once )?with `, "{upgrade} with extraArgs that have "},
@@ -112,7 +123,8 @@ var podHints = []struct{ pattern, instead string }{
 	{`delete other files on that disk, such as logs or old backups, or enlarge it`,
 		"enlarge the volume as docs/operating/kubernetes.md says, or see parleyd backup delete"},
 	{`Make room, or delete the oldest backups`, "Enlarge the volume, or send the backups to a bucket"},
-	{`Mount its disk, or make it again:  mkdir -p [^\s"]+`, "Mount its volume into the pod again, or name another folder with --backups"},
+	{`Mount its disk, or make it again:  mkdir -p [^\s"]+`,
+		"Mount its volume into the pod again, or name another folder with --backups"},
 	{`make it first:  mkdir -p [^"\n]*`, "write to standard output instead: FILE is -"},
 	{`run parleyd as [^"\n]*have root give [^"\n]*:  ?chown -R [^"\n]*|have root give [^"\n]*:  chown -R [^"\n]*`,
 		"the volume must belong to the pod's user: give the pod the user id that it had before, or have the volume's owner changed"},
@@ -122,7 +134,8 @@ var podHints = []struct{ pattern, instead string }{
 	{`(aise the limit): ulimit -n, or LimitNOFILE= in its systemd unit`, "$1 in the container runtime of the node"},
 	{`raise the limit: sysctl fs.file-max`, "raise fs.file-max on the node"},
 	{`stop other programs, or give the server more memory`, "{upgrade} with more memory in resources"},
-	{`End the program that has the port \(ss -ltnp names it\): the server then takes it\. Or`, "Leave HTTPS to the Ingress, or"},
+	{`End the program that has the port \(ss -ltnp names it\): the server then takes it\. Or`,
+		"Leave HTTPS to the Ingress, or"},
 	{`Run the server with the package's systemd unit, or allow it the port: [^"\n]* and start it again`,
 		"In a pod, the Ingress serves the domain: run parleyd domain off"},
 	{` \(see /etc/hosts\)`, " (see the pod's hostAliases)"},
@@ -156,7 +169,8 @@ func (p Pod) rewrite(text string) string {
 	return text
 }
 
-// needsShell matches a rare hint about a single file, up to the end of its clause. It stays, and gains the way to a shell.
+// needsShell matches a rare hint about a single file, up to the end of its clause. It stays, and gains
+// the way to a shell.
 var needsShell = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(Delete that folder|[Rr]emove the (file|link)|is damaged: delete it|is damaged, remove it|` +
 		`Delete it, if no other server|uses that folder, delete|delete it yourself|delete its line|[Dd]elete (the )?damaged copies)` +

@@ -82,7 +82,8 @@ func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (stri
 	}
 }
 
-// NewPassword asks twice at a terminal, and else takes the first line of standard input that is not empty, as parley does.
+// NewPassword asks twice at a terminal, and else takes the first line of standard input that is not
+// empty, as parley does.
 func NewPassword(ctx context.Context, io Stdio, name string) (string, error) {
 	password, err := PromptLine(ctx, io, "New password for "+name+": ", true)
 	if err != nil {
@@ -111,7 +112,8 @@ func ReadToken(token string, io Stdio) (string, error) {
 	}
 	token, err := textio.NewReader(io.In).Token(io.Err, "Token: ")
 	if errors.Is(err, goio.EOF) {
-		return "", &Error{ExitNo, errors.New("read the token: the input has none"), "run this in a terminal and paste the token when it asks, or pipe the token in"}
+		return "", &Error{ExitNo, errors.New("read the token: the input has none"),
+			"run this in a terminal and paste the token when it asks, or pipe the token in"}
 	}
 	if err != nil {
 		return "", fmt.Errorf("read the token: %w", err)

@@ -11,8 +11,10 @@ import (
 // A file with a password is read as parley reads it, however it was saved.
 func TestNewPasswordFromAFile(t *testing.T) {
 	for file, want := range map[string]string{
-		"pw": "pw", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", "\r\n\npw\nmore\n": "pw", " pw \n": " pw ",
-		"p\x00w\x00": "the password has a NUL byte (character 2)", "caf\xe9\n": "the password is not UTF-8: byte 0xe9 (character 4)",
+		"pw": "pw", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw",
+		"\r\n\npw\nmore\n": "pw", " pw \n": " pw ",
+		"p\x00w\x00": "the password has a NUL byte (character 2)",
+		"caf\xe9\n":  "the password is not UTF-8: byte 0xe9 (character 4)",
 	} {
 		got, err := NewPassword(t.Context(), Stdio{strings.NewReader(file), io.Discard, io.Discard}, "ada")
 		if err != nil {

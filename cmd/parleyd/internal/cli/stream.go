@@ -10,7 +10,8 @@ import (
 	"slices"
 )
 
-// Somebody who has only kubectl exec cannot put a file where a command runs. So whatever a command reads may come from standard input.
+// Somebody who has only kubectl exec cannot put a file where a command runs. So whatever a command reads may come from
+// standard input.
 
 // IsStandardInput reports whether a file's name stands for standard input, and cannot be opened as an ordinary file.
 func IsStandardInput(name string) bool {
@@ -30,8 +31,8 @@ func IsPipe(name string) bool {
 // maxLeadingText limits the text that SplitInput keeps in memory.
 const maxLeadingText = 16 << 20
 
-// SplitInput reads two inputs from one stream, as cat joins them: a text, and then a file that begins with one of marks.
-// rest is nil if the stream has only the text.
+// SplitInput reads two inputs from one stream, as cat joins them: a text, and then a file that begins with one of
+// marks. rest is nil if the stream has only the text.
 func SplitInput(ctx context.Context, in io.Reader, marks ...string) (text []byte, rest io.Reader, err error) {
 	type parts struct {
 		text []byte
@@ -71,5 +72,6 @@ func split(in io.Reader, marks []string) (text []byte, rest io.Reader, err error
 			return text[:end], io.MultiReader(bytes.NewReader(text[end:]), in), nil
 		}
 	}
-	return nil, nil, fmt.Errorf("read standard input: the second input does not begin within %s", Size(maxLeadingText).Rounded())
+	return nil, nil, fmt.Errorf("read standard input: the second input does not begin within %s",
+		Size(maxLeadingText).Rounded())
 }

@@ -36,7 +36,8 @@ func FuzzFounderMessage(f *testing.F) {
 			t.Fatalf("%+v comes back as %+v, %v", m, again, err)
 		}
 		for _, promised := range []founding.Volume{0, 3} {
-			machine := founding.New(founding.Config{Place: 1, Founders: 2}, founding.State{Volume: 7, Promised: promised})
+			machine := founding.New(founding.Config{Place: 1, Founders: 2},
+				founding.State{Volume: 7, Promised: promised})
 			var out founding.Output
 			machine.Step(0, m.Request, &out)
 			mayCreate := promised != 0 && m.Request.From == promised

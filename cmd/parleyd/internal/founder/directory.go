@@ -42,7 +42,8 @@ func checkCanCreate(cfg Config) error {
 	case errors.Is(err, giveUp):
 		return nil
 	case errors.Is(err, realnet.ErrExists):
-		return cli.Misconfigured(err, "a founder needs an empty directory: choose another --data, or move this one away")
+		return cli.Misconfigured(err,
+			"a founder needs an empty directory: choose another --data, or move this one away")
 	}
 	return err
 }
@@ -66,7 +67,8 @@ func MakePrivate(dir string) error {
 			_ = os.Chmod(filepath.Join(dir, e.Name()), info.Mode().Perm()&0o700) // lost+found is root's
 		}
 	}
-	for _, pattern := range []string{recoveryName + "/*/node.json", "before-recover-*/node.json"} { // they are refused if they are open
+	// they are refused if they are open
+	for _, pattern := range []string{recoveryName + "/*/node.json", "before-recover-*/node.json"} {
 		names, _ := fs.Glob(os.DirFS(dir), pattern) // a good pattern
 		for _, name := range names {
 			_ = os.Chmod(filepath.Join(dir, name), 0o600) // who reads it reports that

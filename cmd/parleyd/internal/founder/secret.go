@@ -15,8 +15,8 @@ import (
 	"slices"
 )
 
-// Founders derive one key from their secret, and both ends of a call show it in TLS. Nothing of the cluster is derived from that
-// secret, and no server knows it. It is read for each call, so it can come and go while a founder waits.
+// Founders derive one key from their secret, and both ends of a call show it in TLS. Nothing of the cluster is derived
+// from that secret, and no server knows it. It is read for each call, so it can come and go while a founder waits.
 
 const (
 	minSecret = 32 // bytes. Whoever reaches a founder can test guesses offline
@@ -77,7 +77,8 @@ func tlsConfig(secretFile string) (*tls.Config, error) {
 	}, err
 }
 
-// acceptTLS hangs up on servers and clients before they see a key. To them the server here is down, and not an impostor.
+// acceptTLS hangs up on servers and clients before they see a key. To them the server here is down, and
+// not an impostor.
 func acceptTLS(conn net.Conn, secretFile string) net.Conn {
 	return tls.Server(conn, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if !slices.Contains(hello.SupportedProtos, protocol) {

@@ -40,13 +40,17 @@ var groups = []struct {
 	title    string
 	commands commands
 }{
-	{"Running servers:", commands{serve.DevCommand, serve.InitCommand, serve.JoinCommand, serve.FoundCommand, serve.Command}},
+	{"Running servers:",
+		commands{serve.DevCommand, serve.InitCommand, serve.JoinCommand, serve.FoundCommand, serve.Command}},
 	{"Managing the cluster:", commands{advising(status.Command), status.HealthCommand, advising(admin.MembersCommand),
 		admin.LeadCommand, admin.SetCommand, advising(setup.DomainCommand), admin.SSOCommand, admin.UpgradeCommand}},
-	{"People and rooms:", commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, roomCommand, admin.RetentionCommand}},
-	{"Backups and data:", commands{storage.BackupCommand, storage.ConfirmRestoreCommand, storage.FilesCommand, slack.ImportCommand,
-		slack.ExportCommand}},
-	{"Checks and repair:", commands{storage.VerifyCommand, storage.LogCommand, storage.CondemnCommand, storage.RecoverCommand}},
+	{"People and rooms:",
+		commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, roomCommand, admin.RetentionCommand}},
+	{"Backups and data:",
+		commands{storage.BackupCommand, storage.ConfirmRestoreCommand, storage.FilesCommand, slack.ImportCommand,
+			slack.ExportCommand}},
+	{"Checks and repair:",
+		commands{storage.VerifyCommand, storage.LogCommand, storage.CondemnCommand, storage.RecoverCommand}},
 }
 
 // advising is for a command that has remedies on standard output too.
@@ -104,8 +108,8 @@ func newVersion(io cli.Stdio) *cobra.Command {
 	}
 }
 
-// findsData lets commands do without --data, where it is clear what is meant. Those that make, run or give up a directory
-// (init, join, serve, restore, recover, condemn) never guess. status has rules of its own.
+// findsData lets commands do without --data, where it is clear what is meant. Those that make, run or give up a
+// directory (init, join, serve, restore, recover, condemn) never guess. status has rules of its own.
 func findsData(root *cobra.Command) {
 	finders := map[string]func() (string, error){
 		"backup cat":      cli.FindServer,

@@ -17,10 +17,11 @@ type Answer struct {
 
 func no(format string, args ...any) Answer { return Answer{Reason: fmt.Sprintf(format, args...)} }
 
-// CanStop says yes if the other voters are a majority that is caught up and linked both ways, or if there are no others.
+// CanStop says yes if the other voters are a majority that is caught up and linked both ways, or if there
+// are no others.
 //
-// Servers answer at different moments. So "caught up" means to have the entries up to commit, which the caller has taken from
-// earlier reports.
+// Servers answer at different moments. So "caught up" means to have the entries up to commit, which the caller has
+// taken from earlier reports.
 func CanStop(rs Reports, id raft.ID, commit uint64) Answer {
 	voters := rs.voters()
 	others := slices.DeleteFunc(slices.Clone(voters), func(v raft.ID) bool { return v == id })
@@ -83,9 +84,11 @@ func (rs Reports) leader() (leader *wire.StatusReply) {
 	return leader
 }
 
-// membersChange says that a majority of the listed voters may not be enough, because one of the earlier voters is needed too.
+// membersChange says that a majority of the listed voters may not be enough, because one of the earlier
+// voters is needed too.
 func (rs Reports) membersChange() bool {
-	return rs.newest().GetMembersIndex() > rs.Commit() || slices.ContainsFunc(rs.Members(), (*wire.MemberStatus).GetLeaving)
+	return rs.newest().GetMembersIndex() > rs.Commit() ||
+		slices.ContainsFunc(rs.Members(), (*wire.MemberStatus).GetLeaving)
 }
 
 // trouble says why a voter cannot be counted on. It is empty if it can.
@@ -114,13 +117,14 @@ func (rs Reports) trouble(id raft.ID, leader *wire.StatusReply, commit uint64) s
 	return ""
 }
 
-// hasLink reports whether one server has a direct link to another. Both must agree, because servers up to 0.6 can't tell whether an
-// incoming link is routed through a third server.
+// hasLink reports whether one server has a direct link to another. Both must agree, because servers up to 0.6 can't
+// tell whether an incoming link is routed through a third server.
 func (rs Reports) hasLink(from, to raft.ID) bool {
 	return member(rs.Of(to), from).GetLinked() && member(rs.Of(from), to).GetLinkError() == ""
 }
 
-// linkedGroup adds candidates to a group, so that all are linked with each other. It returns nil if it cannot reach that size.
+// linkedGroup adds candidates to a group, so that all are linked with each other. It returns nil if it
+// cannot reach that size.
 func (rs Reports) linkedGroup(group, candidates []raft.ID, size int) []raft.ID {
 	if len(group) == size {
 		return group

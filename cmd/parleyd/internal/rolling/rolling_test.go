@@ -45,7 +45,8 @@ func TestCanStop(t *testing.T) {
 		{3, func(rs *Reports) { *rs = rs.without(2) }, true, "n1 and n3 are a majority"},
 		{3, func(rs *Reports) { *rs = rs.without(3) }, false, "n3 does not answer"},
 		{3, func(rs *Reports) { *rs = rs.without(1) }, false, "n3 follows no leader"},
-		{3, func(rs *Reports) { *rs = append(*rs, healthy(3)[0]) }, true, "n1 and n3 are a majority"}, // it was asked twice
+		// it was asked twice
+		{3, func(rs *Reports) { *rs = append(*rs, healthy(3)[0]) }, true, "n1 and n3 are a majority"},
 		{3, func(rs *Reports) { *rs = nil }, false, "no server answers"},
 		{5, func(rs *Reports) { *rs = rs.without(3) }, true, "n1, n4 and n5 are a majority"},
 		{5, func(rs *Reports) { *rs = rs.without(3).without(4) }, false, "n3 does not answer; n4 does not answer"},
@@ -94,7 +95,8 @@ func TestCanStopAny(t *testing.T) {
 	}
 }
 
-// Whichever servers are down or behind, and whichever links are cut: the answer is yes exactly if some majority is left intact.
+// Whichever servers are down or behind, and whichever links are cut: the answer is yes exactly if some
+// majority is left intact.
 func TestCanStopAgreesWithAllSubsets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		voters := rapid.IntRange(3, 7).Draw(t, "voters")

@@ -15,7 +15,8 @@ import (
 	"parley/realnet/client"
 )
 
-// writeMorning leaves something of each kind for the visitor. Nobody writes more than send-burst allows, so nobody waits.
+// writeMorning leaves something of each kind for the visitor. Nobody writes more than send-burst allows,
+// so nobody waits.
 func (t *team) writeMorning() {
 	ada := t.signIn(visitor)
 	nora := t.signIn("nora")
@@ -29,12 +30,15 @@ func (t *team) writeMorning() {
 
 	question := ada.say("#engineering", "Can we ship offline maps on Thursday? What is still open?")
 	kwame.reply("#engineering", question, "Only the download that stops at 99%. I have a fix in review.")
-	maxi.reply("#engineering", question, "The translations came in last night. @ada do you want to read the German ones?")
+	maxi.reply("#engineering", question,
+		"The translations came in last night. @ada do you want to read the German ones?")
 	kwame.share("#engineering", "The log of the failed download, for the curious.", "download.log", []byte(downloadLog))
-	t.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Answers the pager", People: "ada,ben,priya"})
+	t.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Answers the pager",
+		People: "ada,ben,priya"})
 	t.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", MembersManage: true})
 	kwame.say("#alerts", "@oncall the disk of tiles-2 fills up every night. May I order a larger one?")
-	maxi.share("#design", "Downloads per week, since the new button. @ada is this clear enough for the board?", "downloads.png", chart())
+	maxi.share("#design", "Downloads per week, since the new button. @ada is this clear enough for the board?",
+		"downloads.png", chart())
 
 	plan := nora.say(chat.General, weekPlan)
 	in := chat.Where{Name: chat.General}
@@ -45,7 +49,8 @@ func (t *team) writeMorning() {
 	maxi.say(chat.General, "Welcome back, @ada! We passed *100,000* downloads while you were away :tada:")
 
 	nora.say(visitor, "Good morning! Do you have ten minutes before the planning?")
-	nora.share(visitor, "It is about these numbers.", "budget.csv", []byte("item,planned,spent\nservers,12000,9400\nmap data,30000,33100\n"))
+	nora.share(visitor, "It is about these numbers.",
+		"budget.csv", []byte("item,planned,spent\nservers,12000,9400\nmap data,30000,33100\n"))
 	kwame.say(visitor, "Could you take my on-call shift on Friday? I would take yours next week.")
 	maxi.say("ada,kwame,maximiliane,nora", "Lunch at half past twelve?")
 	nora.say("ada,kwame,maximiliane,nora", "Yes. The noodle place has opened again.")
@@ -98,7 +103,8 @@ func (p person) reply(to string, root uint64, text string) {
 
 func (p person) share(to, text, name string, content []byte) {
 	if p.err == nil {
-		file, err := p.client.Upload(p.ctx, client.Upload{Name: name, Size: int64(len(content)), Content: bytes.NewReader(content)})
+		file, err := p.client.Upload(p.ctx,
+			client.Upload{Name: name, Size: int64(len(content)), Content: bytes.NewReader(content)})
 		p.check("upload "+name, err)
 		p.do(client.Attach(chat.Send{To: to, Body: text}, file))
 	}
@@ -109,7 +115,8 @@ func chart() []byte {
 	bar := color.RGBA{R: 0x3b, G: 0x6e, B: 0xc4, A: 0xff}
 	picture := image.NewPaletted(image.Rect(0, 0, 520, 260), color.Palette{color.Gray{Y: 0xf4}, bar})
 	for i, height := range []int{50, 62, 55, 70, 128, 160, 184, 210} {
-		draw.Draw(picture, image.Rect(30+60*i, 236-height, 70+60*i, 236), image.NewUniform(bar), image.Point{}, draw.Src)
+		draw.Draw(picture, image.Rect(30+60*i, 236-height, 70+60*i, 236), image.NewUniform(bar),
+			image.Point{}, draw.Src)
 	}
 	var b bytes.Buffer
 	_ = png.Encode(&b, picture) // a buffer takes everything

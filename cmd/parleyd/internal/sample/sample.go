@@ -98,7 +98,8 @@ func (t *team) setName() {
 func (t *team) addPeople() {
 	for i, person := range strings.Split(people, ",") {
 		name, shown, _ := strings.Cut(strings.TrimSpace(person), " ")
-		account := chat.ImportAccount{Source: "sample " + name, Name: name, Role: chat.AsMember, DisplayName: shown, Title: titles[i%len(titles)]}
+		account := chat.ImportAccount{Source: "sample " + name, Name: name, Role: chat.AsMember, DisplayName: shown,
+			Title: titles[i%len(titles)]}
 		t.people = append(t.people, t.operate(account).UID)
 		if t.err == nil && t.password != "" { // or the page shows them as "not here yet"
 			t.check("set a password", realnet.ResetPassword(t.ctx, t.dir, name, t.password))
@@ -130,7 +131,8 @@ func (t *team) addRoom(place int, line string) {
 		_, err := t.cluster.Messages(t.ctx, messages)
 		t.check("fill "+name, err)
 	}
-	room := chat.FinishImport{Conversation: id, Name: name, Topic: topic, Members: others, Owners: []chat.UID{others[0]}}
+	room := chat.FinishImport{Conversation: id, Name: name, Topic: topic, Members: others,
+		Owners: []chat.UID{others[0]}}
 	if place < roomsJoined {
 		room.Members = append(room.Members, t.people[0])
 	}

@@ -12,7 +12,8 @@ oscar Óscar Ibáñez, priya Priya Raman, quinn Quinn Taylor, rosa Rosa Quispe, 
 sam.w Sam Whitfield, sofia Sofia Petrova, tariq Tariq Aziz, thora Þóra Jónsdóttir, tom Tom Becker,
 uma Uma Thapa, venkatanarasimha.subramanian Venkatanarasimha Subramanian, wren Wren Ashby, yusuf Yusuf Demir, zoe Zoë Martin`
 
-var titles = []string{"Engineering", "Operations", "Infrastructure", "Design, research and accessibility", "Support", "Cartography", "Sales"}
+var titles = []string{"Engineering", "Operations", "Infrastructure", "Design, research and accessibility", "Support",
+	"Cartography", "Sales"}
 
 // rooms has a name and a topic in each line. A star makes the room private.
 const rooms = `

@@ -16,12 +16,13 @@ import (
 const (
 	tryAddressEvery = time.Second
 	sayAddressEvery = time.Minute
-	// newAddressWithin is how long an address is waited for that a person has just typed. It is more likely wrong than late.
+	// newAddressWithin is how long an address is waited for that a person has just typed. It is more
+	// likely wrong than late.
 	newAddressWithin = 10 * time.Second
 )
 
-// addressWait waits for the address at which a server is to listen. At a boot it may come late, and nobody is there to start the
-// server again.
+// addressWait waits for the address at which a server is to listen. At a boot it may come late, and nobody is there to
+// start the server again.
 type addressWait struct {
 	advertised string
 	limit      time.Duration // 0: none
@@ -50,10 +51,12 @@ func (w addressWait) await(ctx context.Context, missing *realnet.MissingAddressE
 	for begin := time.Now(); ; {
 		waited := time.Since(begin)
 		if w.limit > 0 && waited >= w.limit {
-			return cli.Misconfigured(missing, "the server keeps its old address. "+setup.MissingAddressRemedy(w.advertised))
+			return cli.Misconfigured(missing,
+				"the server keeps its old address. "+setup.MissingAddressRemedy(w.advertised))
 		}
 		if time.Since(said) >= sayAddressEvery {
-			w.log.Error("the server waits for its address, and starts by itself when that is there. "+setup.MissingAddressRemedy(w.advertised), "why", missing.Error())
+			w.log.Error("the server waits for its address, and starts by itself when that is there. "+
+				setup.MissingAddressRemedy(w.advertised), "why", missing.Error())
 			said = time.Now()
 		}
 		_ = w.notify(waitingState(missing, waited)) // announce reports a socket that does not work

@@ -20,14 +20,16 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A server waits for its address, says so each minute, and keeps systemd from ending it. One that was just typed is given up.
+// A server waits for its address, says so each minute, and keeps systemd from ending it. One that was
+// just typed is given up.
 func TestWaitForAddress(t *testing.T) {
 	for _, c := range []struct {
 		comes, limit time.Duration
 		lines, code  int
 		last         string // that systemd is told of the wait
 	}{
-		{30 * time.Second, 0, 1, cli.ExitOK, "EXTEND_TIMEOUT_USEC=1800000000\nSTATUS=waiting: cannot listen at " + servertest.MissingAddress},
+		{30 * time.Second, 0, 1, cli.ExitOK,
+			"EXTEND_TIMEOUT_USEC=1800000000\nSTATUS=waiting: cannot listen at " + servertest.MissingAddress},
 		{2 * time.Hour, 0, 120, cli.ExitOK, "READY=1\nSTATUS=waiting: "},
 		{5 * time.Second, newAddressWithin, 1, cli.ExitOK, "EXTEND"},
 		{time.Minute, newAddressWithin, 1, cli.ExitConfig, "EXTEND"},
@@ -35,7 +37,8 @@ func TestWaitForAddress(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			var states []string
-			missing := &realnet.MissingAddressError{Address: servertest.MissingAddress + ":2056", Err: syscall.EADDRNOTAVAIL}
+			missing := &realnet.MissingAddressError{Address: servertest.MissingAddress + ":2056",
+				Err: syscall.EADDRNOTAVAIL}
 			begin := time.Now()
 			w := addressWait{advertised: missing.Address, limit: c.limit, log: slog.New(slog.NewTextHandler(&log, nil)),
 				notify: func(state string) error { states = append(states, state); return nil },
@@ -48,8 +51,10 @@ func TestWaitForAddress(t *testing.T) {
 			code := cli.Report(w.await(t.Context(), missing), &log)
 			lines := strings.Count(log.String(), "waits for its address")
 			startsAtWrongTime := code == cli.ExitOK && time.Since(begin) != c.comes
-			if code != c.code || lines != c.lines || startsAtWrongTime || !strings.HasPrefix(states[len(states)-2], c.last) {
-				t.Errorf("%+v: code %d after %v, %d lines, systemd was told %q", c, code, time.Since(begin), lines, states[len(states)-2])
+			if code != c.code || lines != c.lines || startsAtWrongTime ||
+				!strings.HasPrefix(states[len(states)-2], c.last) {
+				t.Errorf("%+v: code %d after %v, %d lines, systemd was told %q",
+					c, code, time.Since(begin), lines, states[len(states)-2])
 			}
 		})
 	}
@@ -67,7 +72,9 @@ func TestJoinHintNamesTheCause(t *testing.T) {
 		{"a.test:1", refused, "firewall"},
 		{"localhost:1", refused, "--advertise"},
 	} {
-		if got := noMemberRemedy(realnet.JoinToken{Servers: []string{c.server}}, c.err); !strings.Contains(got, c.want) {
+		if got := noMemberRemedy(
+			realnet.JoinToken{Servers: []string{c.server}}, c.err,
+		); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}
@@ -77,7 +84,8 @@ func TestJoinHintNamesTheCause(t *testing.T) {
 func TestJoinAddressIsNotOurs(t *testing.T) {
 	outside := net.JoinHostPort(servertest.MissingAddress, "2056")
 	_, err := joinAddress(t.Context(), realnet.JoinToken{Servers: realnettest.FreeAddresses(t, 1)}, "", outside)
-	if exit, ok := errors.AsType[*cli.Error](err); !ok || !strings.Contains(exit.Hint, "--advertise "+outside+" --listen :2056") {
+	if exit, ok := errors.AsType[*cli.Error](err); !ok ||
+		!strings.Contains(exit.Hint, "--advertise "+outside+" --listen :2056") {
 		t.Errorf("join: %+v", exit)
 	}
 }

@@ -49,7 +49,8 @@ func (a *devAddresses) check(servers int) error {
 	case err != nil:
 		return cli.Usage("--web wants HOST:PORT or off: %v", err)
 	case !isLoopbackHost(host):
-		return cli.Usage("--web is %s, but dev serves its page without TLS: want loopback, such as 127.0.0.1:8080", a.web)
+		return cli.Usage("--web is %s, but dev serves its page without TLS: want loopback, such as 127.0.0.1:8080",
+			a.web)
 	}
 	switch _, port, err := splitAddress(a.metrics); {
 	case !namesAddress(a.metrics):
@@ -75,7 +76,8 @@ func (a *devAddresses) flagsOf(place int) (flags []string) {
 	return flags
 }
 
-// devPage puts the pages of dev's servers behind one address, as a proxy does for a real cluster. So any server may be killed.
+// devPage puts the pages of dev's servers behind one address, as a proxy does for a real cluster. So any
+// server may be killed.
 type devPage struct {
 	proxy  *http.Server
 	url    string
@@ -125,7 +127,9 @@ func newDevProxy(servers []string) *http.Server {
 		},
 		Transport: &http.Transport{
 			DisableKeepAlives: true, // a kept connection may lead to a frozen server
-			DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return dialAnyPage(ctx, servers) },
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+				return dialAnyPage(ctx, servers)
+			},
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			http.Error(w, err.Error(), http.StatusBadGateway)
@@ -134,7 +138,8 @@ func newDevProxy(servers []string) *http.Server {
 }
 
 func dialAnyPage(ctx context.Context, servers []string) (net.Conn, error) {
-	address, ok := strings.CutPrefix(status.AnyPage(ctx, realnet.ClusterKeys{}, servers, "http://", time.Minute), "http://")
+	address, ok := strings.CutPrefix(status.AnyPage(ctx, realnet.ClusterKeys{}, servers, "http://", time.Minute),
+		"http://")
 	if !ok {
 		return nil, errors.New("no server answers")
 	}

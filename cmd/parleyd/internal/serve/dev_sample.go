@@ -16,7 +16,8 @@ import (
 // sampleFile in the directory of dev says that the sample is complete. It has the line that tells how to sign in.
 const sampleFile = "sample.txt"
 
-// checkSample keeps the sample away from real data and from other machines: its administrator has a password that everybody knows.
+// checkSample keeps the sample away from real data and from other machines: its administrator has a password that
+// everybody knows.
 func (f *devFlags) checkSample(members []realnet.Member) error {
 	for _, m := range members {
 		if host, _, _ := net.SplitHostPort(m.Address); !isLoopbackHost(host) {

@@ -39,7 +39,8 @@ type logRecord struct {
 }
 
 var personEvents = map[string]string{
-	"account made": "has signed up", "account ended": "is deleted", "logged in": "has signed in", "logged out": "has signed out",
+	"account made": "has signed up", "account ended": "is deleted", "logged in": "has signed in",
+	"logged out": "has signed out",
 }
 
 func newDevSummary(out io.Writer, servers int) *devSummary {

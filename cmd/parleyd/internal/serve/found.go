@@ -210,9 +210,11 @@ this check before it stops pods. It makes no changes and does not need a data di
 			voters, answered := founder.VotersOutside(cmd.Context(), keep, stop)
 			switch names := strings.Join(voters, " "); {
 			case !answered && !mayBeNew:
-				return cli.Fail(cli.ExitNobody, errors.New("no server answers, so the voters are not known"), "start the servers first")
+				return cli.Fail(cli.ExitNobody, errors.New("no server answers, so the voters are not known"),
+					"start the servers first")
 			case names != "":
-				return cli.Fail(cli.ExitNo, fmt.Errorf("voters would stop: %s", names), "remove them first: parleyd members remove "+names)
+				return cli.Fail(cli.ExitNo, fmt.Errorf("voters would stop: %s", names),
+					"remove them first: parleyd members remove "+names)
 			}
 			fmt.Fprintln(io.Out, cli.Either(answered, "all voters stay", "no server answers"))
 			return nil

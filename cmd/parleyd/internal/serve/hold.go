@@ -19,8 +19,8 @@ import (
 	"parley/internal/textfile"
 )
 
-// Commands such as recover need a stopped server, but a pod takes commands only while its container runs. So found can be held:
-// its process stays, and runs no server.
+// Commands such as recover need a stopped server, but a pod takes commands only while its container runs. So found can
+// be held: its process stays, and runs no server.
 
 const (
 	readHoldEvery = time.Second
@@ -56,7 +56,8 @@ func (h holdFile) read() (string, error) {
 	return textfile.Decode(text), err
 }
 
-// await returns true as soon as the file says held, and false if ctx ends first. A file that cannot be read changes nothing.
+// await returns true as soon as the file says held, and false if ctx ends first. A file that cannot be
+// read changes nothing.
 func (h holdFile) await(ctx context.Context, held bool, log *slog.Logger) bool {
 	for failed := false; ; {
 		select {
@@ -87,7 +88,8 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 	file := holdFile(f.holdFile)
 	held, err := file.holds()
 	if err != nil {
-		return cli.Misconfigured(fmt.Errorf("read --hold-file: %w", err), "name a file that this user may read, or one that is not there")
+		return cli.Misconfigured(fmt.Errorf("read --hold-file: %w", err),
+			"name a file that this user may read, or one that is not there")
 	}
 	lines := newLogWriter(io.Err, f.serve.missing)
 	log, err := newLogger(f.serve.log, lines)
@@ -124,7 +126,8 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 	return err
 }
 
-// waitWhileHeld touches no data. It only makes it private, because commands refuse a directory that Kubernetes has opened to a group.
+// waitWhileHeld touches no data. It only makes it private, because commands refuse a directory that Kubernetes has
+// opened to a group.
 func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error {
 	file := holdFile(f.holdFile)
 	if founder.HoldsServer(f.serve.data) {
@@ -141,7 +144,8 @@ func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error 
 	}
 	defer stop()
 	for ctx.Err() == nil {
-		log.Warn("this server is held: it does not run, and takes the commands for a stopped server. To end that: " + file.releaseRemedy())
+		log.Warn("this server is held: it does not run, and takes the commands for a stopped server. To end that: " +
+			file.releaseRemedy())
 		quiet, cancel := context.WithTimeout(ctx, sayHeldEvery)
 		ended := file.await(quiet, false, log)
 		cancel()
@@ -153,12 +157,14 @@ func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error 
 	return nil
 }
 
-// execAgain starts the program anew in this process. A server that is stopped while it opens its store, or while its disk hangs,
-// keeps its lock until its process ends. And what the server remembers must be read again, because a repair may change it.
+// execAgain starts the program anew in this process. A server that is stopped while it opens its store, or while its
+// disk hangs, keeps its lock until its process ends. And what the server remembers must be read again, because a repair
+// may change it.
 func execAgain() error {
 	program, err := os.Executable()
 	if err == nil {
 		err = syscall.Exec(program, os.Args, os.Environ())
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("begin the hold: %w", err), "the server has stopped. The same command begins held")
+	return cli.Fail(cli.ExitNo, fmt.Errorf("begin the hold: %w", err),
+		"the server has stopped. The same command begins held")
 }

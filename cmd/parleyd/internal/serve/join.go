@@ -109,7 +109,9 @@ func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, list
 }
 
 // joinAt makes the directory of a new member whose addresses are settled.
-func joinAt(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, address string) (*realnet.Home, error) {
+func joinAt(
+	ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, address string,
+) (*realnet.Home, error) {
 	try := func(within time.Duration) (*realnet.Home, error) {
 		ctx, stop := context.WithTimeout(ctx, within)
 		defer stop()
@@ -117,7 +119,8 @@ func joinAt(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, li
 	}
 	home, err := try(joinWithin)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		fmt.Fprintf(io.Err, "no answer from %s within %v: trying for %v more\n", strings.Join(token.Servers, ", "), joinWithin, joinSlowlyWithin)
+		fmt.Fprintf(io.Err, "no answer from %s within %v: trying for %v more\n",
+			strings.Join(token.Servers, ", "), joinWithin, joinSlowlyWithin)
 		home, err = try(joinSlowlyWithin)
 	}
 	switch {
@@ -126,7 +129,8 @@ func joinAt(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, li
 	case errors.Is(err, realnet.ErrNoMember):
 		return nil, cli.Fail(cli.ExitNobody, err, noMemberRemedy(token, err)+". "+otherTokenRemedy)
 	case err != nil:
-		return nil, setup.ExplainNotMade(data, err, "a new member needs an empty directory: choose another --data, or move this one away")
+		return nil, setup.ExplainNotMade(data, err,
+			"a new member needs an empty directory: choose another --data, or move this one away")
 	}
 	return home, nil
 }
@@ -140,7 +144,8 @@ func noMemberRemedy(token realnet.JoinToken, err error) string {
 	case !errors.As(err, new(net.Error)):
 		return "a majority must run, and be reachable from here. Then give the same command again"
 	case setup.OnlyLoopback(token):
-		return "start the servers, and give the same command again. The token's addresses work on their own machine only: " + setup.LoopbackRemedy
+		return "start the servers, and give the same command again. The token's addresses work on their own machine only: " +
+			setup.LoopbackRemedy
 	}
 	return "run parleyd status on a server. If that finds a majority and has no warning about --listen, check the name and the " +
 		"firewall between here and there. Then give the same command again"
@@ -169,16 +174,20 @@ func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise
 	remedy := fmt.Sprintf("give  --advertise %s --listen :%s", shell.Word(address), port)
 	switch loopback, err := realnet.TryListen(ctx, cmp.Or(listen, address)); {
 	case listen == "" && errors.As(err, new(*realnet.MissingAddressError)):
-		return "", cli.Misconfigured(err, "correct --advertise. If the others do reach this machine there, as behind NAT or in most clouds, "+remedy)
+		return "", cli.Misconfigured(err,
+			"correct --advertise. If the others do reach this machine there, as behind NAT or in most clouds, "+remedy)
 	case err != nil:
 		return "", cli.Misconfigured(err, "choose an address of this machine and a free port with --listen HOST:PORT")
 	case elsewhere && loopback && cmp.Or(listen, address) == address:
-		return "", cli.Misconfigured(fmt.Errorf("other machines could not reach this server: %s is a loopback address here (see /etc/hosts)", host), remedy)
+		return "", cli.Misconfigured(fmt.Errorf(
+			"other machines could not reach this server: %s is a loopback address here (see /etc/hosts)", host,
+		), remedy)
 	}
 	return address, nil
 }
 
-// defaultPort is 2056. On loopback, where all servers share a machine, it is the first free one of 2056, 3056, and so on.
+// defaultPort is 2056. On loopback, where all servers share a machine, it is the first free one of 2056,
+// 3056, and so on.
 func defaultPort(ctx context.Context, host string, taken []string) string {
 	for port := 2056; net.ParseIP(host).IsLoopback() && port < 20000; port += 1000 {
 		address := net.JoinHostPort(host, strconv.Itoa(port))

@@ -12,7 +12,9 @@ import (
 )
 
 // showJoin follows a new member until it has the cluster's data. It also tells status, for a server without a terminal.
-func showJoin(ctx context.Context, line *progress.Line, ask func(context.Context) realnet.JoinProgress, status func(string)) {
+func showJoin(
+	ctx context.Context, line *progress.Line, ask func(context.Context) realnet.JoinProgress, status func(string),
+) {
 	end := func() {}
 	shown := ""
 	defer func() { end() }()
@@ -45,7 +47,9 @@ func showJoin(ctx context.Context, line *progress.Line, ask func(context.Context
 }
 
 // showFetchedFiles follows a new member until it has the cluster's files, which a change of voters may wait for.
-func showFetchedFiles(ctx context.Context, line *progress.Line, ask func(context.Context) (*wire.StatusReply, error), status func(string)) {
+func showFetchedFiles(
+	ctx context.Context, line *progress.Line, ask func(context.Context) (*wire.StatusReply, error), status func(string),
+) {
 	end := func() {}
 	started := false
 	defer func() { end() }()

@@ -18,9 +18,11 @@ func TestJoinShowsTheFiles(t *testing.T) {
 		var got []string
 		showFetchedFiles(t.Context(), nil, func(context.Context) (*wire.StatusReply, error) {
 			left := int64(2 - len(got))
-			return &wire.StatusReply{Files: &wire.FileStatus{Scanned: true, All: &wire.FileCount{Files: 2}, Lacking: &wire.FileCount{Files: left, Bytes: 5 * left}}}, nil
+			return &wire.StatusReply{Files: &wire.FileStatus{Scanned: true, All: &wire.FileCount{Files: 2},
+				Lacking: &wire.FileCount{Files: left, Bytes: 5 * left}}}, nil
 		}, func(s string) { got = append(got, s) })
-		if want := []string{"fetching the files: it lacks 2 files (10 B)", "fetching the files: it lacks 1 file (5 B)"}; !slices.Equal(got, want) {
+		if want := []string{"fetching the files: it lacks 2 files (10 B)",
+			"fetching the files: it lacks 1 file (5 B)"}; !slices.Equal(got, want) {
 			t.Errorf("it said %q", got)
 		}
 	})
@@ -29,10 +31,13 @@ func TestJoinShowsTheFiles(t *testing.T) {
 // The status of a new member follows its snapshot.
 func TestSystemdStatusWhileJoining(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		states := []realnet.JoinProgress{{Joining: true}, {Joining: true, Received: 2, Size: 8}, {Joining: true, Received: 8, Size: 8}, {}}
+		states := []realnet.JoinProgress{{Joining: true}, {Joining: true, Received: 2, Size: 8},
+			{Joining: true, Received: 8, Size: 8}, {}}
 		var got []string
-		showJoin(t.Context(), nil, func(context.Context) realnet.JoinProgress { return states[len(got)] }, func(s string) { got = append(got, s) })
-		if want := []string{"waiting for a snapshot", "fetching the data: 25%", "storing the data"}; !slices.Equal(got, want) {
+		showJoin(t.Context(), nil, func(context.Context) realnet.JoinProgress { return states[len(got)] },
+			func(s string) { got = append(got, s) })
+		if want := []string{"waiting for a snapshot", "fetching the data: 25%",
+			"storing the data"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

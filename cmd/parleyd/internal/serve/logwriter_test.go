@@ -35,7 +35,8 @@ func TestSlowReaderOfTheLogLearnsWhatIsMissing(t *testing.T) {
 	<-log.done
 	w.Close()
 	text := <-read
-	if want := fmt.Sprintf("\n%d\n7 missing\nlast\n", logLines-1); !strings.HasPrefix(text, "first\n0\n1\n") || !strings.HasSuffix(text, want) {
+	if want := fmt.Sprintf("\n%d\n7 missing\nlast\n", logLines-1); !strings.HasPrefix(text, "first\n0\n1\n") ||
+		!strings.HasSuffix(text, want) {
 		t.Errorf("read %.20q … %q, want the end %q", text, text[max(0, len(text)-40):], want)
 	}
 }

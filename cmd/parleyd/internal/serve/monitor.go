@@ -30,12 +30,14 @@ type monitoring struct {
 }
 
 func (m *monitoring) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&m.address, "metrics", "", "`host:port` for /metrics, /healthz and /readyz, or off (default "+defaultMetrics+", or a free port)")
+	cmd.Flags().StringVar(&m.address, "metrics", "",
+		"`host:port` for /metrics, /healthz and /readyz, or off (default "+defaultMetrics+", or a free port)")
 	cmd.Flags().BoolVar(&m.profiles, "profiles", false,
 		"serve /debug/pprof/ on the --metrics address, even if it is not a loopback address")
 }
 
-// start begins to serve. An address that is taken, or not there yet, never stops the server: it is tried again and again.
+// start begins to serve. An address that is taken, or not there yet, never stops the server: it is tried
+// again and again.
 func (m *monitoring) start(ctx context.Context, log *slog.Logger) (stop func(), err error) {
 	if m.address == "off" {
 		return func() {}, nil
@@ -67,7 +69,8 @@ func (m *monitoring) listen(ctx context.Context, log *slog.Logger) net.Listener 
 			return l
 		}
 		if first && ctx.Err() == nil {
-			log.Error("no metrics and no health checks until their address is there and free: --metrics chooses another", "err", err)
+			log.Error("no metrics and no health checks until their address is there and free: --metrics chooses another",
+				"err", err)
 		}
 		select {
 		case <-time.After(tryAddressEvery):
@@ -84,7 +87,8 @@ func (m *monitoring) status(ctx context.Context) (*wire.StatusReply, error) {
 	return nil, monitor.ErrNotOpen
 }
 
-// background runs work until stop, which waits for its end, but not for a disk that hangs. The end of ctx does not end it.
+// background runs work until stop, which waits for its end, but not for a disk that hangs. The end of ctx
+// does not end it.
 func background(ctx context.Context, work func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan struct{})

@@ -25,7 +25,8 @@ type policyFlags struct {
 	flags                     *pflag.FlagSet
 }
 
-var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue", "team", "min-password", "backup-every", "backup-keep", "hide-names", "guest-daily-files"}
+var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue", "team", "min-password",
+	"backup-every", "backup-keep", "hide-names", "guest-daily-files"}
 
 // teamSettings is what --team stands for.
 var teamSettings = []chat.Set{
@@ -43,7 +44,8 @@ func (p *policyFlags) add(cmd *cobra.Command) {
 	f.BoolVar(&p.team, "team", false,
 		"use team defaults, which other flags override: invite-only sign-up, multiple devices, "+
 			"10-character passwords, daily backups, hidden names and guest limits")
-	f.StringVar(&p.auth, "auth", "password", "`HOW` users sign in: password, or open (anyone can sign in to any account)")
+	f.StringVar(&p.auth, "auth", "password",
+		"`HOW` users sign in: password, or open (anyone can sign in to any account)")
 	f.StringVar(&p.login, "login-policy", "exclusive",
 		"the device `POLICY`: exclusive (one device per account at a time) or multi")
 	f.StringVar(&p.registration, "registration", "open",
@@ -53,8 +55,10 @@ func (p *policyFlags) add(cmd *cobra.Command) {
 	f.Int("min-password", 0, "require at least `N` characters in new passwords")
 	f.String("backup-every", "off", "`time` between scheduled backups on each server, such as 6h")
 	f.Int("backup-keep", chat.DefaultBackupKeep, "keep the newest `N` backups on each server")
-	f.String("hide-names", "off", "`WHETHER` an unknown user name gets the same response as a wrong password: on or off")
-	f.String("guest-daily-files", "off", "the total `size` of the files that a guest can upload per day, such as 250MiB")
+	f.String("hide-names", "off",
+		"`WHETHER` an unknown user name gets the same response as a wrong password: on or off")
+	f.String("guest-daily-files", "off",
+		"the total `size` of the files that a guest can upload per day, such as 250MiB")
 	p.flags = f
 }
 

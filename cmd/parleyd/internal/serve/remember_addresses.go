@@ -20,11 +20,12 @@ import (
 	"parley/realnet"
 )
 
-// A server remembers the flags that say where it is reached, once they have worked. It never remembers a flag that lowers its
-// guard or records data, such as --insecure, --diary, --profiles, --peer and --web-proxy: people turn those off by leaving them out.
-// The advertised address is kept with the members, and the domain in the cluster's rows.
+// A server remembers the flags that say where it is reached, once they have worked. It never remembers a flag that
+// lowers its guard or records data, such as --insecure, --diary, --profiles, --peer and --web-proxy: people turn those
+// off by leaving them out. The advertised address is kept with the members, and the domain in the cluster's rows.
 
-// listenFor is remembered beside --listen: the advertised address of that time. A server that moves forgets where it listened.
+// listenFor is remembered beside --listen: the advertised address of that time. A server that moves
+// forgets where it listened.
 const listenFor = "listen-for"
 
 // addressMemory joins a command line with what the server remembers.
@@ -84,7 +85,8 @@ func (m *addressMemory) readCommandLine() error {
 	return nil
 }
 
-// apply gives the flags that were left out their remembered values, for the server in data. checkPage checks the flags of the page.
+// apply gives the flags that were left out their remembered values, for the server in data. checkPage
+// checks the flags of the page.
 func (m *addressMemory) apply(data string, checkPage func() error) error {
 	if err := m.readCommandLine(); err != nil {
 		return err
@@ -126,8 +128,8 @@ func (m *addressMemory) chooseListen() {
 	}
 }
 
-// choosePage settles the flags of the page, which depend on each other. A command line that works by itself never fails for
-// what is remembered.
+// choosePage settles the flags of the page, which depend on each other. A command line that works by itself never fails
+// for what is remembered.
 func (m *addressMemory) choosePage(check func() error) error {
 	try := func(values setup.Remembered) error {
 		m.use(values, setup.PageFlags...)
@@ -138,7 +140,8 @@ func (m *addressMemory) choosePage(check func() error) error {
 	m.forgetDependents()
 	alone := try(m.given)
 	switch web := m.old.With(m.given)["web"]; {
-	case web == setup.Off && (m.given["web"] == setup.Off || !m.givesPage()): // the other flags are not checked, so they only can be forgotten
+	case web == setup.Off && (m.given["web"] == setup.Off || !m.givesPage()):
+		// the other flags are not checked, so they only can be forgotten
 		for _, name := range setup.PageFlags[1:] {
 			if m.changes[name] != "" {
 				delete(m.changes, name)
@@ -273,7 +276,8 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 	for _, name := range setup.AddressFlags {
 		switch err := m.failed[name]; {
 		case name == "web" && m.pageError != nil && m.givesPage():
-			complain("the page's new flags are not remembered, because they do not go with the remembered ones", m.pageError)
+			complain("the page's new flags are not remembered, because they do not go with the remembered ones",
+				m.pageError)
 		case err == nil:
 			continue
 		case m.recalls(name):
@@ -284,7 +288,8 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 			complain(fmt.Sprintf("--%s %s fails, so it is not remembered", name, shell.Word(m.value(name))), err)
 		}
 		maps.DeleteFunc(saved, func(flag, _ string) bool {
-			dependsOnIt := (name == "web" && slices.Contains(setup.PageFlags, flag)) || (name == "listen" && flag == listenFor)
+			dependsOnIt := (name == "web" && slices.Contains(setup.PageFlags, flag)) ||
+				(name == "listen" && flag == listenFor)
 			return flag == name || dependsOnIt
 		})
 	}
@@ -293,18 +298,21 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 		err = setup.Remember(m.data, saved)
 	}
 	if err != nil {
-		complain("no address is remembered; if "+setup.RememberedFile(m.data)+" is damaged, remove it and give all flags again", err)
+		complain("no address is remembered; if "+setup.RememberedFile(m.data)+
+			" is damaged, remove it and give all flags again", err)
 		return nil
 	}
 	return saved
 }
 
-// keep is for a server that has opened its directory and its port. It remembers what works, and logs all that is remembered.
+// keep is for a server that has opened its directory and its port. It remembers what works, and logs all
+// that is remembered.
 func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *slog.Logger) {
 	m.probe(ctx, "web", "domain-listen")
 	saved := m.save(func(text string, err error) { log.Error(text, "err", err) })
 	if home, err := realnet.LoadHome(m.data); err == nil {
-		log.Info("the server remembers its address; --advertise HOST:PORT and --listen HOST:PORT change it", "advertise", m.advertised(home), "listen", server.Addr())
+		log.Info("the server remembers its address; --advertise HOST:PORT and --listen HOST:PORT change it",
+			"advertise", m.advertised(home), "listen", server.Addr())
 	}
 	for _, name := range setup.AddressFlags {
 		value, changed := saved[name]
@@ -312,7 +320,8 @@ func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *s
 		case m.recalls(name):
 			log.Info("remembered from an earlier start", "flag", m.line(name), "to end it", howToEnd(name, m.old[name]))
 		case value != "":
-			log.Info("remembered for later starts", "flag", "--"+name+" "+shell.Word(value), "to end it", howToEnd(name, value))
+			log.Info("remembered for later starts",
+				"flag", "--"+name+" "+shell.Word(value), "to end it", howToEnd(name, value))
 		case changed && m.old[name] != "":
 			log.Info("forgotten", "flag", "--"+name+" "+shell.Word(m.old[name]))
 		}
@@ -330,7 +339,8 @@ func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) f
 	case m.pageError != nil:
 		text = fmt.Sprintf("the page runs without its remembered flags: %v. %s", m.pageError, m.pageRemedy())
 	case len(m.withoutProxy) > 0 && serve != nil:
-		text = "its proxy cannot use the page, because this start lacks --web-proxy, which " + m.line(m.withoutProxy...) + " needs. " +
+		text = "its proxy cannot use the page, because this start lacks --web-proxy, which " +
+			m.line(m.withoutProxy...) + " needs. " +
 			"Give it at each start. If there is no proxy any more, start the server once with --web default --web-url off"
 	default:
 		return serve
@@ -341,7 +351,8 @@ func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) f
 	}
 }
 
-// leave remembers the flags for the first start of a server that was just made. A service may bind ports that this user may not.
+// leave remembers the flags for the first start of a server that was just made. A service may bind ports
+// that this user may not.
 func (m *addressMemory) leave(ctx context.Context, complain func(text string, err error)) {
 	m.probe(ctx, setup.PortFlags...)
 	if m.changes["listen"] != "" {
@@ -363,7 +374,10 @@ func (m *addressMemory) listenRemedy() string {
 	}
 	advertised := m.advertised(home)
 	if listen := cmp.Or(m.value("listen"), home.ListenFor(advertised)); listen != advertised {
-		return fmt.Sprintf("--listen %s is remembered. To be rid of it, start the server once with another, or with --listen default for %s", shell.Word(listen), advertised)
+		return fmt.Sprintf(
+			"--listen %s is remembered. To be rid of it, start the server once with another, or with --listen default for %s",
+			shell.Word(listen), advertised,
+		)
 	}
 	return ""
 }

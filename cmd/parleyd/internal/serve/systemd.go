@@ -27,7 +27,9 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 		context.AfterFunc(open, cancel)
 		if server.JoinProgress(serving).Joining {
 			showJoin(serving, line, server.JoinProgress, status)
-			showFetchedFiles(serving, line, func(ctx context.Context) (*wire.StatusReply, error) { return server.Status(ctx, nil) }, status)
+			showFetchedFiles(serving, line, func(ctx context.Context) (*wire.StatusReply, error) {
+				return server.Status(ctx, nil)
+			}, status)
 		}
 		status(realnet.NodeName(server.ID()) + " listens on " + server.Addr())
 		<-serving.Done()
@@ -45,8 +47,9 @@ const (
 	startWithin = 30 * time.Minute
 )
 
-// waitingState is what systemd is told while the server waits for its address. At first the wait only does not count against the time
-// to start. Then the server says that it is ready: the boot waits for that, and what brings the address may wait for the boot.
+// waitingState is what systemd is told while the server waits for its address. At first the wait only does not count
+// against the time to start. Then the server says that it is ready: the boot waits for that, and what brings the
+// address may wait for the boot.
 func waitingState(why error, waited time.Duration) string {
 	state := fmt.Sprint("EXTEND_TIMEOUT_USEC=", startWithin.Microseconds())
 	if waited >= holdBootFor {

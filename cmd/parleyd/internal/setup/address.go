@@ -15,8 +15,8 @@ import (
 // LookupWithin is how long a name is looked up for a remark.
 const LookupWithin = 2 * time.Second
 
-// WarnOfAddress tells who has made a server's directory what would keep the server from being reached. It refuses nothing: the
-// directory may be meant for another machine.
+// WarnOfAddress tells who has made a server's directory what would keep the server from being reached. It refuses
+// nothing: the directory may be meant for another machine.
 func WarnOfAddress(ctx context.Context, w io.Writer, advertised, listen string) {
 	ctx, stop := context.WithTimeout(ctx, LookupWithin)
 	defer stop()
@@ -27,8 +27,9 @@ func WarnOfAddress(ctx context.Context, w io.Writer, advertised, listen string) 
 		missing.Address = listen
 		fmt.Fprintf(w, "warning: %v. The server will wait for it.\n%s\n", missing, MissingAddressRemedy(advertised))
 	case loopback && listen == advertised && !realnet.MeansLoopback(listen):
-		fmt.Fprintf(w, "warning: %s is a loopback address here (see /etc/hosts), so other machines will not reach the server.\n"+
-			"Start it once with  --advertise %s --listen :%s\n", host, shell.Word(advertised), port)
+		fmt.Fprintf(w,
+			"warning: %s is a loopback address here (see /etc/hosts), so other machines will not reach the server.\n"+
+				"Start it once with  --advertise %s --listen :%s\n", host, shell.Word(advertised), port)
 	}
 }
 
@@ -36,5 +37,6 @@ func WarnOfAddress(ctx context.Context, w io.Writer, advertised, listen string) 
 func MissingAddressRemedy(advertised string) string {
 	_, port, _ := net.SplitHostPort(advertised)
 	return fmt.Sprintf("Start it once with  --advertise %s --listen :%s  if it is behind NAT or a proxy, as in most clouds. "+
-		"Start it once with --advertise HOST:PORT if it has a new address, and add --peer HOST:PORT of a member if all have moved", shell.Word(advertised), port)
+		"Start it once with --advertise HOST:PORT if it has a new address, and add --peer HOST:PORT of a member if all have moved",
+		shell.Word(advertised), port)
 }

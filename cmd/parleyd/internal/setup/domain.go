@@ -98,7 +98,9 @@ func (f *DomainFlags) Found(w io.Writer, dir string) error {
 }
 
 // AfterCreating adds Found to what makes a founder's directory.
-func (f *DomainFlags) AfterCreating(w io.Writer, create func(string, realnet.Home) error) func(string, realnet.Home) error {
+func (f *DomainFlags) AfterCreating(
+	w io.Writer, create func(string, realnet.Home) error,
+) func(string, realnet.Home) error {
 	return func(dir string, home realnet.Home) error {
 		if err := create(dir, home); err != nil {
 			return err
@@ -108,7 +110,8 @@ func (f *DomainFlags) AfterCreating(w io.Writer, create func(string, realnet.Hom
 }
 
 func tellCA(w io.Writer, domain, directory string) {
-	fmt.Fprintf(w, "the page is https://%s. The servers order its certificates at %s, under that CA's terms\n", domain, directory)
+	fmt.Fprintf(w, "the page is https://%s. The servers order its certificates at %s, under that CA's terms\n",
+		domain, directory)
 }
 
 // tellRecords prints the DNS records that the given servers need.
@@ -129,7 +132,8 @@ func tellRecords(w io.Writer, domain string, servers []realnet.Member) {
 	}
 }
 
-// TellRecordsOfNewServer is for a server that has just joined. If no member answers in time, its status tells the records later.
+// TellRecordsOfNewServer is for a server that has just joined. If no member answers in time, its status tells the
+// records later.
 func TellRecordsOfNewServer(ctx context.Context, w io.Writer, dir string, server realnet.Member, members []string) {
 	keys, _ := realnet.ReadKeys(dir)
 	domain := func(status *wire.StatusReply) (string, bool) { return status.GetDomain().GetName(), status != nil }
@@ -183,7 +187,8 @@ the CA.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := operateDomain(cmd.Context(), data, chat.RenewCertificates{})
 			if err == nil {
-				fmt.Fprintf(io.Out, "the servers order new certificates; this shows the result: %s\n", cli.DirOf(data).Command("parleyd domain"))
+				fmt.Fprintf(io.Out, "the servers order new certificates; this shows the result: %s\n",
+					cli.DirOf(data).Command("parleyd domain"))
 			}
 			return err
 		},
@@ -225,9 +230,11 @@ func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
 	}
 	switch {
 	case errors.Is(err, realnet.ErrUnconfirmed):
-		return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was revoked: %w", err), "never revoke in a drill. If this cluster replaces the other one: parleyd confirm-restore")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was revoked: %w", err),
+			"never revoke in a drill. If this cluster replaces the other one: parleyd confirm-restore")
 	case err != nil:
-		return cli.Fail(cli.ExitNo, err, "the domain and its keys stay, so you can give this command again. To forget the keys without the CA: parleyd domain off")
+		return cli.Fail(cli.ExitNo, err,
+			"the domain and its keys stay, so you can give this command again. To forget the keys without the CA: parleyd domain off")
 	}
 	return nil
 }
@@ -253,8 +260,10 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	defer warnOfPasskeys(ctx, io.Err, data, f.command.Name) // last, where it is seen
 	defer warnOfRedirect(ctx, io.Err, data, f.command.Name)
 	if f.command.Name == "" {
-		fmt.Fprintln(io.Out, "the domain is off, and the cluster has forgotten its keys. Its DNS records can be deleted")
-		fmt.Fprintln(io.Err, "webhooks and pages under its name no longer work. A server that starts with --domain NAME turns it on again")
+		fmt.Fprintln(io.Out,
+			"the domain is off, and the cluster has forgotten its keys. Its DNS records can be deleted")
+		fmt.Fprintln(io.Err,
+			"webhooks and pages under its name no longer work. A server that starts with --domain NAME turns it on again")
 		return nil
 	}
 	home, err := realnet.LoadHome(data)
@@ -262,9 +271,11 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 		return cli.ExplainDataError(data, err)
 	}
 	keys, _ := realnet.ReadKeys(data)
-	directory := status.FirstAnswer(ctx, keys, status.AddressesOf(home), 5*time.Second, func(status *wire.StatusReply) (string, bool) {
-		return status.GetDomain().GetDirectory(), status.GetId() == uint64(home.ID) // this one has applied the command
-	})
+	directory := status.FirstAnswer(ctx, keys, status.AddressesOf(home), 5*time.Second,
+		func(status *wire.StatusReply) (string, bool) {
+			// this one has applied the command
+			return status.GetDomain().GetDirectory(), status.GetId() == uint64(home.ID)
+		})
 	tellCA(io.Out, f.command.Name, cmp.Or(directory, f.command.Directory, "the same CA as before"))
 	tellRecords(io.Out, f.command.Name, home.Servers())
 	cluster := status.AskWithKeys(ctx, status.AddressesOf(home), keys)

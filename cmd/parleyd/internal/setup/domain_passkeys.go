@@ -12,8 +12,8 @@ import (
 	"parley/realnet"
 )
 
-// warnOfPasskeys names the people whose passkeys were made for another name than the domain, which may be empty. The cluster keeps
-// these passkeys, so the earlier name brings them back.
+// warnOfPasskeys names the people whose passkeys were made for another name than the domain, which may be empty. The
+// cluster keeps these passkeys, so the earlier name brings them back.
 func warnOfPasskeys(ctx context.Context, w io.Writer, data, domain string) {
 	owners := map[string][]string{}
 	for a, err := range realnet.ReadAccounts(ctx, data, "") {

@@ -27,7 +27,9 @@ func warnOfRedirect(ctx context.Context, w io.Writer, data, domain string) {
 		return
 	}
 	next := "https://" + cmp.Or(domain, "NAME")
-	fmt.Fprintf(w, "parleyd: warning: company sign-in still returns to %s, and works only while the page is served there\n", page)
-	fmt.Fprintf(w, "to move it, give the provider the redirect URI %s and, if it has one, the logout URI %s. Then run: %s\n",
+	fmt.Fprintf(w,
+		"parleyd: warning: company sign-in still returns to %s, and works only while the page is served there\n", page)
+	fmt.Fprintf(w,
+		"to move it, give the provider the redirect URI %s and, if it has one, the logout URI %s. Then run: %s\n",
 		next+openid.ReturnPath, next+openid.LogoutPath, cli.DirOf(data).Command("parleyd sso set --url "+next))
 }

@@ -77,7 +77,9 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 		} else {
 			tellNeededVersion(io, birth.Token())
 			sameData := cli.Either(f.Data == "", "", " --data DIR")
-			fmt.Fprintf(io.Err, "on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n", how.Command, sameData)
+			fmt.Fprintf(io.Err,
+				"on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n",
+				how.Command, sameData)
 		}
 		fmt.Fprintln(io.Out, birth.Token())
 		if err := TellFirstInvite(io, dir, &birth); err != nil {
@@ -96,7 +98,8 @@ var firstReaders = map[string]string{"parley2": "0.2", "parley3": "0.3", "parley
 func tellNeededVersion(io cli.Stdio, token string) {
 	prefix, _, _ := strings.Cut(token, "-")
 	if version := firstReaders[prefix]; version != "" {
-		fmt.Fprintf(io.Err, "the other founders need parleyd %s or later: older versions say \"not a cluster token\"\n", version)
+		fmt.Fprintf(io.Err, "the other founders need parleyd %s or later: older versions say \"not a cluster token\"\n",
+			version)
 	}
 }
 
@@ -160,7 +163,8 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 	what := "people run  parley join  and paste this invite"
 	switch {
 	case code != nil:
-		what += fmt.Sprintf(", a secret for %d people and %v. The first becomes administrator", chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs))
+		what += fmt.Sprintf(", a secret for %d people and %v. The first becomes administrator",
+			chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs))
 	case birth.Backup != "":
 		what = "to log in on another device, people run  parley join --login  and paste this"
 	case birth.Settings.ClosedRegistration:
@@ -168,7 +172,8 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 	}
 	text, isLink := firstInviteText(dir, cli.Invitation(keys, code))
 	if isLink {
-		what = strings.Replace(what, "people run  parley join  and paste this invite", "people open this link in a browser", 1)
+		what = strings.Replace(what, "people run  parley join  and paste this invite",
+			"people open this link in a browser", 1)
 	}
 	fmt.Fprintf(io.Err, "%s:\n  %s\n", what, text)
 	return nil

@@ -29,10 +29,12 @@ func HasToken(file string) bool {
 // WriteToken replaces a file with one that only its owner may read.
 func WriteToken(io cli.Stdio, file string, token realnet.JoinToken) error {
 	if info, err := os.Lstat(file); err == nil && !info.Mode().IsRegular() {
-		return cli.Misconfigured(fmt.Errorf("write the token: %s is not a regular file", file), "name another --token-file")
+		return cli.Misconfigured(fmt.Errorf("write the token: %s is not a regular file", file),
+			"name another --token-file")
 	}
 	if err := ReplaceFile(file, fmt.Appendln(nil, token)); err != nil {
-		return cli.Misconfigured(fmt.Errorf("write the token to %s: %w", file, err), "name a --token-file in a directory that this user may write to")
+		return cli.Misconfigured(fmt.Errorf("write the token to %s: %w", file, err),
+			"name a --token-file in a directory that this user may write to")
 	}
 	fmt.Fprintf(io.Err, "wrote a token for new servers to %s. It is a secret, and good for an hour\n", file)
 	return nil
@@ -50,7 +52,8 @@ func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) 
 		case len(text) > 0:
 			return cli.ReadToken("-", cli.Stdio{In: bytes.NewReader(text), Out: io.Out, Err: io.Err})
 		case err != nil && (noFolder != nil || !errors.Is(err, fs.ErrNotExist)):
-			return "", cli.Misconfigured(fmt.Errorf("read the token: %w", err), "name a --token-file that this user may read: "+remedy)
+			return "", cli.Misconfigured(fmt.Errorf("read the token: %w", err),
+				"name a --token-file that this user may read: "+remedy)
 		case first:
 			fmt.Fprintf(io.Err, "waiting up to %v for a token in %s\n", tokenFileWithin, file)
 		}

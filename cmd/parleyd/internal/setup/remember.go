@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 )
 
-// Remembered is what a server keeps from one start to the next: values as a command line has them, most under the name of
-// their flag. Versions 0.1 and 0.2 ignore the file, and recover leaves it in place.
+// Remembered is what a server keeps from one start to the next: values as a command line has them, most under the name
+// of their flag. Versions 0.1 and 0.2 ignore the file, and recover leaves it in place.
 type Remembered map[string]string
 
 // What a remembered flag takes besides a value of its own.
@@ -53,8 +53,8 @@ func Recall(data string) (Remembered, error) {
 
 var remembering sync.Mutex
 
-// Remember changes some values durably, and keeps the others. An empty value is forgotten, and a damaged file is replaced.
-// Only one process may call it for a directory at a time.
+// Remember changes some values durably, and keeps the others. An empty value is forgotten, and a damaged file is
+// replaced. Only one process may call it for a directory at a time.
 func Remember(data string, changes Remembered) error {
 	remembering.Lock()
 	defer remembering.Unlock()

@@ -79,13 +79,15 @@ func (e *export) run(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	if _, err := cli.ReadSettings(ctx, e.data); err != nil { // it fails at once where a snapshot would wait: no server, or no majority
+	// it fails at once where a snapshot would wait: no server, or no majority
+	if _, err := cli.ReadSettings(ctx, e.data); err != nil {
 		return err
 	}
 	cli.OutliveBrokenPipes() // an end here would leave a copy of all data behind
 	err = storage.InScratch(ctx, "choose another place for the export", []string{beside}, func(own string) error {
 		draft := filepath.Join(own, "export.zip")
-		err := storage.InScratch(ctx, storage.ScratchRemedy, []string{cmp.Or(e.scratch, own)}, func(scratch string) error { return e.write(ctx, draft, scratch) })
+		err := storage.InScratch(ctx, storage.ScratchRemedy, []string{cmp.Or(e.scratch, own)},
+			func(scratch string) error { return e.write(ctx, draft, scratch) })
 		if err != nil {
 			return e.explain(err, beside)
 		}
@@ -109,7 +111,8 @@ func (e *export) checkTarget(io cli.Stdio) (string, error) {
 		return "", cli.Usage("FILE - and --json both need standard output: give one")
 	}
 	if cli.OnScreen(io) {
-		return "", cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the export"), "name a file, or use a pipe. With ssh, leave out -t")
+		return "", cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the export"),
+			"name a file, or use a pipe. With ssh, leave out -t")
 	}
 	return storage.TempDir(e.scratch), nil
 }
@@ -126,12 +129,16 @@ func (e *export) write(ctx context.Context, draft, scratch string) error {
 	}
 	defer rows.close()
 	if level := rows.state.Level(); level < chat.Teams {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was exported: an export goes into the record of actions, which needs feature level %d, and the cluster has %d", chat.Teams, level),
+		return cli.Fail(cli.ExitNo,
+			fmt.Errorf("nothing was exported: an export goes into the record of actions, which needs feature level %d, and the cluster has %d",
+				chat.Teams, level),
 			"once all servers run this version: "+cli.DirOf(e.data).Command("parleyd upgrade"))
 	}
 	from, messages, leftOut := rows.source(ctx, e.private)
 	from.Fetch = func(f chat.File, to io.Writer) (string, error) { return e.fetch(ctx, f, to) }
-	if err := cli.Operate(ctx, e.data, chat.RecordExport{Private: e.private, Conversations: uint64(len(from.Conversations))}); err != nil {
+	if err := cli.Operate(
+		ctx, e.data, chat.RecordExport{Private: e.private, Conversations: uint64(len(from.Conversations))},
+	); err != nil {
 		return err
 	}
 	e.result = exportResult{V: 1, File: e.file, Position: rows.position}
@@ -143,8 +150,8 @@ func (e *export) write(ctx context.Context, draft, scratch string) error {
 	})
 }
 
-// fetch gets a file through the server, which asks the others or the bucket if it has no good copy. Nothing keeps a file from
-// being erased meanwhile: then it is missing.
+// fetch gets a file through the server, which asks the others or the bucket if it has no good copy. Nothing keeps a
+// file from being erased meanwhile: then it is missing.
 func (e *export) fetch(ctx context.Context, f chat.File, to io.Writer) (missing string, _ error) {
 	r, err := realnet.DownloadFile(ctx, e.data, f)
 	if err == nil {
@@ -172,7 +179,8 @@ func (e *export) explain(err error, beside string) error {
 		return err
 	}
 	if realnet.DiskFull(err) {
-		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the export in %s: %w", cli.Either(e.scratch == "", beside, beside+" or "+e.scratch), err),
+		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the export in %s: %w",
+			cli.Either(e.scratch == "", beside, beside+" or "+e.scratch), err),
 			"it needs room for the files, and for temporary data of about "+
 				cli.Size(storage.RoomForCopies(e.data, 2)).Rounded()+"; "+storage.ScratchRemedy)
 	}
@@ -193,7 +201,8 @@ func (e *export) publish(ctx context.Context, io cli.Stdio, draft string) error 
 	}
 	defer f.Close()
 	if err := storage.CopyUntil(ctx, io.Out, f); err != nil {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("write the export to standard output: %w", err), "what was written is not a whole export: delete it")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("write the export to standard output: %w", err),
+			"what was written is not a whole export: delete it")
 	}
 	return nil
 }

@@ -23,8 +23,8 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// exportRows is a private copy of a cluster's rows at one position. An export may take hours, and a read of the server's own store
-// for so long would hold up its checkpoints and purges.
+// exportRows is a private copy of a cluster's rows at one position. An export may take hours, and a read of the
+// server's own store for so long would hold up its checkpoints and purges.
 type exportRows struct {
 	home     *realnet.Home
 	cluster  string
@@ -58,7 +58,9 @@ func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, err
 }
 
 // loadRows makes a store of a snapshot in dir.
-func loadRows(ctx context.Context, dir string, home *realnet.Home, snapshot replica.Snapshot, from replica.Pieces) (*exportRows, error) {
+func loadRows(
+	ctx context.Context, dir string, home *realnet.Home, snapshot replica.Snapshot, from replica.Pieces,
+) (*exportRows, error) {
 	end := progress.From(ctx).Start("reading the snapshot", int64(snapshot.Size), progress.Bytes)
 	err := realnet.RestoreStore(dir, home, snapshot, from)
 	end()
@@ -66,14 +68,17 @@ func loadRows(ctx context.Context, dir string, home *realnet.Home, snapshot repl
 		return nil, err
 	}
 	rows := &exportRows{
-		home: home, cluster: hex.EncodeToString(home.Cluster[:]), position: uint64(snapshot.Mark.Index), time: int64(snapshot.Mark.Time), state: chat.New(chat.Settings{}),
+		home: home, cluster: hex.EncodeToString(home.Cluster[:]), position: uint64(snapshot.Mark.Index),
+		time: int64(snapshot.Mark.Time), state: chat.New(chat.Settings{}),
 	}
 	if rows.store, err = sqlite.OpenWithProgress(ctx, dir, sqlite.Identity{}, replica.Catalogue()); err != nil {
 		return nil, err
 	}
 	found, err := rows.store.Recover()
 	if err == nil {
-		err = rows.state.Load(slices.DeleteFunc(found.Hot, func(r row.Row) bool { return slices.Contains(session.Tables(), r.Table) }))
+		err = rows.state.Load(slices.DeleteFunc(found.Hot, func(r row.Row) bool {
+			return slices.Contains(session.Tables(), r.Table)
+		}))
 	}
 	if err != nil {
 		rows.close()
@@ -111,7 +116,8 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 	accounts := map[chat.UID]slackexport.Account{}
 	spans := map[chat.ConversationID][2]uint64{}
 	for _, a := range all.Accounts {
-		accounts[a.UID] = slackexport.Account{Name: a.Name, Kind: exportedKinds[a.Role], DisplayName: a.DisplayName, Title: a.Title, Admin: a.Admin, Suspended: a.Suspended}
+		accounts[a.UID] = slackexport.Account{Name: a.Name, Kind: exportedKinds[a.Role], DisplayName: a.DisplayName,
+			Title: a.Title, Admin: a.Admin, Suspended: a.Suspended}
 		if a.Role.Lives() {
 			from.Living = append(from.Living, a.UID)
 		}
@@ -125,7 +131,8 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 			c.Members = r.withoutOutsiders(&c)
 		}
 		from.Conversations = append(from.Conversations, slackexport.Conversation{
-			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived, Members: c.Members, Owners: c.Owners})
+			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived,
+			Members: c.Members, Owners: c.Owners})
 		spans[c.ID] = [2]uint64{c.First, c.Last}
 		messages += int64(c.Last + 1 - c.First)
 	}
@@ -139,12 +146,14 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 	return from, messages, leftOut
 }
 
-// withoutOutsiders gives the people in an archived group's name, but for those who live and are no members of it. An importer
-// would let them read the group.
+// withoutOutsiders gives the people in an archived group's name, but for those who live and are no members of it. An
+// importer would let them read the group.
 func (r *exportRows) withoutOutsiders(group *chat.ExportedConversation) []chat.UID {
 	return slices.DeleteFunc(group.Members, func(uid chat.UID) bool {
 		_, deleted := r.state.Name(uid)
-		return !deleted && !slices.ContainsFunc(r.state.PrivateRooms(uid), func(s chat.Span) bool { return s.Conversation == group.ID })
+		return !deleted && !slices.ContainsFunc(r.state.PrivateRooms(uid), func(s chat.Span) bool {
+			return s.Conversation == group.ID
+		})
 	})
 }
 
@@ -163,7 +172,9 @@ func exportedType(c *chat.ExportedConversation) slackexport.Type {
 // exportPage is how many messages are in memory at once.
 const exportPage = 256
 
-func (r *exportRows) messages(ctx context.Context, id chat.ConversationID, first, last uint64) iter.Seq2[slackexport.Message, error] {
+func (r *exportRows) messages(
+	ctx context.Context, id chat.ConversationID, first, last uint64,
+) iter.Seq2[slackexport.Message, error] {
 	return func(yield func(slackexport.Message, error) bool) {
 		for from := first; from <= last; from += exportPage {
 			page, err := r.state.ReadMessages(id, from, min(from+exportPage-1, last), r.fetch)

@@ -10,7 +10,8 @@ import (
 	"parley/core/chat"
 )
 
-// An imported group had an ada who is deleted. The export names her, and not the ada who lives here and would get to read the group.
+// An imported group had an ada who is deleted. The export names her, and not the ada who lives here and would get to
+// read the group.
 func TestExportNamesNoNamesakeInAGroup(t *testing.T) {
 	state := chat.New(chat.DefaultSettings())
 	index := uint64(1)

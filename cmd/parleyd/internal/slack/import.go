@@ -91,7 +91,8 @@ any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 		"store email addresses so that users can claim their accounts through SSO without an invite")
 	flags.BoolVar(&f.verify, "verify", false,
 		"only compare the cluster with the export; exit with 1 if closing Slack would lose data")
-	flags.BoolVar(&f.withDeleted, "with-deleted-rooms", false, "also import channels whose Parley rooms have been deleted")
+	flags.BoolVar(&f.withDeleted, "with-deleted-rooms", false,
+		"also import channels whose Parley rooms have been deleted")
 	flags.BoolVar(&f.yes, "yes", false,
 		"skip the confirmation prompt, even if a private conversation has more readers here than in Slack")
 	from.AddCommand(slack)
@@ -118,7 +119,8 @@ type personalInvite struct {
 }
 
 func (f *importFlags) run(ctx context.Context, path string) error {
-	// Most of the heap is an index without pointers, which costs the collector little. By default the heap would grow to twice that.
+	// Most of the heap is an index without pointers, which costs the collector little. By default the heap would grow
+	// to twice that.
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
 	options, err := f.options(ctx, path)
 	if err != nil {
@@ -188,7 +190,8 @@ func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error 
 		return nil
 	}
 	if _, terminal := cli.TerminalOf(io); !terminal {
-		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: this needs a confirmation"), "add --yes to go on")
+		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: this needs a confirmation"),
+			"add --yes to go on")
 	}
 	answer, err := cli.PromptLine(ctx, io, "Type yes to go on: ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "yes") {
@@ -220,11 +223,13 @@ func (f *importFlags) options(ctx context.Context, export string) (o slackimport
 	return o, nil
 }
 
-// allErased says that no deleted account of that name is left to erase. The cluster does not tell more of an account that is gone.
+// allErased says that no deleted account of that name is left to erase. The cluster does not tell more of an account
+// that is gone.
 func (f *importFlags) allErased(ctx context.Context, name string) (bool, error) {
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
-	_, err := realnet.PreviewErasure(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true})
+	_, err := realnet.PreviewErasure(ctx, f.data,
+		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true})
 	if cli.RefusalOf(err) == chat.NoSuchUser {
 		return true, nil
 	}
@@ -242,10 +247,12 @@ func (f *importFlags) logProgress() func(done, total int) {
 	}
 }
 
-// connect finds out at once whether the cluster can take an import. A dry run needs no cluster, and then plans for a new one.
+// connect finds out at once whether the cluster can take an import. A dry run needs no cluster, and then
+// plans for a new one.
 func (f *importFlags) connect(ctx context.Context) (cluster *realnet.Import, site chat.ImportSite, err error) {
 	if f.data == "" {
-		fmt.Fprintln(f.io.Err, "parleyd: no server was found, so this is the plan for a new cluster. --data DIR names one")
+		fmt.Fprintln(f.io.Err,
+			"parleyd: no server was found, so this is the plan for a new cluster. --data DIR names one")
 		return nil, chat.New(chat.DefaultSettings()).ImportSite(), nil
 	}
 	asking, stop := context.WithTimeout(ctx, time.Minute)
@@ -290,14 +297,17 @@ func (f *importFlags) explain(ctx context.Context, err error) error {
 		return cli.Fail(cli.ExitNo, err, importHint(err))
 	case !isRefusal:
 		return cli.ExplainCallError(ctx, f.data, err)
-	case refused.Code == chat.Quota || refused.Code == chat.RoomFull || refused.Code == chat.TooManyRooms || refused.Code == chat.TooLarge:
+	case refused.Code == chat.Quota || refused.Code == chat.RoomFull || refused.Code == chat.TooManyRooms ||
+		refused.Code == chat.TooLarge:
 		return cli.Fail(cli.ExitNo, err, "parleyd set shows and raises the limits. Then "+importGoesOn)
 	}
 	return cli.Fail(cli.ExitNo, err, "parleyd status shows all servers; "+importGoesOn)
 }
 
 // invite gives each account that waits for its person a new link, which ends the one before.
-func (f *importFlags) invite(ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account) ([]personalInvite, error) {
+func (f *importFlags) invite(
+	ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account,
+) ([]personalInvite, error) {
 	keys, err := realnet.ReadKeys(f.data)
 	if err != nil {
 		return nil, err
@@ -318,7 +328,8 @@ func (f *importFlags) invite(ctx context.Context, cluster *realnet.Import, accou
 		did, err := cluster.Operate(asking, create)
 		stop()
 		switch {
-		case did.Code == chat.BadReset || did.Code == chat.NoSuchUser || did.Code == chat.Suspended: // claimed, deleted or suspended just now
+		case did.Code == chat.BadReset || did.Code == chat.NoSuchUser || did.Code == chat.Suspended:
+			// claimed, deleted or suspended just now
 		case err != nil:
 			return nil, fmt.Errorf("make the invite for %s: %w", a.Name, err)
 		default:

@@ -22,12 +22,14 @@ func (f *importFlags) checkClaims(site chat.ImportSite) error {
 	case site.OpenAuth:
 		return cli.Usage("this cluster has no passwords, and so no company sign-in: leave out --claim-by-email")
 	case site.Level < chat.Upkeep:
-		return cli.Fail(cli.ExitNo, errors.New("--claim-by-email needs feature level 8. Nothing was imported"), "parleyd upgrade puts it in force")
+		return cli.Fail(cli.ExitNo, errors.New("--claim-by-email needs feature level 8. Nothing was imported"),
+			"parleyd upgrade puts it in force")
 	}
 	return nil
 }
 
-// welcome gives each account that waits for its person a way to be claimed: its address if the operator wants that, or else an invite.
+// welcome gives each account that waits for its person a way to be claimed: its address if the operator wants that, or
+// else an invite.
 func (f *importFlags) welcome(ctx context.Context, cluster *realnet.Import, r *importResult) (err error) {
 	if f.claimByEmail {
 		r.Claimable, err = storeAddresses(ctx, cluster, r.Accounts)
@@ -38,7 +40,8 @@ func (f *importFlags) welcome(ctx context.Context, cluster *realnet.Import, r *i
 	return err
 }
 
-// needInvites lists the accounts that no address can claim, and all unclaimed guests, who seldom have an account at the company's provider.
+// needInvites lists the accounts that no address can claim, and all unclaimed guests, who seldom have an account at the
+// company's provider.
 func (r *importResult) needInvites() []slackimport.Account {
 	return slices.DeleteFunc(slices.Clone(r.Accounts), func(a slackimport.Account) bool {
 		_, claimable := slices.BinarySearch(r.Claimable, a.Name)
@@ -46,7 +49,8 @@ func (r *importResult) needInvites() []slackimport.Account {
 	})
 }
 
-// ownAddresses gives the address of each unclaimed account, by its name. It leaves out one that two people of the export have.
+// ownAddresses gives the address of each unclaimed account, by its name. It leaves out one that two
+// people of the export have.
 func ownAddresses(accounts []slackimport.Account) map[string]string {
 	bearers := map[string]int{}
 	own := map[string]string{}
@@ -64,7 +68,9 @@ func ownAddresses(accounts []slackimport.Account) map[string]string {
 }
 
 // storeAddresses replaces those of an earlier run. It returns the sorted names of the accounts that have one now.
-func storeAddresses(ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account) (names []string, err error) {
+func storeAddresses(
+	ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account,
+) (names []string, err error) {
 	asking, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
 	site, err := cluster.Site(asking)

@@ -20,7 +20,8 @@ const (
 	bothInputsHint = "send the matches first, and then the zip:  cat people.txt export.zip | parleyd import slack - --match -"
 )
 
-// openMatches returns the text of --match. If the export follows it on standard input, f.io.In is left at the export's start.
+// openMatches returns the text of --match. If the export follows it on standard input, f.io.In is left at
+// the export's start.
 func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCloser, error) {
 	if !cli.IsStandardInput(f.match) {
 		return os.Open(f.match)
@@ -45,7 +46,9 @@ func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCl
 }
 
 // openExport opens a zip, a folder or a stream. done closes it.
-func (f *importFlags) openExport(ctx context.Context, path string) (archive *slackarchive.Archive, done func() error, err error) {
+func (f *importFlags) openExport(
+	ctx context.Context, path string,
+) (archive *slackarchive.Archive, done func() error, err error) {
 	if !cli.IsStandardInput(path) && !cli.IsPipe(path) {
 		if archive, err = slackarchive.Open(path); err != nil {
 			return nil, nil, refuseExport(ctx, path, err)
@@ -90,6 +93,7 @@ func refuseStream(ctx context.Context, path string, stream io.ReaderAt, size int
 	default:
 		return refuseExport(ctx, path, err)
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("read the export from %s: %s. Nothing was imported", storage.StreamName(path), what),
+	return cli.Fail(cli.ExitNo, fmt.Errorf("read the export from %s: %s. Nothing was imported",
+		storage.StreamName(path), what),
 		storage.StreamRemedy)
 }

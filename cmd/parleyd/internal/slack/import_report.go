@@ -36,9 +36,12 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 		for _, a := range r.Adaptations {
 			fmt.Fprintln(w, " ", a.Text)
 		}
-		lacksRoots := slices.ContainsFunc(r.Adaptations, func(a slackimport.Adaptation) bool { return a.Kind == "thread" })
+		lacksRoots := slices.ContainsFunc(r.Adaptations, func(a slackimport.Adaptation) bool {
+			return a.Kind == "thread"
+		})
 		if r.DryRun && lacksRoots && r.Changes.Export != slackimport.OlderExport {
-			fmt.Fprintln(w, "If you have an export of earlier dates, import that first: replies cannot move to a first message that comes later.")
+			fmt.Fprintln(w,
+				"If you have an export of earlier dates, import that first: replies cannot move to a first message that comes later.")
 		}
 		fmt.Fprintln(w)
 	}
@@ -68,9 +71,11 @@ var relationWords = map[slackimport.Relation]string{
 }
 
 func (r importResult) printVerdict(w io.Writer) {
-	if c := r.Changes; !r.onlyVerified && c.Export != slackimport.FirstExport && c.Export != slackimport.OtherWorkspace {
+	if c := r.Changes; !r.onlyVerified && c.Export != slackimport.FirstExport &&
+		c.Export != slackimport.OtherWorkspace {
 		fmt.Fprintf(w, "New: %s, %s, %s of reactions and pins, %s.\n",
-			overview.Count(c.Messages, "message"), overview.Count(c.Edits, "edit"), overview.Count(c.Reactions, "change"), overview.Count(c.Files, "file"))
+			overview.Count(c.Messages, "message"), overview.Count(c.Edits, "edit"),
+			overview.Count(c.Reactions, "change"), overview.Count(c.Files, "file"))
 	}
 	switch {
 	case r.DryRun:
@@ -78,7 +83,8 @@ func (r importResult) printVerdict(w io.Writer) {
 	case r.Verified:
 		fmt.Fprintln(w, "Read back from the cluster.", r.Verdict())
 	default:
-		fmt.Fprintln(w, "This server's version cannot read messages back. Upgrade it, and run this with --verify before you close Slack.")
+		fmt.Fprintln(w,
+			"This server's version cannot read messages back. Upgrade it, and run this with --verify before you close Slack.")
 	}
 }
 
@@ -118,19 +124,25 @@ func (r importResult) printAccounts(w io.Writer) {
 	}
 	programs := noun("program")
 	programs.words += " without an account"
-	fmt.Fprintln(w, "Accounts:", listCounts(noun("member"), noun("guest"), noun("bot"), counted{existing, "matched"}, counted{roles["deleted"], "deleted"}, programs))
+	fmt.Fprintln(w, "Accounts:", listCounts(noun("member"), noun("guest"), noun("bot"), counted{existing, "matched"},
+		counted{roles["deleted"], "deleted"}, programs))
 	if len(admins) > 0 {
-		fmt.Fprintf(w, "  Administrators of the export become members: %s. To change that: parleyd user role NAME admin\n", strings.Join(admins, ", "))
+		fmt.Fprintf(w,
+			"  Administrators of the export become members: %s. To change that: parleyd user role NAME admin\n",
+			strings.Join(admins, ", "))
 	}
 }
 
 func (r importResult) printFiles(w io.Writer) {
 	f := r.Files
-	fmt.Fprintln(w, "Files:", listCounts(counted{f.Imported, "imported"}, counted{f.AtSlack, "left at Slack"}, counted{f.External, "kept as links to other services"},
-		counted{f.Unavailable, "not available"}, counted{f.Earlier, "in messages of an earlier run"}, counted{f.Missing, "not in the cluster"}))
+	fmt.Fprintln(w, "Files:", listCounts(counted{f.Imported, "imported"}, counted{f.AtSlack, "left at Slack"},
+		counted{f.External, "kept as links to other services"},
+		counted{f.Unavailable, "not available"}, counted{f.Earlier, "in messages of an earlier run"},
+		counted{f.Missing, "not in the cluster"}))
 	switch {
 	case f.AtSlack > 0:
-		fmt.Fprintln(w, "  Messages keep only the names of files at Slack, unless you add --download-files. From feature level 8, a later run can add them.")
+		fmt.Fprintln(w,
+			"  Messages keep only the names of files at Slack, unless you add --download-files. From feature level 8, a later run can add them.")
 	case f.Unavailable > 0:
 		fmt.Fprintln(w, "  Messages keep the names of the files that are not imported.")
 	}
@@ -138,7 +150,9 @@ func (r importResult) printFiles(w io.Writer) {
 
 func (r importResult) printInvites(w io.Writer, openAuth bool) {
 	if len(r.Claimable) > 0 {
-		fmt.Fprintf(w, "\nAfter this import, %s can be claimed through company sign-in, by the verified email address.\n", overview.Count(len(r.Claimable), "account"))
+		fmt.Fprintf(w,
+			"\nAfter this import, %s can be claimed through company sign-in, by the verified email address.\n",
+			overview.Count(len(r.Claimable), "account"))
 	}
 	waiting := len(r.needInvites())
 	switch {
@@ -147,7 +161,8 @@ func (r importResult) printInvites(w io.Writer, openAuth bool) {
 	case r.DryRun && waiting > 0:
 		fmt.Fprintf(w, "\nIt would end with %s.\n", overview.Count(waiting, "personal invite"))
 	case len(r.Invites) > 0:
-		fmt.Fprintln(w, "\nPersonal invites. Send each person only their own: whoever has it takes the account. It works once, within 30 days,")
+		fmt.Fprintln(w,
+			"\nPersonal invites. Send each person only their own: whoever has it takes the account. It works once, within 30 days,")
 		fmt.Fprintln(w, "in a browser or with parley join. Invites of an earlier run have ended.")
 		var rows [][]string
 		for _, in := range r.Invites {

@@ -99,63 +99,77 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 		level = chat.Continuity
 	}
 	if site.Level < level {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s needs feature level %d, and the cluster has %d", what, level, site.Level),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s needs feature level %d, and the cluster has %d",
+			what, level, site.Level),
 			"once all servers run this version: parleyd upgrade")
 	}
 	var owners []chat.UID
 	for _, name := range r.owners {
 		i := slices.IndexFunc(site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == chat.Key(name) })
 		if i < 0 || site.Living[i].Guest || site.Living[i].Bot || site.Living[i].Suspended {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("%q cannot own the room: no active member has that name", name), "parleyd user list shows all names")
+			return cli.Fail(cli.ExitNo, fmt.Errorf("%q cannot own the room: no active member has that name", name),
+				"parleyd user list shows all names")
 		}
 		owners = append(owners, site.Living[i].UID)
 	}
 	cli.OutliveBrokenPipes() // an end here would leave a copy of all data behind
-	return storage.WithBackup(ctx, r.from, r.scratch, r.places, func(b *backup.Backup, files backupfiles.Sources) error {
-		return storage.InScratch(ctx, storage.ScratchRemedy, []string{storage.TempDir(r.scratch)}, func(scratch string) (err error) {
-			if r.now, err = takeExportRows(ctx, r.data, scratch); err != nil {
-				return err
-			}
-			defer r.now.close()
-			if r.then, err = loadRows(ctx, filepath.Join(scratch, "backup"), r.now.home, b.Snapshot, b.Load); err != nil {
-				return err
-			}
-			defer r.then.close()
-			r.files = files
-			if !r.isOurs(&b.Head) {
-				return cli.Fail(cli.ExitNo, errors.New("the backup is of another cluster, or of a history that a restore has ended"), "give a backup of this cluster")
-			}
-			if err := r.find(room); err != nil {
-				return err
-			}
-			return r.restore(ctx, &b.Head, owners)
-		})
+	return storage.WithBackup(ctx, r.from, r.scratch, r.places, func(
+		b *backup.Backup, files backupfiles.Sources,
+	) error {
+		return storage.InScratch(ctx, storage.ScratchRemedy, []string{storage.TempDir(r.scratch)},
+			func(scratch string) (err error) {
+				if r.now, err = takeExportRows(ctx, r.data, scratch); err != nil {
+					return err
+				}
+				defer r.now.close()
+				if r.then, err = loadRows(
+					ctx, filepath.Join(scratch, "backup"), r.now.home, b.Snapshot, b.Load,
+				); err != nil {
+					return err
+				}
+				defer r.then.close()
+				r.files = files
+				if !r.isOurs(&b.Head) {
+					return cli.Fail(cli.ExitNo,
+						errors.New("the backup is of another cluster, or of a history that a restore has ended"),
+						"give a backup of this cluster")
+				}
+				if err := r.find(room); err != nil {
+					return err
+				}
+				return r.restore(ctx, &b.Head, owners)
+			})
 	})
 }
 
 // isOurs says that the backup's accounts are the cluster's. A restore of the whole cluster has given it another id.
 func (r *roomRestore) isOurs(head *backup.Head) bool {
 	return head.Cluster == r.now.cluster ||
-		(head.Epoch < r.now.home.Epoch && !slices.ContainsFunc(r.then.state.Exportable().Accounts, func(a chat.ExportedAccount) bool {
-			name, _ := r.now.state.Name(a.UID)
-			return name != a.Name
-		}))
+		(head.Epoch < r.now.home.Epoch &&
+			!slices.ContainsFunc(r.then.state.Exportable().Accounts, func(a chat.ExportedAccount) bool {
+				name, _ := r.now.state.Name(a.UID)
+				return name != a.Name
+			}))
 }
 
 func withHash(name string) string { return "#" + strings.TrimPrefix(name, "#") }
 
-// find takes the name that the room had in the backup, or at its deletion. Only a deleted room returns: this is no way into the others.
+// find takes the name that the room had in the backup, or at its deletion. Only a deleted room returns: this is no way
+// into the others.
 func (r *roomRestore) find(name string) error {
 	wanted := chat.ParseWhere(withHash(name))
 	left := r.now.state.Exportable().Conversations
 	key := chat.Key(wire.NormalRoomName(wanted.Name))
 	var found []string
-	problem := cli.Fail(cli.ExitNo, fmt.Errorf("the backup has no room %q", wanted.Name), "give a backup from before the room was deleted")
+	problem := cli.Fail(cli.ExitNo, fmt.Errorf("the backup has no room %q", wanted.Name),
+		"give a backup from before the room was deleted")
 	for _, c := range r.then.state.Exportable().Conversations {
 		switch last := r.now.state.RoomName(c.ID); {
-		case !chat.IsRoom(c.Name), last == "", chat.Key(c.Name) != key && chat.Key(last) != key, wanted.ID != 0 && wanted.ID != c.ID:
+		case !chat.IsRoom(c.Name), last == "", chat.Key(c.Name) != key && chat.Key(last) != key,
+			wanted.ID != 0 && wanted.ID != c.ID:
 		case slices.ContainsFunc(left, func(other chat.ExportedConversation) bool { return other.ID == c.ID }):
-			problem = cli.Fail(cli.ExitNo, fmt.Errorf("the backup's %s is not deleted", c.Name), "parleyd room list shows it")
+			problem = cli.Fail(cli.ExitNo, fmt.Errorf("the backup's %s is not deleted", c.Name),
+				"parleyd room list shows it")
 		default:
 			found = append(found, fmt.Sprint(c.Name[1:], ":", c.ID))
 			r.room = c
@@ -167,7 +181,8 @@ func (r *roomRestore) find(name string) error {
 	case 1:
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("the backup has several deleted rooms called %q", wanted.Name), "name one of "+strings.Join(found, ", "))
+	return cli.Fail(cli.ExitNo, fmt.Errorf("the backup has several deleted rooms called %q", wanted.Name),
+		"name one of "+strings.Join(found, ", "))
 }
 
 // backupSource begins the source of a restored room that no export continues.
@@ -178,12 +193,14 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	taken := head.Taken.UTC().Format("2006-01-02 15:04 UTC")
 	c := roomCopy{roomRestore: r, backup: uint64(head.Index), replies: map[uint64]uint64{}}
 	begin := chat.BeginImport{
-		Source: fmt.Sprintf("%s%d %d", backupSource, head.Index, r.room.ID), Name: wire.NormalRoomName(withHash(cmp.Or(r.name, r.room.Name))),
+		Source: fmt.Sprintf("%s%d %d", backupSource, head.Index, r.room.ID),
+		Name:   wire.NormalRoomName(withHash(cmp.Or(r.name, r.room.Name))),
 	}
 	if c.to = c.findEarlier(&site, begin.Source); c.to.Done {
 		fmt.Fprintf(r.io.Out, "%s is restored from this backup already\n", c.to.Name)
 		if r.withMembers {
-			fmt.Fprintln(r.io.Out, "its members and visibility stay as they are. For those of the backup, delete it and restore it again")
+			fmt.Fprintln(r.io.Out,
+				"its members and visibility stay as they are. For those of the backup, delete it and restore it again")
 		}
 		return nil
 	}
@@ -198,7 +215,8 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	forWhom := strings.Join(r.owners, ", ")
 	if r.withMembers {
 		whoReads = r.readers.describe(&r.room)
-		forWhom = strings.Join(append([]string{"its members, as a " + r.readers.kind() + " room"}, r.owners...), ", and ")
+		forWhom = strings.Join(append([]string{"its members, as a " + r.readers.kind() + " room"}, r.owners...),
+			", and ")
 	}
 	warning := fmt.Sprintf("%s returns as it was on %s. "+
 		"Texts and files that were taken back, removed or edited since then may return.\n%s.\n%s%s",
@@ -217,7 +235,8 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 func (c *roomCopy) findEarlier(site *chat.ImportSite, source string) chat.ImportedConversation {
 	copies := c.now.state.RestoredAs(c.room.ID)
 	for _, to := range site.Conversations {
-		if to.Source == source || slices.Contains(copies, chat.RestoredRoom{ID: to.ID, Former: c.room.ID, Backup: c.backup}) {
+		if to.Source == source ||
+			slices.Contains(copies, chat.RestoredRoom{ID: to.ID, Former: c.room.ID, Backup: c.backup}) {
 			return to
 		}
 	}
@@ -228,22 +247,29 @@ func (c *roomCopy) refuse(site *chat.ImportSite, begin chat.BeginImport) error {
 	isWanted := func(name string) bool { return chat.Key(name) == chat.Key(begin.Name) }
 	switch members := int64(len(c.readers.members)); {
 	case !chat.ValidRoomName(begin.Name), slices.ContainsFunc(append(site.RoomNames, chat.General), isWanted):
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %q is taken, or not allowed", begin.Name), "choose another with --as NAME")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %q is taken, or not allowed", begin.Name),
+			"choose another with --as NAME")
 	case c.to.ID != 0 && c.to.Public == begin.Private:
 		return cli.Fail(cli.ExitNo,
-			fmt.Errorf("an interrupted run has begun the room %s --with-members", cli.Either(c.to.Public, "with", "without")),
-			fmt.Sprintf("give the same flags again, or first give that run up: parleyd room delete %s:%d", c.to.Name[1:], c.to.ID))
+			fmt.Errorf("an interrupted run has begun the room %s --with-members",
+				cli.Either(c.to.Public, "with", "without")),
+			fmt.Sprintf("give the same flags again, or first give that run up: parleyd room delete %s:%d",
+				c.to.Name[1:], c.to.ID))
 	case site.MaxMembers > 0 && members > site.MaxMembers:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the room would have %d members, and max-members is %d", members, site.MaxMembers),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the room would have %d members, and max-members is %d",
+			members, site.MaxMembers),
 			fmt.Sprintf("parleyd set max-members %d", members))
 	}
 	return nil
 }
 
-// planContinuation sets c.continues. It returns a line for the operator if the room was imported, and will not be continued.
+// planContinuation sets c.continues. It returns a line for the operator if the room was imported, and
+// will not be continued.
 func (c *roomCopy) planContinuation(site *chat.ImportSite) string {
 	source := c.then.state.ImportOrigin(c.room.ID, 0).Source
-	switch i := slices.IndexFunc(site.Conversations, func(other chat.ImportedConversation) bool { return other.Source == source }); {
+	switch i := slices.IndexFunc(site.Conversations, func(other chat.ImportedConversation) bool {
+		return other.Source == source
+	}); {
 	case source == "" || strings.HasPrefix(source, backupSource):
 	case i >= 0:
 		return fmt.Sprintf("Later exports of Slack continue %s, and not this copy.\n", site.Conversations[i].Name)
@@ -270,11 +296,13 @@ func (c *roomCopy) report(name string) error {
 	if len(c.missing) == 0 {
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("the room is back, but has only the names of %s: %q", cli.CountOfFiles(int64(len(c.missing))), c.missing),
+	return cli.Fail(cli.ExitNo, fmt.Errorf("the room is back, but has only the names of %s: %q",
+		cli.CountOfFiles(int64(len(c.missing))), c.missing),
 		"if they are elsewhere, delete the room, and restore it again with --files SOURCE")
 }
 
-// ownRetentionSec is the room's setting in the backup, as in chat.SetRetention. The cluster has forgotten it with the room.
+// ownRetentionSec is the room's setting in the backup, as in chat.SetRetention. The cluster has forgotten
+// it with the room.
 func (r *roomRestore) ownRetentionSec() int64 {
 	rooms, _ := r.then.state.AllRooms(r.room.ID-1, 1)
 	return rooms[0].RetentionSec

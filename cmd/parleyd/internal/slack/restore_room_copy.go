@@ -17,7 +17,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// roomCopy writes a room of a backup into a hidden one. Each message keeps its cluster time, so retention goes on as if the room had stayed.
+// roomCopy writes a room of a backup into a hidden one. Each message keeps its cluster time, so retention goes on as if
+// the room had stayed.
 type roomCopy struct {
 	*roomRestore
 	to      chat.ImportedConversation // as an earlier run has left it. A mark is the message's number in the backup
@@ -55,7 +56,8 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 	}
 	switch {
 	case did.Code == chat.Suspended:
-		return cli.Fail(cli.ExitNo, errors.New("a member was suspended meanwhile"), "give the command again: it goes on from here")
+		return cli.Fail(cli.ExitNo, errors.New("a member was suspended meanwhile"),
+			"give the command again: it goes on from here")
 	case err != nil:
 		return (&importFlags{data: c.data}).explain(ctx, err)
 	}
@@ -66,14 +68,17 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 func (c *roomCopy) lastCommands(name string) (list []chat.Command) {
 	then := c.then.state
 	id := c.room.ID
-	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: c.to.ID, Name: name, Topic: c.room.Topic}, Former: id, Backup: c.backup}
+	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: c.to.ID, Name: name, Topic: c.room.Topic},
+		Former: id, Backup: c.backup}
 	c.readers.admitTo(&cmd, c.skipped)
 	if c.now.state.Level() < chat.Continuity {
 		return []chat.Command{cmd.Finish}
 	}
 	if c.continues {
 		cmd.Origin = then.ImportOrigin(id, c.skipped)
-		for _, note := range slackimport.NotesOfCopy(then.ImportSite(), id, c.to.ID, cmd.Finish.Members, then.ImportedThrough(id, c.skipped)) {
+		for _, note := range slackimport.NotesOfCopy(
+			then.ImportSite(), id, c.to.ID, cmd.Finish.Members, then.ImportedThrough(id, c.skipped),
+		) {
 			list = append(list, note)
 		}
 	}
@@ -111,7 +116,8 @@ func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
 	for from := c.skipped + 1; from <= c.room.Last; from += exportPage {
 		page, err := c.readPage(from, min(from+exportPage-1, c.room.Last))
 		for i := 0; i < len(page) && err == nil; i++ {
-			if m := &page[i]; m.Seq == c.skipped+1 && retentionSec > 0 && m.Time <= c.now.time-retentionSec*int64(time.Second) {
+			if m := &page[i]; m.Seq == c.skipped+1 && retentionSec > 0 &&
+				m.Time <= c.now.time-retentionSec*int64(time.Second) {
 				c.skipped++
 			} else {
 				err = c.add(ctx, m)
@@ -127,9 +133,11 @@ func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
 
 func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
 	msg := c.now.state.WithoutErased(chat.ImportMessage{
-		Conversation: c.to.ID, Seq: m.Seq - c.skipped, Mark: fmt.Sprint(m.Seq), Author: m.Author, Date: m.Date, Time: max(m.Time, 1),
-		Body: m.Body, Notice: m.Notice, Edited: m.Edited != 0, OpensThread: m.Replies > 0, Reactions: m.Reactions, PinnedBy: m.PinnedBy,
-		Note: c.notes[m.Seq],
+		Conversation: c.to.ID, Seq: m.Seq - c.skipped, Mark: fmt.Sprint(m.Seq), Author: m.Author, Date: m.Date,
+		Time: max(m.Time, 1),
+		Body: m.Body, Notice: m.Notice, Edited: m.Edited != 0, OpensThread: m.Replies > 0, Reactions: m.Reactions,
+		PinnedBy: m.PinnedBy,
+		Note:     c.notes[m.Seq],
 	})
 	switch {
 	case m.ReplyTo <= c.skipped: // a reply whose root has expired joins the room itself
@@ -164,7 +172,9 @@ func (c *roomCopy) upload(ctx context.Context, m *chat.ExportedMessage, msg *cha
 	var ids []chat.FileID
 	var stored, missing []string
 	for _, f := range m.Files.List {
-		lacking, err := backupfiles.Copy(ctx, "restoring a file", []chat.File{f}, c.files, func(ctx context.Context, f chat.File, from io.Reader) error {
+		lacking, err := backupfiles.Copy(ctx, "restoring a file", []chat.File{f}, c.files, func(
+			ctx context.Context, f chat.File, from io.Reader,
+		) error {
 			made, err := c.cluster.Upload(ctx, uint64(f.ID), f.Name, f.Size, from)
 			if err == nil {
 				ids = append(ids, made.ID)

@@ -33,7 +33,8 @@ func (r *roomRestore) chooseReaders(living []chat.Account, owners []chat.UID) (r
 	atDeletion := r.now.state.RoomAccess(r.room.ID)
 	if r.withMembers {
 		if atDeletion.Private && !then.Private {
-			return who, cli.Fail(cli.ExitNo, fmt.Errorf("%s is public in the backup, but became private later", r.room.Name),
+			return who, cli.Fail(cli.ExitNo,
+				fmt.Errorf("%s is public in the backup, but became private later", r.room.Name),
 				"give a later backup, or leave out --with-members")
 		}
 		who.public = !then.Private
@@ -59,7 +60,8 @@ func (r *roomRestore) chooseReaders(living []chat.Account, owners []chat.UID) (r
 		case a.Suspended:
 			who.leftOut = append(who.leftOut, a.Name+" (suspended)")
 		default:
-			who.members = append(who.members, returning{a, named || slices.Contains(r.room.Owners, a.UID), false, first})
+			who.members = append(who.members,
+				returning{a, named || slices.Contains(r.room.Owners, a.UID), false, first})
 		}
 	}
 	if deleted > 0 {
@@ -73,7 +75,8 @@ func (who *readers) refuse(unmatched []string) error {
 	case len(unmatched) > 0:
 		return cli.Usage("--without %q names no member of the backup's room, or one of the new owners", unmatched[0])
 	case len(who.members) == 0 && !who.public:
-		return cli.Fail(cli.ExitNo, errors.New("no member of the room can return"), "leave out --with-members, and add --owner NAME")
+		return cli.Fail(cli.ExitNo, errors.New("no member of the room can return"),
+			"leave out --with-members, and add --owner NAME")
 	}
 	return nil
 }
@@ -82,7 +85,9 @@ func (who *readers) kind() string { return cli.Either(who.public, "public", "pri
 
 // describe lists them for the operator's confirmation.
 func (who *readers) describe(room *chat.ExportedConversation) string {
-	lines := []string{fmt.Sprintf("It returns as a %s room with %s:", who.kind(), overview.Count(len(who.members), "member"))}
+	lines := []string{
+		fmt.Sprintf("It returns as a %s room with %s:", who.kind(), overview.Count(len(who.members), "member")),
+	}
 	for _, m := range who.members {
 		line := "  " + m.Name + cli.Either(m.owner, ", owner", "") + cli.Either(m.Guest, ", guest", "") +
 			cli.Either(m.Bot, ", bot", "") + cli.Either(m.isNew, ", new", "")
@@ -98,7 +103,8 @@ func (who *readers) describe(room *chat.ExportedConversation) string {
 		lines = append(lines, "These stay out: "+strings.Join(who.leftOut, ", ")+".")
 	}
 	lines = append(lines, "Its options do not return: it is not archived, and all members may write.")
-	return strings.Join(append(lines, "Whoever has left or was removed since the backup returns too, unless you add --without NAME"), "\n")
+	return strings.Join(append(lines,
+		"Whoever has left or was removed since the backup returns too, unless you add --without NAME"), "\n")
 }
 
 // admitTo fills in the members of a copy that lacks its first messages.

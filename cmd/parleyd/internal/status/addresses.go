@@ -14,8 +14,9 @@ func AddressesOf(h *realnet.Home) (addresses []string) {
 	return append(addresses, LocalAddresses(h)...)
 }
 
-// LocalAddresses has the address at which a server's own machine reaches it, if that is not the advertised one: many routers do not
-// turn a connection back to where it came from. A server that is alone has none, because only others can show that they reach it.
+// LocalAddresses has the address at which a server's own machine reaches it, if that is not the advertised one: many
+// routers do not turn a connection back to where it came from. A server that is alone has none, because only others can
+// show that they reach it.
 func LocalAddresses(h *realnet.Home) []string {
 	advertised := h.Address(h.ID)
 	listen := h.ListenFor(advertised)

@@ -25,9 +25,9 @@ type membersTold interface{ GetMembers() []*wire.MemberStatus }
 // statusAsker asks one server how it is.
 type statusAsker[R membersTold] func(ctx context.Context, address string) (R, error)
 
-// askPatiently asks all addresses at once. A server that is slow to reach looks like one that hangs, and only the first is worth
-// waiting for. So after answerWithin it goes on only while nobody has answered, or while those who have answered still hear one of the
-// rest. before are addresses that were asked earlier.
+// askPatiently asks all addresses at once. A server that is slow to reach looks like one that hangs, and only the first
+// is worth waiting for. So after answerWithin it goes on only while nobody has answered, or while those who have
+// answered still hear one of the rest. before are addresses that were asked earlier.
 func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addresses, before []string) ([]R, []error) {
 	var asking sync.WaitGroup
 	ctx, stop := context.WithTimeout(ctx, AnswerSlowlyWithin)
@@ -98,9 +98,12 @@ func worthWaiting(latest map[string]membersTold, open []string) bool {
 	return !answered
 }
 
-// FirstAnswer asks all servers for their status, and gives the first text that pick finds in one. The status of a server that does
-// not answer in time is nil.
-func FirstAnswer(ctx context.Context, keys realnet.ClusterKeys, servers []string, within time.Duration, pick func(*wire.StatusReply) (string, bool)) string {
+// FirstAnswer asks all servers for their status, and gives the first text that pick finds in one. The status of a
+// server that does not answer in time is nil.
+func FirstAnswer(
+	ctx context.Context, keys realnet.ClusterKeys, servers []string, within time.Duration,
+	pick func(*wire.StatusReply) (string, bool),
+) string {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	answers := make(chan *wire.StatusReply, len(servers))
@@ -126,7 +129,8 @@ func AskCluster(ctx context.Context, data string, home *realnet.Home) *View {
 	return AskWithKeys(ctx, AddressesOf(home), keys)
 }
 
-// AskOwn returns the status of the server in data, or nil if none comes soon. It is for advice that a command can do without.
+// AskOwn returns the status of the server in data, or nil if none comes soon. It is for advice that a
+// command can do without.
 func AskOwn(ctx context.Context, data string) *wire.StatusReply {
 	home, err := realnet.LoadHome(data)
 	if err != nil {

@@ -47,7 +47,9 @@ func TestStatusWaitsForSlowServers(t *testing.T) {
 				return &wire.StatusReply{Members: []*wire.MemberStatus{b}}, nil
 			}
 			replies, _ := askPatiently(t.Context(), ask, c.asked, []string{"a", "b"}[:2-len(c.asked)])
-			if n := len(slices.DeleteFunc(replies, func(r *wire.StatusReply) bool { return r == nil })); n != c.answered || time.Since(begin) != c.took {
+			if n := len(
+				slices.DeleteFunc(replies, func(r *wire.StatusReply) bool { return r == nil }),
+			); n != c.answered || time.Since(begin) != c.took {
 				t.Errorf("%s: %d answers after %v", c.name, n, time.Since(begin))
 			}
 		})

@@ -42,7 +42,8 @@ func (v *View) printBackups(w io.Writer) {
 		}
 	}
 	if !slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.Backups != nil }) {
-		fmt.Fprintf(w, "no server %smakes backups; start one with --backups DIR, or have all make them: parleyd set backup-every 1d\n", cli.Either(v.Up < v.Size, "that is up ", ""))
+		fmt.Fprintf(w, "no server %smakes backups; start one with --backups DIR, or have all make them: parleyd set backup-every 1d\n",
+			cli.Either(v.Up < v.Size, "that is up ", ""))
 	}
 }
 

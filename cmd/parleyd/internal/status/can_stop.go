@@ -30,8 +30,10 @@ func (f *canStopFlags) add(fl *pflag.FlagSet) {
 	fl.StringVar(&f.of, "of", "",
 		"with --can-stop: the `SERVER` to check, as n2 or HOST:PORT (default: the server in --data)")
 	cli.DurationFlag(fl, &f.wait, "wait", 0, "with --can-stop: how long to wait until stopping is safe")
-	cli.DurationFlag(fl, &f.lasting, "for", 0, "with --can-stop: how long stopping must remain safe, in case someone else is stopping servers")
-	fl.BoolVar(&f.insist, "insist", false, "with --can-stop: print the result, but exit with 0 even if stopping is unsafe")
+	cli.DurationFlag(fl, &f.lasting, "for", 0,
+		"with --can-stop: how long stopping must remain safe, in case someone else is stopping servers")
+	fl.BoolVar(&f.insist, "insist", false,
+		"with --can-stop: print the result, but exit with 0 even if stopping is unsafe")
 	fl.BoolVar(&f.mayBeNew, "may-be-new", false,
 		"with --can-stop: succeed if no server responds, for example before the cluster is created")
 }
@@ -93,7 +95,8 @@ func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuesti
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("%s %s: %s", answer.Server, cli.Either(answer.CanStop, "may stop", "may not stop"), answer.Reason)
+	text := fmt.Sprintf("%s %s: %s", answer.Server, cli.Either(answer.CanStop, "may stop", "may not stop"),
+		answer.Reason)
 	switch {
 	case f.json:
 		err = json.NewEncoder(io.Out).Encode(answer)
@@ -129,7 +132,8 @@ func (f *statusFlags) serverInQuestion(addresses []string) (string, error) {
 	return "", cli.Usage("--can-stop asks about one server: name it with --data DIR or --of SERVER")
 }
 
-// await asks until a yes has lasted, or there is a no after the time is over. It tells of each new reason for which it waits.
+// await asks until a yes has lasted, or there is a no after the time is over. It tells of each new reason
+// for which it waits.
 func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion) (stopAnswer, error) {
 	until := time.Now().Add(max(f.wait, settleWithin))
 	told := map[string]bool{}
@@ -177,7 +181,8 @@ func (q *stopQuestion) ask(ctx context.Context) (reports rolling.Reports) {
 	asked := map[string]bool{}
 	var answers []Answer
 	for addresses := q.addresses; len(addresses) > 0; {
-		more, _ := askEach(ctx, addresses, asked, q.keys.AskStatusAfterDiskTest) // a server that cannot be asked counts as down
+		// a server that cannot be asked counts as down
+		more, _ := askEach(ctx, addresses, asked, q.keys.AskStatusAfterDiskTest)
 		answers = append(answers, more...)
 		cluster := commonCluster(answers)
 		reports = nil
@@ -188,7 +193,8 @@ func (q *stopQuestion) ask(ctx context.Context) (reports rolling.Reports) {
 		}
 		addresses = nil
 		for _, m := range reports.Members() {
-			wasAsked := asked[m.GetAddress()] || slices.ContainsFunc(q.addresses, func(a string) bool { return q.isAt(m, a) })
+			wasAsked := asked[m.GetAddress()] ||
+				slices.ContainsFunc(q.addresses, func(a string) bool { return q.isAt(m, a) })
 			if !wasAsked && reports.Of(raft.ID(m.GetId())) == nil {
 				addresses = append(addresses, m.GetAddress())
 			}
@@ -211,11 +217,13 @@ func (q *stopQuestion) judge(ctx context.Context, reports rolling.Reports, commi
 		return stopAnswer{Version: 1, Server: realnet.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason}, nil
 	}
 	if _, err := realnet.ParseNode(q.server); err == nil {
-		return stopAnswer{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is no member of the cluster", q.server), "to see the members: parleyd members")
+		return stopAnswer{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is no member of the cluster", q.server),
+			"to see the members: parleyd members")
 	}
 	// The address may be mistyped, or that of a server that has yet to join.
 	answer := rolling.CanStopAny(reports, commit)
-	return stopAnswer{Version: 1, Server: q.server, CanStop: answer.Yes, Reason: "no member has that address, and " + answer.Reason}, nil
+	return stopAnswer{Version: 1, Server: q.server, CanStop: answer.Yes,
+		Reason: "no member has that address, and " + answer.Reason}, nil
 }
 
 // find returns the member that is in question, or 0.

@@ -19,8 +19,8 @@ const (
 	clockWrongMs = 10_000 // and from here on, between servers, it is a problem
 )
 
-// clockOffset is how far a server's clock is ahead of this machine's. The server has read it at some moment of a round trip, so only
-// bounds are known. They are not Durations: a wrong clock may be centuries off.
+// clockOffset is how far a server's clock is ahead of this machine's. The server has read it at some moment of a round
+// trip, so only bounds are known. They are not Durations: a wrong clock may be centuries off.
 type clockOffset struct {
 	known           bool // servers of 0.1 and 0.2 do not tell their clock
 	leastMs, mostMs int64
@@ -31,7 +31,8 @@ func offsetOf(dateMs int64, sent time.Time, roundTrip time.Duration) clockOffset
 	return clockOffset{dateMs != 0, most - roundTrip.Milliseconds() - 1, most + 1}
 }
 
-// aheadOf is the part of the difference between two clocks that the round trips cannot explain. It is negative if c is behind.
+// aheadOf is the part of the difference between two clocks that the round trips cannot explain. It is
+// negative if c is behind.
 func (c clockOffset) aheadOf(other clockOffset) (ms int64) {
 	if !c.known || !other.known {
 		return 0
@@ -44,22 +45,27 @@ var ownClock = clockOffset{known: true}
 
 func magnitude(n int64) int64 { return max(n, -n) }
 
-// clockProblems names the servers whose clocks differ from that of the server which agrees with most others. This machine's clock
-// only breaks ties: it may be a laptop's.
+// clockProblems names the servers whose clocks differ from that of the server which agrees with most others. This
+// machine's clock only breaks ties: it may be a laptop's.
 func clockProblems(clocks map[uint64]clockOffset) (problems []string) {
 	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(clocks)), func(id uint64) bool { return !clocks[id].known })
 	if len(ids) == 0 {
 		return nil
 	}
 	differing := func(from uint64) []uint64 {
-		return slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return magnitude(clocks[id].aheadOf(clocks[from])) < clockWrongMs })
+		return slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool {
+			return magnitude(clocks[id].aheadOf(clocks[from])) < clockWrongMs
+		})
 	}
 	best := slices.MinFunc(ids, func(a, b uint64) int {
-		return cmp.Or(len(differing(a))-len(differing(b)), cmp.Compare(magnitude(clocks[a].aheadOf(ownClock)), magnitude(clocks[b].aheadOf(ownClock))))
+		return cmp.Or(len(differing(a))-len(differing(b)),
+			cmp.Compare(magnitude(clocks[a].aheadOf(ownClock)), magnitude(clocks[b].aheadOf(ownClock))))
 	})
 	for _, id := range differing(best) {
-		problems = append(problems, fmt.Sprintf("the clock of %s is %s that of %s, so messages can get wrong dates: synchronize the clocks, for example with NTP",
-			realnet.NodeName(raft.ID(id)), clockText(clocks[id].aheadOf(clocks[best])), realnet.NodeName(raft.ID(best))))
+		problems = append(problems,
+			fmt.Sprintf("the clock of %s is %s that of %s, so messages can get wrong dates: synchronize the clocks, for example with NTP",
+				realnet.NodeName(raft.ID(id)), clockText(clocks[id].aheadOf(clocks[best])),
+				realnet.NodeName(raft.ID(best))))
 	}
 	return problems
 }

@@ -21,9 +21,11 @@ func TestStatusNamesWrongClocks(t *testing.T) {
 		clocks []clockOffset
 		want   string
 	}{
-		"all right":               {[]clockOffset{right, right, ahead(3*time.Second, 0)}, ""},
-		"a year ahead":            {[]clockOffset{year, right, right}, "the clock of n1 is 365 days ahead of that of n2"},
-		"behind":                  {[]clockOffset{right, right, ahead(-time.Minute, 0)}, "the clock of n3 is 1m0s behind that of n1"},
+		"all right": {[]clockOffset{right, right, ahead(3*time.Second, 0)}, ""},
+		"a year ahead": {[]clockOffset{year, right, right},
+			"the clock of n1 is 365 days ahead of that of n2"},
+		"behind": {[]clockOffset{right, right, ahead(-time.Minute, 0)},
+			"the clock of n3 is 1m0s behind that of n1"},
 		"a slow answer":           {[]clockOffset{right, ahead(11*time.Second, 2*time.Second)}, ""},
 		"this machine is wrong":   {[]clockOffset{year, year, year}, ""},
 		"most servers against it": {[]clockOffset{right, year, year}, "the clock of n1 is 365 days behind that of n2"},

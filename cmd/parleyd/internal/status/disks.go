@@ -10,7 +10,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// A stalled disk is a problem, because its server does not serve. A slow one is not, but administrators are warned of it too.
+// A stalled disk is a problem, because its server does not serve. A slow one is not, but administrators
+// are warned of it too.
 
 func (m *MemberView) isStalled() bool { return m.StalledMs > 0 }
 
@@ -23,7 +24,8 @@ func (m *MemberView) stallText() string {
 		"Check the disk (see dmesg)", m.ID, stalled)
 }
 
-// hasSlowDisk is false for a server that is known to be of 0.5 or older. Its percentile counts saves of any age, so it may never fall.
+// hasSlowDisk is false for a server that is known to be of 0.5 or older. Its percentile counts saves of any age, so it
+// may never fall.
 func hasSlowDisk(r *wire.StatusReply) bool {
 	isRecent := r.GetDetailsHidden() || r.GetNewestLevel() >= uint32(chat.Everyday)
 	return isRecent && r.GetFsyncP99Us() > uint64(latency.SlowSync.Microseconds())

@@ -11,7 +11,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// A stalled server counts as lost, whatever it says of its leader. Status never advises a recovery while a majority runs.
+// A stalled server counts as lost, whatever it says of its leader. Status never advises a recovery while
+// a majority runs.
 func TestStatusOfStalledServers(t *testing.T) {
 	for _, c := range []struct {
 		servers string
@@ -74,10 +75,12 @@ func TestHealthyStatusIsShortAtATerminal(t *testing.T) {
 		r.Members[r.Id-1].Key = make([]byte, 32)
 		r.Backups = &wire.BackupStatus{EveryMs: 60_000, AgeMs: 5000, Notes: []string{"on the own disk"}}
 	}
-	replies[3].Backups = &wire.BackupStatus{EveryMs: 60_000, AgeMs: -1, Notes: []string{"on the own disk", "one is damaged"}}
+	replies[3].Backups = &wire.BackupStatus{EveryMs: 60_000, AgeMs: -1,
+		Notes: []string{"on the own disk", "one is damaged"}}
 	screen, _ := printed(judge(replies), true)
 	for _, line := range []string{
-		"last good backups: n1 5s old   n2 5s old   n3 none", "backups of n1, n2, n3: on the own disk", "backups of n3: one is damaged",
+		"last good backups: n1 5s old   n2 5s old   n3 none", "backups of n1, n2, n3: on the own disk",
+		"backups of n3: one is damaged",
 		"page: n1, n2, n3 https://chat.test",
 	} {
 		if !strings.Contains(screen, "\n"+line+"\n") || strings.Count(screen, "\n") != 5+6 {

@@ -70,7 +70,8 @@ func (v *siteView) addSite(server string, r *wire.StatusReply) {
 	}
 	d := r.GetDomain()
 	if d != nil && v.Domain == nil {
-		v.Domain = &domainView{Name: d.GetName(), Directory: d.GetDirectory(), Records: []recordView{}, Flags: map[string]string{}}
+		v.Domain = &domainView{Name: d.GetName(), Directory: d.GetDirectory(), Records: []recordView{},
+			Flags: map[string]string{}}
 	}
 	if d != nil {
 		v.Domain.addOldNames(server, d)
@@ -80,7 +81,8 @@ func (v *siteView) addSite(server string, r *wire.StatusReply) {
 	}
 	for _, record := range d.GetRecords() {
 		whose := cli.Either(record.GetServer() == 0, "", realnet.NodeName(raft.ID(record.GetServer())))
-		if next := (recordView{record.GetName(), record.GetType(), record.GetValue(), whose, record.GetState()}); !slices.Contains(v.Domain.Records, next) {
+		if next := (recordView{record.GetName(), record.GetType(), record.GetValue(), whose,
+			record.GetState()}); !slices.Contains(v.Domain.Records, next) {
 			v.Domain.Records = append(v.Domain.Records, next)
 		}
 	}
@@ -91,8 +93,9 @@ func (v *siteView) addCertificate(server string, c *wire.CertificateStatus) {
 		return known.Name == c.GetName() && known.NotAfter == c.GetNotAfterMs()
 	})
 	if i < 0 {
-		v.Certificates = append(v.Certificates, certificateView{c.GetName(), []string{server}, c.GetNotBeforeMs(), c.GetNotAfterMs(), c.GetRenewAtMs(),
-			c.GetOrdering(), c.GetError(), c.GetRetryInMs()})
+		v.Certificates = append(v.Certificates,
+			certificateView{c.GetName(), []string{server}, c.GetNotBeforeMs(), c.GetNotAfterMs(), c.GetRenewAtMs(),
+				c.GetOrdering(), c.GetError(), c.GetRetryInMs()})
 		return
 	}
 	known := &v.Certificates[i]
@@ -103,13 +106,15 @@ func (v *siteView) addCertificate(server string, c *wire.CertificateStatus) {
 // printDomain leaves out the records that are right, unless all are asked for.
 func (v *siteView) printDomain(w io.Writer, all bool) {
 	if d := v.Domain; d != nil {
-		fmt.Fprintf(w, "domain %s, %s\n", d.Name, cli.Either(d.Directory == "", "not in force yet", "with certificates from "+d.Directory))
+		fmt.Fprintf(w, "domain %s, %s\n", d.Name,
+			cli.Either(d.Directory == "", "not in force yet", "with certificates from "+d.Directory))
 		for _, server := range d.PageOff {
 			fmt.Fprintf(w, "%s does not serve the domain, because its page is off; a start with --web default turns it on\n", server)
 		}
 		for _, r := range d.Records {
 			if all || r.State != "ok" {
-				fmt.Fprintf(w, "DNS record %s %s %s, for %s: %s\n", r.Name, r.Type, r.Value, cmp.Or(r.Server, "no server"),
+				fmt.Fprintf(w, "DNS record %s %s %s, for %s: %s\n",
+					r.Name, r.Type, r.Value, cmp.Or(r.Server, "no server"),
 					cli.Either(r.State == "unknown", "could not be checked from there", r.State))
 			}
 		}
@@ -123,7 +128,8 @@ func (v *siteView) printDomain(w io.Writer, all bool) {
 }
 
 func (c certificateView) describe(now time.Time) string {
-	text := cli.Either(c.NotAfter == 0, "none yet", cli.Either(c.NotAfter < now.UnixMilli(), "ENDED on ", "ends on ")+date(c.NotAfter))
+	text := cli.Either(c.NotAfter == 0, "none yet",
+		cli.Either(c.NotAfter < now.UnixMilli(), "ENDED on ", "ends on ")+date(c.NotAfter))
 	switch {
 	case c.Ordering:
 		text += ", an order is under way"

@@ -10,7 +10,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// erasedWithin is when an erasure becomes a problem. Until then a server is only waiting or working, as it does after each edit.
+// erasedWithin is when an erasure becomes a problem. Until then a server is only waiting or working, as
+// it does after each edit.
 const erasedWithin = 10 * time.Minute
 
 // erasureView is what parleyd status has of the cluster's erasures.
@@ -51,7 +52,8 @@ func memberErasureOf(r *wire.StatusReply) *memberErasure {
 	if e == nil {
 		return nil
 	}
-	return &memberErasure{e.GetLast(), e.GetPurged(), e.GetWaitingMs(), cli.OneLine(e.GetWhy()), e.GetSweepingMs(), e.GetFiles(),
+	return &memberErasure{e.GetLast(), e.GetPurged(), e.GetWaitingMs(), cli.OneLine(e.GetWhy()),
+		e.GetSweepingMs(), e.GetFiles(),
 		e.GetInputLog(), e.GetBeforeRecover(), e}
 }
 
@@ -107,7 +109,8 @@ func (m *MemberView) holdings(last uint64, add func(reason, text string)) {
 	case e.Last < last:
 		add("behind", "is behind, and erases when it has caught up")
 	case e.told.GetToDelete() > 0:
-		add("sweeping", fmt.Sprintf("has yet to delete the rows of %s", overview.Count(e.told.GetToDelete(), "message")))
+		add("sweeping", fmt.Sprintf("has yet to delete the rows of %s",
+			overview.Count(e.told.GetToDelete(), "message")))
 	case e.told.GetBlanking():
 		add("sweeping", "is looking through all messages for erased texts")
 	case e.Purged < e.Last:
@@ -120,7 +123,8 @@ func (m *MemberView) holdings(last uint64, add func(reason, text string)) {
 		add("files", "deletes erased files when their disk is mounted again")
 	}
 	if m.Aside {
-		add("set_aside", "keeps a copy in store/before-repair, and deletes it once a majority is known to hold everything")
+		add("set_aside",
+			"keeps a copy in store/before-repair, and deletes it once a majority is known to hold everything")
 	}
 	if e.InputLog {
 		add("input_log", "writes an input log, which keeps all texts. Start it without --diary, and delete that folder")
@@ -138,16 +142,19 @@ func (m *MemberView) erasureProblems(leads bool) (list []problem) {
 	}
 	if e.waiting() > erasedWithin {
 		list = append(list, problem{m.ID + " erasure",
-			fmt.Sprintf("%s still holds data that was erased %v ago%s. See docs/operating/erasure.md", m.ID, e.waiting().Round(time.Minute), e.because())})
+			fmt.Sprintf("%s still holds data that was erased %v ago%s. See docs/operating/erasure.md",
+				m.ID, e.waiting().Round(time.Minute), e.because())})
 	}
 	if leads && e.sweeping() > erasedWithin {
 		list = append(list, problem{"cluster erasure",
-			fmt.Sprintf("the servers have been deleting erased messages for %v, and are not done. See docs/operating/erasure.md", e.sweeping().Round(time.Minute))})
+			fmt.Sprintf("the servers have been deleting erased messages for %v, and are not done. See docs/operating/erasure.md",
+				e.sweeping().Round(time.Minute))})
 	}
 	return list
 }
 
-// print says nothing of a cluster that has erased nothing and has no retention. where names the servers that were asked.
+// print says nothing of a cluster that has erased nothing and has no retention. where names the servers
+// that were asked.
 func (v *erasureView) print(w io.Writer, where string) {
 	if v == nil {
 		return

@@ -10,24 +10,30 @@ import (
 	"parley/realnet/wire"
 )
 
-// Status names each server that may still hold erased data, with the reason. Waiting is a problem only after ten minutes.
+// Status names each server that may still hold erased data, with the reason. Waiting is a problem only
+// after ten minutes.
 func TestStatusOfErasure(t *testing.T) {
 	type erasure = wire.ErasureStatus
 	for _, c := range []struct {
 		third                 *wire.StatusReply
 		reasons, shown, topic string
 	}{
-		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9}}, "", "erasure: done on all servers, up to entry 9\n", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9}}, "",
+			"erasure: done on all servers, up to entry 9\n", ""},
 		{nil, "down", "n3 does not answer, and erases when it returns", "n3 down"},
 		{&wire.StatusReply{}, "unknown", "n3 does not tell", ""},
-		{&wire.StatusReply{Quarantine: "rot", Aside: true, Erasure: &erasure{}}, "quarantined set_aside", "before-repair", "n3 repair"},
-		{&wire.StatusReply{Quarantine: replica.Joining, Erasure: &erasure{}}, "behind", "when it has caught up", "n3 joining"},
+		{&wire.StatusReply{Quarantine: "rot", Aside: true, Erasure: &erasure{}}, "quarantined set_aside",
+			"before-repair", "n3 repair"},
+		{&wire.StatusReply{Quarantine: replica.Joining, Erasure: &erasure{}}, "behind",
+			"when it has caught up", "n3 joining"},
 		{&wire.StatusReply{Erasure: &erasure{Last: 5, Purged: 5}}, "behind", "n3 is behind", ""},
 		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, ToDelete: 1204}}, "sweeping", "1,204 messages", ""},
 		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, Blanking: true}}, "sweeping", "erased texts", ""},
 		{&wire.StatusReply{Erasure: &erasure{Last: 9, WaitingMs: 600_000}}, "purging", "waited for 10m0s\n", ""},
-		{&wire.StatusReply{Erasure: &erasure{Last: 9, WaitingMs: 601_000, Why: "no\nroom"}}, "overdue", "after 10m1s: no room\n", "n3 erasure"},
-		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, Files: 1, InputLog: true, BeforeRecover: true}}, "files input_log before_recover", "--diary", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, WaitingMs: 601_000, Why: "no\nroom"}}, "overdue",
+			"after 10m1s: no room\n", "n3 erasure"},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, Files: 1, InputLog: true, BeforeRecover: true}},
+			"files input_log before_recover", "--diary", ""},
 	} {
 		v := judgeErasure(&erasure{Last: 9, Purged: 9}, c.third)
 		var reasons, topics []string
@@ -53,14 +59,16 @@ func TestStatusOfErasure(t *testing.T) {
 		t.Errorf("nothing was ever erased: %+v", v.Erasure)
 	}
 	long := &erasure{Last: 9, ToDelete: 1, SweepingMs: 601_000}
-	if v := judgeErasure(long, &wire.StatusReply{Erasure: long}); len(v.Wrong) != 1 || v.topics[v.Wrong[0]] != "cluster erasure" {
+	if v := judgeErasure(long, &wire.StatusReply{Erasure: long}); len(v.Wrong) != 1 ||
+		v.topics[v.Wrong[0]] != "cluster erasure" {
 		t.Errorf("a long sweep: %q", v.Wrong)
 	}
 }
 
 // judgeErasure is the view of a leader and a follower that are as far as e says, and of a third server.
 func judgeErasure(e *wire.ErasureStatus, third *wire.StatusReply) *View {
-	replies := map[uint64]*wire.StatusReply{1: {Role: wire.Role_ROLE_LEADER, Applied: 10, Erasure: e}, 2: {Applied: 10, Erasure: e}}
+	replies := map[uint64]*wire.StatusReply{1: {Role: wire.Role_ROLE_LEADER, Applied: 10, Erasure: e},
+		2: {Applied: 10, Erasure: e}}
 	if third != nil {
 		replies[3] = third
 	}

@@ -19,7 +19,8 @@ func exposureOf(r *wire.StatusReply) string {
 		webURL = "https://" + domain
 	}
 	return exposure.Warning(webURL, chat.Settings{OpenAuth: p.GetOpenAuth(), InviteOnly: p.GetInviteOnly(),
-		ClosedRegistration: p.GetClosedRegistration(), RequireProvider: p.GetProviderRequired(), MinPassword: int(p.GetMinPassword())})
+		ClosedRegistration: p.GetClosedRegistration(), RequireProvider: p.GetProviderRequired(),
+		MinPassword: int(p.GetMinPassword())})
 }
 
 // PrintExposure prints a warning if the cluster is open to anyone.

@@ -57,9 +57,11 @@ func memberFilesOf(r *wire.StatusReply) *memberFiles {
 		return nil
 	}
 	return &memberFiles{
-		Held: f.GetHeld().GetFiles(), HeldBytes: f.GetHeld().GetBytes(), Lacking: f.GetLacking().GetFiles(), LackingBytes: f.GetLacking().GetBytes(),
-		Damaged: f.GetDamaged(), StalledMs: f.GetLackingForMs(), Scanning: !f.GetScanned(), NoRoom: f.GetNoRoom(), BucketError: cli.OneLine(f.GetBucketError()),
-		DiskFree: f.GetDiskFree(), DiskAway: f.GetDiskAway(),
+		Held: f.GetHeld().GetFiles(), HeldBytes: f.GetHeld().GetBytes(), Lacking: f.GetLacking().GetFiles(),
+		LackingBytes: f.GetLacking().GetBytes(),
+		Damaged:      f.GetDamaged(), StalledMs: f.GetLackingForMs(), Scanning: !f.GetScanned(), NoRoom: f.GetNoRoom(),
+		BucketError: cli.OneLine(f.GetBucketError()),
+		DiskFree:    f.GetDiskFree(), DiskAway: f.GetDiskAway(),
 		KeepsDeleted: f.GetBucketKeepsDeleted(),
 	}
 }
@@ -85,18 +87,22 @@ func (v *View) findFiles(replies map[uint64]*wire.StatusReply) {
 	lost := f.GetLost()
 	givenUp := f.GetGivenUp()
 	v.Files = &filesView{
-		Stored: all.GetFiles() - reserved.GetFiles() - lost.GetFiles(), StoredBytes: all.GetBytes() - reserved.GetBytes() - lost.GetBytes(),
-		InBucket: f.GetInBucket().GetFiles(), InBucketBytes: f.GetInBucket().GetBytes(), Lost: lost.GetFiles(), GivenUp: givenUp.GetFiles(),
-		Bucket: cli.OneLine(f.GetBucket()), ReadOnly: f.GetUnconfirmed(), ChangeWaits: cli.OneLine(waits),
+		Stored:      all.GetFiles() - reserved.GetFiles() - lost.GetFiles(),
+		StoredBytes: all.GetBytes() - reserved.GetBytes() - lost.GetBytes(),
+		InBucket:    f.GetInBucket().GetFiles(), InBucketBytes: f.GetInBucket().GetBytes(), Lost: lost.GetFiles(),
+		GivenUp: givenUp.GetFiles(),
+		Bucket:  cli.OneLine(f.GetBucket()), ReadOnly: f.GetUnconfirmed(), ChangeWaits: cli.OneLine(waits),
 	}
 	if v.Files.Lost > v.Files.GivenUp {
-		v.Wrong = append(v.Wrong, fmt.Sprintf("files are lost: %s. parleyd files shows them, and parleyd files import SOURCE brings them back from a backup. "+
-			"If no copy is left, parleyd files lost ID gives them up, and ends this warning",
-			cli.AmountOfFiles(lost.GetFiles()-givenUp.GetFiles(), lost.GetBytes()-givenUp.GetBytes())))
+		v.Wrong = append(v.Wrong,
+			fmt.Sprintf("files are lost: %s. parleyd files shows them, and parleyd files import SOURCE brings them back from a backup. "+
+				"If no copy is left, parleyd files lost ID gives them up, and ends this warning",
+				cli.AmountOfFiles(lost.GetFiles()-givenUp.GetFiles(), lost.GetBytes()-givenUp.GetBytes())))
 	}
 }
 
-// stalledAfter is when lacking files become a problem. Until then the server is only fetching them, as it does after each upload.
+// stalledAfter is when lacking files become a problem. Until then the server is only fetching them, as it
+// does after each upload.
 const stalledAfter = time.Minute
 
 func (m *MemberView) fileProblems(add func(topic, text string)) {
@@ -134,7 +140,8 @@ func (v *View) printFiles(w io.Writer) {
 	}
 	fmt.Fprintln(w)
 	if f.ReadOnly {
-		fmt.Fprintln(w, "the bucket belongs to the cluster that this one was made from, and is only read. If this one replaces it: parleyd confirm-restore")
+		fmt.Fprintln(w,
+			"the bucket belongs to the cluster that this one was made from, and is only read. If this one replaces it: parleyd confirm-restore")
 	}
 	var free []string
 	for _, m := range v.Members {
@@ -160,7 +167,8 @@ const (
 	// KeptVersionsRemedy is for a bucket that keeps what is deleted.
 	KeptVersionsRemedy = "At the service, turn versioning off, or make sure that a lifecycle rule deletes old versions"
 	// KeptFilesWarning is for such a bucket of files.
-	KeptFilesWarning = "the bucket keeps deleted objects as old versions, so erased files stay there. " + KeptVersionsRemedy
+	KeptFilesWarning = "the bucket keeps deleted objects as old versions, so erased files stay there. " +
+		KeptVersionsRemedy
 )
 
 func (v *View) printKeptVersions(w io.Writer) {
@@ -181,7 +189,8 @@ func (m *MemberView) printFiles(w io.Writer) {
 		fmt.Fprintf(w, "%s has not listed its files yet\n", m.ID)
 	case f.Lacking > 0:
 		fmt.Fprintf(w, "%s lacks %s%s, and holds %s\n", m.ID, cli.AmountOfFiles(f.Lacking, f.LackingBytes),
-			cli.Either(f.Damaged > 0, fmt.Sprintf(", %d with a damaged copy", f.Damaged), ""), cli.AmountOfFiles(f.Held, f.HeldBytes))
+			cli.Either(f.Damaged > 0, fmt.Sprintf(", %d with a damaged copy", f.Damaged), ""),
+			cli.AmountOfFiles(f.Held, f.HeldBytes))
 	case f.Held > 0:
 		fmt.Fprintf(w, "%s holds %s\n", m.ID, cli.AmountOfFiles(f.Held, f.HeldBytes))
 	}
@@ -196,7 +205,8 @@ func (v *View) changeWaits() string {
 	if v.Files == nil || v.Files.ChangeWaits == "" {
 		return ""
 	}
-	return fmt.Sprintf("a change of members waits: %s\nit goes on by itself; if the numbers do not fall, %s\n", v.Files.ChangeWaits, ChangeWaitsRemedy)
+	return fmt.Sprintf("a change of members waits: %s\nit goes on by itself; if the numbers do not fall, %s\n",
+		v.Files.ChangeWaits, ChangeWaitsRemedy)
 }
 
 // PrintBucket reports whether the bucket works for all servers that answer.
@@ -204,7 +214,8 @@ func (v *View) PrintBucket(w io.Writer) (works bool) {
 	if f := v.Files; f != nil {
 		fmt.Fprintf(w, "in the bucket: %s\n", cli.AmountOfFiles(f.InBucket, f.InBucketBytes))
 		if f.Stored > f.InBucket && !f.ReadOnly {
-			fmt.Fprintf(w, "still to move there: %s\n", cli.AmountOfFiles(f.Stored-f.InBucket, f.StoredBytes-f.InBucketBytes))
+			fmt.Fprintf(w, "still to move there: %s\n",
+				cli.AmountOfFiles(f.Stored-f.InBucket, f.StoredBytes-f.InBucketBytes))
 		}
 	}
 	v.printKeptVersions(w)

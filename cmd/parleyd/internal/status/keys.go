@@ -23,7 +23,8 @@ func (v *View) findKeys(replies map[uint64]*wire.StatusReply) {
 				m.Key = realnet.Key(key).String()
 			}
 			if why := other.GetTlsError(); why != "" {
-				v.TLSErrors = append(v.TLSErrors, fmt.Sprintf("%s does not speak to %s: %s", m.ID, realnet.NodeName(raft.ID(other.GetId())), why))
+				v.TLSErrors = append(v.TLSErrors,
+					fmt.Sprintf("%s does not speak to %s: %s", m.ID, realnet.NodeName(raft.ID(other.GetId())), why))
 			}
 		}
 	}

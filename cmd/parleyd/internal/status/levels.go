@@ -126,7 +126,9 @@ func (v *View) printUpgradeNotes(warnings, remarks io.Writer) {
 		fmt.Fprintln(warnings, "warning:", conflict)
 	}
 	with := v.names(func(m *MemberView) bool { return m.PaceLargeRooms })
-	without := v.names(func(m *MemberView) bool { return !m.PaceLargeRooms && m.newestLevel >= uint32(chat.Continuity) })
+	without := v.names(func(m *MemberView) bool {
+		return !m.PaceLargeRooms && m.newestLevel >= uint32(chat.Continuity)
+	})
 	if with != "" && without != "" {
 		fmt.Fprintf(warnings, "warning: --pace-large-rooms is set on %s, but not on %s. "+
 			"Only the leader's flag counts, so give it to all or none\n", with, without)
@@ -139,7 +141,8 @@ func (v *View) shortProblems() []string {
 	for _, m := range v.Members {
 		if m.lockedOut {
 			list = slices.DeleteFunc(list, func(text string) bool { return namesAsTooOld(text, m.ID) })
-			list = append(list, fmt.Sprintf("%s is locked out: its version does not know feature level %d", m.ID, v.Level))
+			list = append(list, fmt.Sprintf("%s is locked out: its version does not know feature level %d",
+				m.ID, v.Level))
 		}
 	}
 	return list

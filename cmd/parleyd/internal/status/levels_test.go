@@ -19,7 +19,8 @@ func mixedReplies(level uint8, servers string) map[uint64]*wire.StatusReply {
 	for i, kind := range servers {
 		r := &wire.StatusReply{
 			Id: uint64(i + 1), Leader: 1, Level: uint32(level), UptimeMs: 2 * linkWithinMs, Durable: uint64(i),
-			Members: []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}, PaceLargeRooms: kind == 'p', DetailsHidden: kind == 'h',
+			Members: []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}, PaceLargeRooms: kind == 'p',
+			DetailsHidden: kind == 'h',
 		}
 		if kind == 'n' || kind == 'p' {
 			r.NewestLevel = uint32(chat.NewestLevel)
@@ -51,11 +52,13 @@ func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
 		"nnn": "cannot be undone: parleyd upgrade --data here\n",
 	} {
 		v := judge(mixedReplies(chat.Upkeep, servers))
-		if out, notes := printed(v, true); !strings.Contains(out, want) || !strings.Contains(out, "not compared") || notes != "" {
+		if out, notes := printed(v, true); !strings.Contains(out, want) ||
+			!strings.Contains(out, "not compared") || notes != "" {
 			t.Errorf("%s at a terminal:\n%s%s", servers, out, notes)
 		}
 		out, notes := printed(v, false)
-		if !strings.HasSuffix(out, "a version that knows it\n") || !strings.Contains(out, "0000 at 1") || !strings.Contains(notes, want) {
+		if !strings.HasSuffix(out, "a version that knows it\n") || !strings.Contains(out, "0000 at 1") ||
+			!strings.Contains(notes, want) {
 			t.Errorf("%s in a pipe:\n%s%s", servers, out, notes)
 		}
 	}
@@ -89,7 +92,8 @@ func TestStatusOfLockedOutServer(t *testing.T) {
 	}
 	const released = "older version, or not heard yet: n3. New features wait until all run the new one\n"
 	out, notes := printed(v, false)
-	if !strings.HasSuffix(out, released) || strings.Contains(out, "locked") || !strings.Contains(notes, "new version on n3") {
+	if !strings.HasSuffix(out, released) || strings.Contains(out, "locked") ||
+		!strings.Contains(notes, "new version on n3") {
 		t.Errorf("in a pipe:\n%s%s", out, notes)
 	}
 }

@@ -36,11 +36,13 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	v := AskWithKeys(ctx, AddressesOf(home), keys)
 	switch {
 	case v.Size == 0 && adminsocket.IsOpen(ctx, data):
-		return cli.Fail(cli.ExitNobody, fmt.Errorf("the server runs, but this machine does not reach it at %s", home.Address(home.ID)),
+		return cli.Fail(cli.ExitNobody, fmt.Errorf("the server runs, but this machine does not reach it at %s",
+			home.Address(home.ID)),
 			"check that its process is not stopped, the firewall and --advertise. Behind NAT, "+
 				cli.DirOf(data).Command("parleyd status --server HOST:PORT")+" asks it where it listens")
 	case v.Size == 0:
-		return cli.Fail(cli.ExitNobody, fmt.Errorf("no server answers at %s", strings.Join(AddressesOf(home), ", ")), "start it: "+cli.DirOf(data).StartCommand()+". "+cli.MovedRemedy)
+		return cli.Fail(cli.ExitNobody, fmt.Errorf("no server answers at %s", strings.Join(AddressesOf(home), ", ")),
+			"start it: "+cli.DirOf(data).StartCommand()+". "+cli.MovedRemedy)
 	case asJSON:
 		answer := map[string]any{"v": 1, "leader": v.Leader, "members": v.Members}
 		if v.Files != nil {
@@ -100,7 +102,8 @@ func (v *View) voters() (n int) {
 	return n
 }
 
-// findLinks notes what the servers say of each other: when one that is down was heard, and who cannot reach one that runs.
+// findLinks notes what the servers say of each other: when one that is down was heard, and who cannot
+// reach one that runs.
 func (v *View) findLinks(replies map[uint64]*wire.StatusReply) {
 	for i := range v.Members {
 		m := &v.Members[i]
@@ -133,7 +136,9 @@ func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
 	switch why := said.GetLinkError(); {
 	case why == "" || said.GetTlsError() != "":
 	case m.State == "down" && said.GetLinked():
-		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has a link from %s, but cannot reach it at %s (%s). If %[2]s runs, its log says what to do", by.ID, m.ID, m.Address, why))
+		v.Wrong = append(v.Wrong,
+			fmt.Sprintf("%s has a link from %s, but cannot reach it at %s (%s). If %[2]s runs, its log says what to do",
+				by.ID, m.ID, m.Address, why))
 	case min(m.UptimeMs, by.UptimeMs) > linkWithinMs, m.heardByOthers && by.UptimeMs > linkWithinMs:
 		by.unlinked = by.unlinked || m.ID == v.Leader
 		m.unlinked = m.unlinked || by.ID == v.Leader

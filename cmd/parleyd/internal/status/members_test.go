@@ -14,7 +14,9 @@ import (
 // A member behind NAT is also asked where it listens.
 func TestLocalAddresses(t *testing.T) {
 	two := []realnet.Member{{ID: 1, Address: "a.test:1"}, {ID: 2, Address: "b.test:1"}}
-	for listen, want := range map[string][]string{"a.test:1": nil, ":2": {"127.0.0.1:2"}, "[::]:1": {"127.0.0.1:1"}, "inside.test:2": {"inside.test:2"}} {
+	for listen, want := range map[string][]string{
+		"a.test:1": nil, ":2": {"127.0.0.1:2"}, "[::]:1": {"127.0.0.1:1"}, "inside.test:2": {"inside.test:2"},
+	} {
 		h := realnet.Home{Birth: realnet.Birth{Members: two}, ID: 1, Listen: listen}
 		if got := LocalAddresses(&h); !slices.Equal(got, want) {
 			t.Errorf("%s: %q, want %q", listen, got, want)
@@ -28,10 +30,13 @@ func TestLocalAddresses(t *testing.T) {
 
 // members shows whom a learner replaces, also if it was never heard or is down.
 func TestMembersShowsReplacement(t *testing.T) {
-	for _, m := range []MemberView{{State: "joining"}, {State: "down", NeverHeard: true}, {State: "down", HeardMs: 1000}} {
+	for _, m := range []MemberView{
+		{State: "joining"}, {State: "down", NeverHeard: true}, {State: "down", HeardMs: 1000},
+	} {
 		m.Role = "learner"
 		m.InsteadOf = "n3"
-		if got := new(View).remark(&m); !strings.Contains(got, "replaces n3") || (m.State == "down" && !strings.Contains(got, "heard")) {
+		if got := new(View).remark(&m); !strings.Contains(got, "replaces n3") ||
+			(m.State == "down" && !strings.Contains(got, "heard")) {
 			t.Errorf("%+v: %q", m, got)
 		}
 	}
@@ -41,8 +46,11 @@ func TestMembersShowsReplacement(t *testing.T) {
 func TestStatusNamesOneWayLink(t *testing.T) {
 	for _, linked := range []bool{true, false} {
 		v := new(View)
-		v.noteLink(&MemberView{ID: "n2", Address: "b.test:1", State: "down"}, &MemberView{ID: "n1"}, &wire.MemberStatus{Linked: linked, LinkError: "refused"})
-		if got := strings.Join(v.Wrong, ""); strings.Contains(got, "n1 has a link from n2, but cannot reach it at b.test:1") != linked {
+		v.noteLink(&MemberView{ID: "n2", Address: "b.test:1", State: "down"}, &MemberView{ID: "n1"},
+			&wire.MemberStatus{Linked: linked, LinkError: "refused"})
+		if got := strings.Join(v.Wrong, ""); strings.Contains(
+			got, "n1 has a link from n2, but cannot reach it at b.test:1",
+		) != linked {
 			t.Errorf("linked %t: %q", linked, got)
 		}
 	}

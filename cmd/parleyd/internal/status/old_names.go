@@ -12,8 +12,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// oldNameView is a name of an earlier domain. Dates are Unix milliseconds. Those of the last uses are 0 if no server has seen one since
-// it started.
+// oldNameView is a name of an earlier domain. Dates are Unix milliseconds. Those of the last uses are 0 if no server
+// has seen one since it started.
 type oldNameView struct {
 	Name      string `json:"name"`
 	NotAfter  int64  `json:"not_after_ms"`
@@ -47,7 +47,8 @@ func (v *siteView) PrintOldNames(w io.Writer, present string) {
 	}
 	for _, old := range v.Domain.OldNames {
 		fmt.Fprintf(w, "old name %s: %s on %s; %s\n", old.Name,
-			cli.Either(old.NotAfter < time.Now().UnixMilli(), "STOPPED working", "stops working"), date(old.NotAfter), old.uses())
+			cli.Either(old.NotAfter < time.Now().UnixMilli(), "STOPPED working", "stops working"),
+			date(old.NotAfter), old.uses())
 	}
 	if len(v.Domain.OldNames) > 0 {
 		fmt.Fprintf(w, "  Put %s into the URLs of all webhooks and bots. People sign in there, install the page anew, and turn notifications on again.\n", present)
@@ -62,10 +63,12 @@ func (v oldNameView) uses() string {
 	var list []string
 	for i, ms := range []int64{v.WebhookMs, v.PageMs, v.OtherMs} {
 		if ms != 0 {
-			list = append(list, fmt.Sprintf("by %s on %s", []string{"a webhook or bot", "a page", "some visitor"}[i], date(ms)))
+			list = append(list,
+				fmt.Sprintf("by %s on %s", []string{"a webhook or bot", "a page", "some visitor"}[i], date(ms)))
 		}
 	}
-	return cli.Either(list == nil, "not used since the change, or since the servers started", "last used "+strings.Join(list, ", "))
+	return cli.Either(list == nil, "not used since the change, or since the servers started",
+		"last used "+strings.Join(list, ", "))
 }
 
 func date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04 UTC") }

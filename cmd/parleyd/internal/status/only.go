@@ -43,7 +43,8 @@ func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *Serv
 		if errors.As(errs[0], new(*realnet.TLSError)) {
 			why = errs[0].Error()
 		}
-		return &ServerView{Version: 1, Health: "down", Server: MemberView{Address: address, State: "down"}, Wrong: []string{why}}
+		return &ServerView{Version: 1, Health: "down", Server: MemberView{Address: address, State: "down"},
+			Wrong: []string{why}}
 	}
 	r := replies[0].StatusReply
 	self := &wire.MemberStatus{Id: r.GetId(), Address: address}
@@ -80,8 +81,10 @@ func (v *ServerView) print(w io.Writer, asJSON bool) error {
 		return nil
 	}
 	m := v.Server
-	_, err := fmt.Fprintf(w, "%s at %s   cluster %s   %s, %s   %s, term %d   applied %d   free %s   version %s\n", m.ID, m.Address, v.Cluster,
-		m.Role, m.State, cli.Either(v.Leader == "", "no leader", "leader "+v.Leader), m.Term, m.Applied, freeText(m), m.Build)
+	_, err := fmt.Fprintf(w, "%s at %s   cluster %s   %s, %s   %s, term %d   applied %d   free %s   version %s\n",
+		m.ID, m.Address, v.Cluster,
+		m.Role, m.State, cli.Either(v.Leader == "", "no leader", "leader "+v.Leader), m.Term, m.Applied,
+		freeText(m), m.Build)
 	if v.onScreen {
 		m.printSlowDisk(w)
 	}

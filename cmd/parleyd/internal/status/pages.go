@@ -43,8 +43,9 @@ func (v *View) printPages(w io.Writer) {
 		}
 		fmt.Fprintln(w)
 		if p.Taken != "" {
-			fmt.Fprintf(w, "  It had to take another port, because %s was in use. Browsers keep drafts and unsent texts by port: "+
-				"free that one, and restart %s.\n", p.Taken, p.Server)
+			fmt.Fprintf(w,
+				"  It had to take another port, because %s was in use. Browsers keep drafts and unsent texts by port: "+
+					"free that one, and restart %s.\n", p.Taken, p.Server)
 		}
 	}
 }
@@ -71,8 +72,11 @@ func (v *View) printPagesBriefly(w io.Writer) {
 	}
 }
 
-// AnyPage is the URL of a page that begins with scheme, from the first server that names one. It is empty if none does in time.
-func AnyPage(ctx context.Context, keys realnet.ClusterKeys, servers []string, scheme string, within time.Duration) string {
+// AnyPage is the URL of a page that begins with scheme, from the first server that names one. It is empty
+// if none does in time.
+func AnyPage(
+	ctx context.Context, keys realnet.ClusterKeys, servers []string, scheme string, within time.Duration,
+) string {
 	return FirstAnswer(ctx, keys, servers, within, func(status *wire.StatusReply) (string, bool) {
 		return status.GetPage(), strings.HasPrefix(status.GetPage(), scheme)
 	})

@@ -13,12 +13,13 @@ import (
 // pushView is what one server says of Web Push. The leader sends the notifications, so its view stands for the cluster.
 // A service that fails for long is also among the leader's warnings.
 type pushView struct {
-	Server        string            `json:"server"`
-	Off           bool              `json:"off"`
-	Unconfirmed   bool              `json:"unconfirmed"` // a restored cluster waits for confirm-restore
-	Subscriptions int64             `json:"subscriptions"`
-	Waiting       int64             `json:"waiting"` // unread messages, once for each account whose devices do not all have them
-	Services      []pushServiceView `json:"services"`
+	Server        string `json:"server"`
+	Off           bool   `json:"off"`
+	Unconfirmed   bool   `json:"unconfirmed"` // a restored cluster waits for confirm-restore
+	Subscriptions int64  `json:"subscriptions"`
+	// unread messages, once for each account whose devices do not all have them
+	Waiting  int64             `json:"waiting"`
+	Services []pushServiceView `json:"services"`
 
 	hidden bool // the numbers are not told
 }
@@ -40,17 +41,20 @@ func pushViewOf(server string, r *wire.StatusReply) *pushView {
 	if p == nil || r.GetLevel() < uint32(chat.Teams) {
 		return nil
 	}
-	v := &pushView{Server: server, Off: p.GetOff(), Unconfirmed: p.GetUnconfirmed(), Waiting: p.GetWaiting(), Services: []pushServiceView{},
-		hidden: r.GetDetailsHidden()}
+	v := &pushView{Server: server, Off: p.GetOff(), Unconfirmed: p.GetUnconfirmed(), Waiting: p.GetWaiting(),
+		Services: []pushServiceView{},
+		hidden:   r.GetDetailsHidden()}
 	for _, s := range p.GetServices() {
 		v.Subscriptions += s.GetSubscriptions()
-		v.Services = append(v.Services, pushServiceView{cli.OneLine(s.GetName()), s.GetSubscriptions(), s.GetAccepted(), s.GetGone(), s.GetFailed(),
-			s.GetFailingForMs(), cli.OneLine(s.GetFailure())})
+		v.Services = append(v.Services,
+			pushServiceView{cli.OneLine(s.GetName()), s.GetSubscriptions(), s.GetAccepted(), s.GetGone(), s.GetFailed(),
+				s.GetFailingForMs(), cli.OneLine(s.GetFailure())})
 	}
 	return v
 }
 
-// findPushAndScheduled takes the leader's view, or else that of the server that has applied most. It follows findLeader.
+// findPushAndScheduled takes the leader's view, or else that of the server that has applied most. It
+// follows findLeader.
 func (v *View) findPushAndScheduled() {
 	var applied uint64
 	for _, m := range v.Members {
@@ -74,16 +78,20 @@ func (v *pushView) print(w io.Writer) {
 		fmt.Fprintln(w, "notifications: Web Push is off; parleyd set push on turns it on")
 		return
 	case v.Unconfirmed:
-		fmt.Fprintln(w, "notifications: none are sent, because this cluster was made from another one. If it replaces that one: parleyd confirm-restore")
+		fmt.Fprintln(w,
+			"notifications: none are sent, because this cluster was made from another one. If it replaces that one: parleyd confirm-restore")
 	}
 	if v.hidden || len(v.Services) == 0 {
 		return
 	}
-	fmt.Fprintf(w, "notifications: %s, %d waiting. Requests since %s started:\n", countOfSubscriptions(v.Subscriptions), v.Waiting, v.Server)
+	fmt.Fprintf(w, "notifications: %s, %d waiting. Requests since %s started:\n",
+		countOfSubscriptions(v.Subscriptions), v.Waiting, v.Server)
 	for _, s := range v.Services {
-		fmt.Fprintf(w, "  %s: %s; %d accepted, %d gone, %d failed\n", s.Name, countOfSubscriptions(s.Subscriptions), s.Accepted, s.Gone, s.Failed)
+		fmt.Fprintf(w, "  %s: %s; %d accepted, %d gone, %d failed\n",
+			s.Name, countOfSubscriptions(s.Subscriptions), s.Accepted, s.Gone, s.Failed)
 		if s.Failure != "" {
-			fmt.Fprintf(w, "    failing for %v: %s\n    %s\n", (time.Duration(s.FailingMs) * time.Millisecond).Round(time.Second), s.Failure, pushRemedy)
+			fmt.Fprintf(w, "    failing for %v: %s\n    %s\n",
+				(time.Duration(s.FailingMs) * time.Millisecond).Round(time.Second), s.Failure, pushRemedy)
 		}
 	}
 }

@@ -41,8 +41,10 @@ func (v *View) printRollbacks(w io.Writer) {
 	}
 	var list []string
 	for _, r := range v.Rollbacks {
-		list = append(list, fmt.Sprintf("%s (%v ago)", r.Account, (time.Duration(r.AgeMs)*time.Millisecond).Round(time.Second)))
+		list = append(list,
+			fmt.Sprintf("%s (%v ago)", r.Account, (time.Duration(r.AgeMs)*time.Millisecond).Round(time.Second)))
 	}
 	fmt.Fprintf(w, "devices report that the cluster went back in time: %s\n", strings.Join(list, ", "))
-	fmt.Fprintln(w, "  If servers were put back to an older copy, what came after it is lost: see docs/operating/recovery.md. One device alone may be wrong.")
+	fmt.Fprintln(w,
+		"  If servers were put back to an older copy, what came after it is lost: see docs/operating/recovery.md. One device alone may be wrong.")
 }

@@ -7,7 +7,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// scheduledView counts the scheduled messages, reminders and ends of statuses. What needs an operator is among the leader's warnings.
+// scheduledView counts the scheduled messages, reminders and ends of statuses. What needs an operator is among the
+// leader's warnings.
 type scheduledView struct {
 	Waiting     int64 `json:"waiting"`
 	Failed      int64 `json:"failed"`
@@ -27,6 +28,7 @@ func scheduledViewOf(r *wire.StatusReply) *scheduledView {
 
 func (v *scheduledView) print(w io.Writer) {
 	if v != nil {
-		fmt.Fprintf(w, "scheduled messages and reminders: %d waiting, %d failed, %d held after a restore\n", v.Waiting, v.Failed, v.Held)
+		fmt.Fprintf(w, "scheduled messages and reminders: %d waiting, %d failed, %d held after a restore\n",
+			v.Waiting, v.Failed, v.Held)
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// sharedTexts has each text once, with the servers that it is true of. A terminal gets these in place of a line for each server.
+// sharedTexts has each text once, with the servers that it is true of. A terminal gets these in place of
+// a line for each server.
 type sharedTexts []sharedText
 
 type sharedText struct {

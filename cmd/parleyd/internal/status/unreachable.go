@@ -10,8 +10,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// findUnreachableLeader believes in a leader that does not respond to this machine, if the voters that have just heard from that
-// leader form a majority with it.
+// findUnreachableLeader believes in a leader that does not respond to this machine, if the voters that have just heard
+// from that leader form a majority with it.
 func (v *View) findUnreachableLeader(replies map[uint64]*wire.StatusReply) {
 	type leadership struct{ leader, term uint64 }
 	followers := map[leadership]int{}
@@ -51,7 +51,8 @@ func isHeard(name string, replies map[uint64]*wire.StatusReply) bool {
 	return false
 }
 
-// refresh asks the servers that have replied again. Their first replies may predate the failure of a leader that never replied.
+// refresh asks the servers that have replied again. Their first replies may predate the failure of a
+// leader that never replied.
 func refresh(ctx context.Context, replies map[uint64]*wire.StatusReply, keys realnet.ClusterKeys) {
 	var addresses []string
 	for _, r := range replies {

@@ -19,7 +19,8 @@ func TestBrokenLinkIsNoOutage(t *testing.T) {
 	} {
 		v := judge(map[uint64]*wire.StatusReply{
 			2: {Id: 2, Leader: 1, UptimeMs: 60_000, Members: []*wire.MemberStatus{seenByN2, {Id: 2}, {Id: 3}}},
-			3: {Id: 3, UptimeMs: 60_000, Members: []*wire.MemberStatus{{Id: 1, LinkError: "timeout"}, {Id: 2}, {Id: 3}}},
+			3: {Id: 3, UptimeMs: 60_000,
+				Members: []*wire.MemberStatus{{Id: 1, LinkError: "timeout"}, {Id: 2}, {Id: 3}}},
 		})
 		namesLink := slices.Contains(v.Wrong, "n3 has no link to n1: timeout")
 		if v.Health != health || (health == "degraded" && (!namesLink || v.margin() != "can lose 0 more")) {

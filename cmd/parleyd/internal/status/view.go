@@ -37,9 +37,11 @@ type View struct {
 	Members []MemberView `json:"members"`
 	Wrong   []string     `json:"problems"`
 	Level   uint32       `json:"feature_level"` // in force
-	Older   []string     `json:"older"`         // servers that do not know the newest level that another knows, or did not say so yet
+	// servers that do not know the newest level that another knows, or did not say so yet
+	Older []string `json:"older"`
 
-	LeaderUnreachable bool `json:"leader_unreachable,omitempty"` // from this machine; its followers confirm that it leads
+	// from this machine; its followers confirm that it leads
+	LeaderUnreachable bool `json:"leader_unreachable,omitempty"`
 
 	TLSErrors []string `json:"tls_errors,omitempty"` // those of the problems that are about encryption
 
@@ -53,9 +55,11 @@ type View struct {
 
 	Pages []pageView `json:"pages,omitempty"`
 
-	NoAdministrator bool `json:"no_administrator,omitempty"` // not among the problems: a cluster may be meant to have none
+	// not among the problems: a cluster may be meant to have none
+	NoAdministrator bool `json:"no_administrator,omitempty"`
 
-	StrandedPasskeys string `json:"stranded_passkeys,omitempty"` // not among them either: only their owners can replace them
+	// not among them either: only their owners can replace them
+	StrandedPasskeys string `json:"stranded_passkeys,omitempty"`
 
 	siteView
 
@@ -112,14 +116,16 @@ type MemberView struct {
 
 	Warnings []string `json:"warnings,omitempty"` // the server's own sentences; each is also among the problems
 
-	ClockAheadMs  int64 `json:"clock_ahead_ms,omitempty"` // of this machine's, beyond what the round trip explains
-	DetailsHidden bool  `json:"details_hidden,omitempty"` // version, feeds, accounts, sessions and free_bytes are not told
+	ClockAheadMs int64 `json:"clock_ahead_ms,omitempty"` // of this machine's, beyond what the round trip explains
+	// version, feeds, accounts, sessions and free_bytes are not told
+	DetailsHidden bool `json:"details_hidden,omitempty"`
 
 	PaceLargeRooms bool   `json:"pace_large_rooms,omitempty"`
 	NoLegacy       string `json:"no_legacy,omitempty"`
 
 	StalledMs int64 `json:"stalled_ms,omitempty"` // how long its disk has not answered; meanwhile it does not serve
-	SlowDisk  bool  `json:"slow_disk,omitempty"`  // its syncs take over a second. Not among the problems: it still serves
+	// its syncs take over a second. Not among the problems: it still serves
+	SlowDisk bool `json:"slow_disk,omitempty"`
 
 	newestLevel uint32 // that it knows; 0: one below chat.Continuity, or not told
 	lockedOut   bool   // it runs, and the others refuse it because it does not know the level in force
@@ -144,7 +150,8 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
 	v := &View{Version: 1, Members: []MemberView{}, Wrong: append([]string{}, problems...), Older: []string{}}
 	var first *wire.StatusReply
 	for _, r := range replies {
-		if first == nil || cmp.Or(cmp.Compare(r.GetMembersIndex(), first.GetMembersIndex()), cmp.Compare(r.GetTerm(), first.GetTerm()),
+		if first == nil || cmp.Or(cmp.Compare(r.GetMembersIndex(), first.GetMembersIndex()),
+			cmp.Compare(r.GetTerm(), first.GetTerm()),
 			cmp.Compare(first.GetId(), r.GetId())) > 0 {
 			first = r
 		}
@@ -279,7 +286,8 @@ func (v *View) findLeader(replies map[uint64]*wire.StatusReply) {
 	}
 }
 
-// findOlder asks the leader who is behind. One of the first version does not know; then those are that do not speak of levels.
+// findOlder asks the leader who is behind. One of the first version does not know; then those are that do
+// not speak of levels.
 func (v *View) findOlder(replies map[uint64]*wire.StatusReply) {
 	var lead *wire.StatusReply
 	for id, r := range replies {
@@ -323,7 +331,8 @@ func (v *View) compare() {
 func (m *MemberView) problems(leads bool) (list []problem) {
 	add := func(topic, text string) { list = append(list, problem{m.ID + " " + topic, text}) }
 	if m.State == "down" {
-		add("down", m.ID+" does not answer at "+m.Address+cli.Either(leads, " from this machine, but a majority follows it", ""))
+		add("down", m.ID+" does not answer at "+m.Address+cli.Either(leads,
+			" from this machine, but a majority follows it", ""))
 	}
 	if m.isStalled() {
 		add("stalled", m.stallText())
@@ -343,7 +352,8 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 		add("repair", fmt.Sprintf("%s is fetching its data again: %s", m.ID, m.Quarantine))
 	}
 	if m.Aside && m.Mending+m.Quarantine == "" {
-		add("repair", m.ID+" repaired its database, and keeps the damaged one in store/before-repair until a majority is known to hold everything")
+		add("repair", m.ID+
+			" repaired its database, and keeps the damaged one in store/before-repair until a majority is known to hold everything")
 	}
 	if m.differ && leads {
 		add("data", "no writes: the servers hold different data, and none is known to be right. Start those that are down; if all are up, parleyd condemn --help")
@@ -355,7 +365,8 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 		switch text := cli.Either(strings.HasPrefix(warning, m.ID+" "), "", m.ID+": ") + warning; {
 		case i >= len(m.warningTopics):
 			add(subject(warning), text)
-		case strings.HasPrefix(m.warningTopics[i], "cluster "): // one server reports it for all, and another may take over
+		case strings.HasPrefix(m.warningTopics[i], "cluster "):
+			// one server reports it for all, and another may take over
 			list = append(list, problem{m.warningTopics[i], text})
 		default:
 			add(m.warningTopics[i], text)
@@ -413,12 +424,14 @@ func (v *View) weigh() {
 func (v *View) verdict() error {
 	switch {
 	case v.Health == "no majority" && len(v.TLSErrors) > 0:
-		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(v.Wrong, "; ")), "check the addresses, and that each server runs in its own directory")
+		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(v.Wrong, "; ")),
+			"check the addresses, and that each server runs in its own directory")
 	case v.Size == 0:
 		return cli.Fail(cli.ExitNoQuorum, errors.New("no server answers"),
 			cmp.Or(v.ifNobody, "parleyd dev starts three on this machine; --server names others"))
 	case v.Health == "no majority":
-		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"}, v.shortProblems()...)
+		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"},
+			v.shortProblems()...)
 		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(problems, "; ")), v.leaderRemedy())
 	case v.Health == "degraded":
 		return cli.Fail(cli.ExitNo, errors.New(strings.Join(v.shortProblems(), "; ")), v.diskRemedy())
@@ -451,7 +464,8 @@ func (v *View) leaderRemedy() string {
 		}
 	}
 	if stalled := v.names((*MemberView).isStalled); stalled != "" && up > v.voters()/2 {
-		return "check the disks of " + stalled + ", and start the servers that are down. The cluster goes on when a majority serves"
+		return "check the disks of " + stalled +
+			", and start the servers that are down. The cluster goes on when a majority serves"
 	}
 	if up > v.voters()/2 {
 		return "a majority runs, so ask again in a few seconds. If there is still no leader, start the servers that are down, " +
@@ -504,7 +518,8 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	v.printBackups(w)
 	v.printClocks(w)
 	if v.NoAdministrator {
-		fmt.Fprintln(w, "administrators: none can sign in, so warnings and reports reach nobody. To appoint one: parleyd user role NAME admin")
+		fmt.Fprintln(w,
+			"administrators: none can sign in, so warnings and reports reach nobody. To appoint one: parleyd user role NAME admin")
 	}
 	v.printKeys(w)
 	v.printRollbacks(w)

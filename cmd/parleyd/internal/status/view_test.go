@@ -19,7 +19,8 @@ func TestStatusWithoutLeaderShowsWarnings(t *testing.T) {
 		replies[id] = &wire.StatusReply{Id: id, Members: members, Warnings: []string{"it listens on loopback only"}}
 		var text strings.Builder
 		cli.Report(judge(replies).verdict(), &text)
-		if got := text.String(); !strings.Contains(got, "n1: it listens on loopback only") || strings.Contains(got, "recover") != (id == 1) {
+		if got := text.String(); !strings.Contains(got, "n1: it listens on loopback only") ||
+			strings.Contains(got, "recover") != (id == 1) {
 			t.Errorf("with %d of 3 up:\n%s", id, got)
 		}
 	}
@@ -28,8 +29,12 @@ func TestStatusWithoutLeaderShowsWarnings(t *testing.T) {
 // A copy from before a repair is told of once the server has its data again: until then the reason for the repair is.
 func TestStatusTellsOfACopyFromBeforeARepair(t *testing.T) {
 	members := []*wire.MemberStatus{{Id: 1, Address: "127.0.0.1:2056"}}
-	for quarantine, want := range map[string]string{"": "keeps the damaged one in store/before-repair", "damaged": "n1 is fetching its data again: damaged"} {
-		v := judge(map[uint64]*wire.StatusReply{1: {Id: 1, Role: wire.Role_ROLE_LEADER, Leader: 1, Members: members, Quarantine: quarantine, Aside: true}})
+	for quarantine, want := range map[string]string{
+		"": "keeps the damaged one in store/before-repair", "damaged": "n1 is fetching its data again: damaged",
+	} {
+		v := judge(map[uint64]*wire.StatusReply{
+			1: {Id: 1, Role: wire.Role_ROLE_LEADER, Leader: 1, Members: members, Quarantine: quarantine, Aside: true},
+		})
 		if v.Health != "degraded" || len(v.Wrong) != 1 || !strings.Contains(v.Wrong[0], want) || !v.Members[0].Aside {
 			t.Errorf("quarantine %q: %s, %q", quarantine, v.Health, v.Wrong)
 		}
@@ -57,7 +62,8 @@ func TestStatusWithoutMajorityNamesBackups(t *testing.T) {
 	v := View{Size: 1, Members: []MemberView{{ID: "n1", Backups: &backupView{AgeMs: -1, Error: "it has failed"}}}}
 	v.weigh()
 	v.printBackups(&out)
-	if err := v.verdict(); out.String() != "n1 has no good backup\n" || !strings.HasSuffix(err.Error(), "; backups of n1: it has failed") {
+	if err := v.verdict(); out.String() != "n1 has no good backup\n" ||
+		!strings.HasSuffix(err.Error(), "; backups of n1: it has failed") {
 		t.Errorf("it prints %q, and ends with %q", out.String(), err)
 	}
 }

@@ -53,8 +53,8 @@ func WarnAdministrators(ctx context.Context, data, listen string, after time.Dur
 	}
 }
 
-// lookForWarnings asks what parleyd status asks. It fails if the server in data does not answer itself. That one is also asked
-// where it listens, because behind NAT it may not reach its advertised address.
+// lookForWarnings asks what parleyd status asks. It fails if the server in data does not answer itself. That one is
+// also asked where it listens, because behind NAT it may not reach its advertised address.
 func lookForWarnings(ctx context.Context, data, listen string) (l chat.WarningLook, ok bool) {
 	home, err := realnet.LoadHome(data)
 	if err != nil {
@@ -88,7 +88,8 @@ func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 		}
 	}
 	for _, text := range v.Wrong {
-		l.Seen = append(l.Seen, chat.Warn{Topic: fitWarning(cmp.Or(v.topics[text], subject(text))), Text: fitWarning(text)})
+		l.Seen = append(l.Seen,
+			chat.Warn{Topic: fitWarning(cmp.Or(v.topics[text], subject(text))), Text: fitWarning(text)})
 	}
 	for _, c := range v.Copies {
 		l.Seen = append(l.Seen, chat.Warn{Topic: copyTopic + c.Of, Text: fitWarning(c.Text)})
@@ -101,7 +102,8 @@ var (
 	reasonMark = regexp.MustCompile(`: | \(|\. `)
 )
 
-// subject is the topic of a problem between servers: the first server that the text names, and its first clause without numbers.
+// subject is the topic of a problem between servers: the first server that the text names, and its first
+// clause without numbers.
 func subject(text string) string {
 	words := slices.DeleteFunc(strings.Fields(reasonMark.Split(text, 2)[0]), func(word string) bool {
 		return strings.ContainsAny(word, "0123456789") && !serverName.MatchString(word)

@@ -26,10 +26,14 @@ func TestProblemsKeepTheirTopics(t *testing.T) {
 		}
 		return list
 	}
-	early := topics(&wire.StatusReply{ShortOfSpace: true, Warnings: []string{"it ends in 9 days"}, Backups: &wire.BackupStatus{Error: "no space"}},
-		"the clock of n1 is 12s behind that of n2, so messages can get wrong dates: synchronize them", "n1 has no link to n2: refused")
-	late := topics(&wire.StatusReply{Full: true, Warnings: []string{"it has ended"}, Backups: &wire.BackupStatus{Error: strings.Repeat("ü", 900)}},
-		"the clock of n1 is 1m3s behind that of n2, so messages can get wrong dates: synchronize them", "n1 has no link to n2: timeout")
+	early := topics(&wire.StatusReply{ShortOfSpace: true, Warnings: []string{"it ends in 9 days"},
+		Backups: &wire.BackupStatus{Error: "no space"}},
+		"the clock of n1 is 12s behind that of n2, so messages can get wrong dates: synchronize them",
+		"n1 has no link to n2: refused")
+	late := topics(&wire.StatusReply{Full: true, Warnings: []string{"it has ended"},
+		Backups: &wire.BackupStatus{Error: strings.Repeat("ü", 900)}},
+		"the clock of n1 is 1m3s behind that of n2, so messages can get wrong dates: synchronize them",
+		"n1 has no link to n2: timeout")
 	if !slices.Equal(early, late) || len(slices.Compact(slices.Sorted(slices.Values(late)))) != 5 {
 		t.Errorf("topics %q, later %q", early, late)
 	}

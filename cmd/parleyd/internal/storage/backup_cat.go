@@ -46,7 +46,8 @@ that the server uses for scheduled backups.`,
 		},
 	}
 	cli.DataFlag(cmd.Flags(), &c.data, cli.ThisServer)
-	cmd.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt the backup with this age public `KEY` (repeatable)")
+	cmd.Flags().StringArrayVar(&recipients, "recipient", nil,
+		"encrypt the backup with this age public `KEY` (repeatable)")
 	cmd.Flags().StringVar(&c.scratch, "scratch", "",
 		"temporary `DIR` for data read from S3 (default: the system's temporary directory)")
 	IdentityFlag(cmd, std)
@@ -71,7 +72,8 @@ func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 	case manifest != nil && len(manifest.Files) == 0 && c.recipients == nil:
 		err = catUnchanged(ctx, std.Out, found)
 	case encrypted && accessOf(ctx).identities == nil:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is encrypted, so only its key can join it with its files", found.path()),
+		return cli.Fail(cli.ExitNo,
+			fmt.Errorf("%s is encrypted, so only its key can join it with its files", found.path()),
 			"add  --identity - < FILE  with the file that age-keygen wrote")
 	default:
 		err = c.catWithFiles(ctx, std, found, encrypted)
@@ -82,7 +84,8 @@ func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 	fmt.Fprintf(cli.Remarks(std), "wrote %s\n", found.path())
 	fmt.Fprint(std.Err, c.files.list())
 	if n := c.files.unexpected(); n > 0 {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but it lacks %s", cli.CountOfFiles(n)), "keep it: it has all else")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but it lacks %s", cli.CountOfFiles(n)),
+			"keep it: it has all else")
 	}
 	return nil
 }
@@ -103,7 +106,8 @@ func (c *creation) catWithFiles(ctx context.Context, std cli.Stdio, found listed
 		remembered, _ := setup.Recall(c.data) // without it, the operator names the keys
 		c.recipients, _ = parseRecipients(remembered[clusterRecipient])
 		if c.recipients == nil {
-			return cli.Fail(cli.ExitUsage, fmt.Errorf("%s is encrypted, but the server has no key to encrypt it again", found.path()),
+			return cli.Fail(cli.ExitUsage,
+				fmt.Errorf("%s is encrypted, but the server has no key to encrypt it again", found.path()),
 				"add --recipient KEY")
 		}
 	}
@@ -116,7 +120,9 @@ func (c *creation) catWithFiles(ctx context.Context, std cli.Stdio, found listed
 			return err
 		}
 		from.addServer(c.data)
-		return explainUnwritten(stream(ctx, std.Out, func(w io.Writer) error { return c.writeFrom(ctx, w, b, from, TempDir(c.scratch)) }))
+		return explainUnwritten(stream(ctx, std.Out, func(w io.Writer) error {
+			return c.writeFrom(ctx, w, b, from, TempDir(c.scratch))
+		}))
 	})
 	if exit, is := errors.AsType[*cli.Error](err); is && !opened {
 		exit.Hint = cmp.Or(exit.Hint, "nothing was changed") + "; " + otherBackupRemedy

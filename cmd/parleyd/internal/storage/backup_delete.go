@@ -75,21 +75,25 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 		}
 		for _, l := range f.leftovers {
 			otherHistory = otherHistory || l.kind == ofOtherHistory
-			fmt.Fprintf(io.Out, "%-17s  %s%s\n", "--"+l.kind.flag, cli.OneLine(f.path(l.name)), cli.Either(l.plain, "  unencrypted", ""))
+			fmt.Fprintf(io.Out, "%-17s  %s%s\n", "--"+l.kind.flag, cli.OneLine(f.path(l.name)),
+				cli.Either(l.plain, "  unencrypted", ""))
 		}
 	}
 	if found == 0 {
 		fmt.Fprintln(io.Err, "there are no such backups")
 	} else if !d.yes {
-		fmt.Fprintf(io.Err, "nothing was deleted; add %s--yes to delete them for good\n", cli.Either(named, "", "their flag and "))
+		fmt.Fprintf(io.Err, "nothing was deleted; add %s--yes to delete them for good\n",
+			cli.Either(named, "", "their flag and "))
 		if otherHistory {
-			fmt.Fprintln(io.Err, "warning: those of --before-restore may hold what this cluster has lost. In a drill they are the live cluster's")
+			fmt.Fprintln(io.Err,
+				"warning: those of --before-restore may hold what this cluster has lost. In a drill they are the live cluster's")
 		}
 	}
 	return err
 }
 
-// refuseInDrill fails if the cluster was made from another one that may still run. Only a running server knows of a confirmation.
+// refuseInDrill fails if the cluster was made from another one that may still run. Only a running server knows of a
+// confirmation.
 func (d *deleteFlags) refuseInDrill(ctx context.Context) error {
 	if home, _, err := planOf(d.data, "backup delete"); err != nil || len(home.Ancestors) == 0 {
 		return err
@@ -99,13 +103,15 @@ func (d *deleteFlags) refuseInDrill(ctx context.Context) error {
 		return fmt.Errorf("nothing was deleted: ask whether the restore is confirmed: %w", err)
 	}
 	if o.KeysInherited || o.DomainInherited || o.PushInherited { // a server of 0.3 does not report the first
-		return cli.Fail(cli.ExitNo, errors.New("nothing was deleted: this cluster was made from another one, which may still need its backups"),
+		return cli.Fail(cli.ExitNo,
+			errors.New("nothing was deleted: this cluster was made from another one, which may still need its backups"),
 			"never delete them in a drill. If this cluster replaces the other one: parleyd confirm-restore")
 	}
 	return nil
 }
 
-// stays reports whether the command leaves l alone. It says why if the operator may expect l to go. named: the flags name some kinds.
+// stays reports whether the command leaves l alone. It says why if the operator may expect l to go. named: the flags
+// name some kinds.
 func (d *deleteFlags) stays(ctx context.Context, f *backupFolder, l leftover, named bool) (stays bool, why string) {
 	switch {
 	case named && !*d.kinds[l.kind]:
@@ -116,8 +122,8 @@ func (d *deleteFlags) stays(ctx context.Context, f *backupFolder, l leftover, na
 	return false, ""
 }
 
-// isOfThisCluster reports whether a file's head or manifest names this cluster. Other clusters and other programs may share the
-// folder, and their files can end in .backup too.
+// isOfThisCluster reports whether a file's head or manifest names this cluster. Other clusters and other programs may
+// share the folder, and their files can end in .backup too.
 func (f *backupFolder) isOfThisCluster(ctx context.Context, name string) bool {
 	entries, _ := f.entries(ctx) // without them, the file stays
 	i := slices.IndexFunc(entries, func(e fs.FileInfo) bool { return e.Name() == name })
@@ -153,7 +159,8 @@ func (d *deleteFlags) find(ctx context.Context, io cli.Stdio) ([]*backupFolder, 
 		return b != nil && former.find(b.name) != nil && !former.differsFrom(ctx, f, b.name)
 	})
 	if d.yes && (b == nil || (*d.kinds[unencrypted] && f.plain[b.name])) {
-		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted: no good backup of this server would stay"), "parleyd status says why. Try again after the next backup")
+		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted: no good backup of this server would stay"),
+			"parleyd status says why. Try again after the next backup")
 	}
 	return append(folders, f), nil
 }
@@ -179,7 +186,8 @@ func (f *backupFolder) deleteLeftovers(ctx context.Context, io cli.Stdio) error 
 	if err := f.sweep(ctx, owner); err != nil {
 		return fmt.Errorf("delete the files of these backups: %w", err)
 	}
-	fmt.Fprintf(io.Err, "the files that only they needed are gone too%s\n", cli.Either(f.inBucket(), "; parleyd status follows within ten minutes", ""))
+	fmt.Fprintf(io.Err, "the files that only they needed are gone too%s\n",
+		cli.Either(f.inBucket(), "; parleyd status follows within ten minutes", ""))
 	if f.keepsDeleted() {
 		fmt.Fprintln(io.Err, "warning:", keptBackupsWarning)
 	}

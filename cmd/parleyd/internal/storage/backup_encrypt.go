@@ -17,8 +17,9 @@ import (
 	"parley/realnet/backup"
 )
 
-// An encrypted backup is an ordinary one inside a file of age. A server cannot read it back, so it verifies the rows and hashes each
-// file before it encrypts them, and afterwards compares checksums. Nothing unencrypted is written to the backup's place.
+// An encrypted backup is an ordinary one inside a file of age. A server cannot read it back, so it verifies the rows
+// and hashes each file before it encrypts them, and afterwards compares checksums. Nothing unencrypted is written to
+// the backup's place.
 
 // parseRecipients reads the value of the setting. It returns nil if backups are not encrypted.
 func parseRecipients(value string) (*backupcrypt.Recipients, error) {
@@ -32,8 +33,8 @@ func parseRecipients(value string) (*backupcrypt.Recipients, error) {
 	return r, nil
 }
 
-// mustFollowSetting keeps a server that has just joined or returned from writing an unencrypted backup. It plans by the setting as far
-// as it has applied the log; this asks a majority.
+// mustFollowSetting keeps a server that has just joined or returned from writing an unencrypted backup. It plans by the
+// setting as far as it has applied the log; this asks a majority.
 func (c *creation) mustFollowSetting(ctx context.Context) error {
 	list, err := cli.ReadSettings(ctx, c.data)
 	i := slices.IndexFunc(list, func(s chat.Setting) bool { return s.Name == backupcrypt.Setting })
@@ -42,7 +43,8 @@ func (c *creation) mustFollowSetting(ctx context.Context) error {
 	}
 	want, err := parseRecipients(list[i].Value)
 	if err == nil && want.String() != c.recipients.String() {
-		err = cli.Fail(cli.ExitNobody, fmt.Errorf("the setting %s has just changed; the next attempt follows it", backupcrypt.Setting), "")
+		err = cli.Fail(cli.ExitNobody, fmt.Errorf("the setting %s has just changed; the next attempt follows it",
+			backupcrypt.Setting), "")
 	}
 	return err
 }
@@ -68,7 +70,8 @@ func (c *creation) readBackEncrypted(ctx context.Context, file string) error {
 	return err
 }
 
-// inServerDirectory has do work in a new folder in the server's directory. That has the same name each time, so what kill -9 has left goes.
+// inServerDirectory has do work in a new folder in the server's directory. That has the same name each time, so what
+// kill -9 has left goes.
 func (c *creation) inServerDirectory(do func(work string) error) error {
 	work := filepath.Join(c.data, ".backup-work")
 	_ = os.RemoveAll(work) // if that fails, the next step tells why
@@ -86,7 +89,8 @@ func (c *creation) reportEncryption(w io.Writer, b *backup.Backup) {
 	case c.recipients != nil:
 		fmt.Fprintf(w, "encrypted for %v\n%s\n", c.recipients, backupcrypt.LostKeyWarning)
 	case encryptsBackups(b):
-		fmt.Fprintln(w, "warning: this backup is not encrypted, although the scheduled ones are. --recipient KEY encrypts it")
+		fmt.Fprintln(w,
+			"warning: this backup is not encrypted, although the scheduled ones are. --recipient KEY encrypts it")
 	}
 }
 

@@ -25,10 +25,12 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// A backup is first made of rows alone, and verified. If they name files, it is written once more: with their bytes, or for
-// a schedule with only their list. The command reads the server's disk itself, so it makes no difference whether the server runs.
+// A backup is first made of rows alone, and verified. If they name files, it is written once more: with their bytes, or
+// for a schedule with only their list. The command reads the server's disk itself, so it makes no difference whether
+// the server runs.
 
-// holdFiles keeps the server from deleting files that the snapshot will name. If that fails, such a file is listed as missing.
+// holdFiles keeps the server from deleting files that the snapshot will name. If that fails, such a file
+// is listed as missing.
 func (c *creation) holdFiles() (release func()) {
 	if cli.Exists(c.data, "files") { // a hold would make the folder
 		if release, err := realnet.HoldFiles(c.data); err == nil {
@@ -58,7 +60,9 @@ func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup
 }
 
 // writeFrom writes a backup again with the files that from has, and gives b the sum of that.
-func (c *creation) writeFrom(ctx context.Context, w io.Writer, b *backup.Backup, from *fileSources, scratch string) error {
+func (c *creation) writeFrom(
+	ctx context.Context, w io.Writer, b *backup.Backup, from *fileSources, scratch string,
+) error {
 	c.files.wanted = b.Files
 	return c.writeBuffered(w, func(w io.Writer) (err error) {
 		write := func(open func(chat.File) (io.ReadCloser, error)) (err error) {
@@ -91,7 +95,8 @@ func writeRows(ctx context.Context, w io.Writer, b *backup.Backup, draft string)
 	return err
 }
 
-var errReadBack = cli.Fail(cli.ExitDisk, errors.New("the backup does not read back as it was written"), "check that disk (see dmesg)")
+var errReadBack = cli.Fail(cli.ExitDisk, errors.New("the backup does not read back as it was written"),
+	"check that disk (see dmesg)")
 
 // withFiles makes a file in own that has the rows of b and its files, and reads all of it back.
 func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own string) (whole string, err error) {
@@ -104,14 +109,18 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own s
 		}
 	}
 	noRoom := func(free int64) error {
-		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the backup in %s: with its files it needs about %s, and %s are free",
-			filepath.Dir(own), cli.Size(needed).Rounded(), cli.Size(free).Rounded()), "make room there, or choose another place. FILE may be - for standard output")
+		return cli.Fail(cli.ExitDisk,
+			fmt.Errorf("no room for the backup in %s: with its files it needs about %s, and %s are free",
+				filepath.Dir(own), cli.Size(needed).Rounded(), cli.Size(free).Rounded()),
+			"make room there, or choose another place. FILE may be - for standard output")
 	}
 	free, known := realnet.FreeSpace(own)
 	if known && free < needed {
 		return "", noRoom(free)
 	}
-	if err := WriteSynced(whole, func(w io.Writer) error { return c.writeWhole(ctx, w, b, draft) }); realnet.DiskFull(err) {
+	if err := WriteSynced(
+		whole, func(w io.Writer) error { return c.writeWhole(ctx, w, b, draft) },
+	); realnet.DiskFull(err) {
 		return "", noRoom(free)
 	} else if err != nil {
 		return "", fmt.Errorf("write the backup: %w", err)
@@ -124,7 +133,8 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own s
 		return "", err
 	}
 	defer done()
-	missing, err := backupfiles.Copy(ctx, "checking the files", again.Files, backupfiles.Sources{backupfiles.InBackup("", again)}, backupfiles.Discard)
+	missing, err := backupfiles.Copy(ctx, "checking the files", again.Files,
+		backupfiles.Sources{backupfiles.InBackup("", again)}, backupfiles.Discard)
 	if err == nil && (len(missing) != len(c.files.missing) || again.Contents != backup.Inside) {
 		err = errReadBack
 	}
@@ -157,10 +167,13 @@ func stream(ctx context.Context, out io.Writer, write func(io.Writer) error) err
 	return cmp.Or(<-copied, err)
 }
 
-// share makes a scheduled backup of the verified draft, whose files go into a shared folder. It finishes the backup in the directory
-// out, and publish gives that file its name.
+// share makes a scheduled backup of the verified draft, whose files go into a shared folder. It finishes the backup in
+// the directory out, and publish gives that file its name.
 // Only missing attachments are copied, once per set of keys. Corrupt copies are replaced.
-func (c *creation) share(ctx context.Context, b *backup.Backup, draft, out string, folder backupfiles.Folder, name string, publish func(file string) error) error {
+func (c *creation) share(
+	ctx context.Context, b *backup.Backup, draft, out string, folder backupfiles.Folder, name string,
+	publish func(file string) error,
+) error {
 	if len(b.Files) == 0 && c.recipients == nil {
 		return publish(draft)
 	}
@@ -172,18 +185,21 @@ func (c *creation) share(ctx context.Context, b *backup.Backup, draft, out strin
 		return err
 	}
 	folder.Recipients = c.recipients
-	folder.Manifest = backupfiles.Manifest{Cluster: b.Head.Cluster, Node: b.Head.Node, Taken: b.Head.Taken, Index: b.Head.Index, Checksum: c.written}
+	folder.Manifest = backupfiles.Manifest{Cluster: b.Head.Cluster, Node: b.Head.Node, Taken: b.Head.Taken,
+		Index: b.Head.Index, Checksum: c.written}
 	from := c.sourcesOf(b)
 	defer from.close()
-	_, err = folder.Add(ctx, name, b.Files, from.list, func() error { return publish(listed) }) // the scheduler finds out what is missing
+	// the scheduler finds out what is missing
+	_, err = folder.Add(ctx, name, b.Files, from.list, func() error { return publish(listed) })
 	return err
 }
 
-// recheckDays is after how many days the copy of a file in a folder of backups is hashed again. It is prime, so that any
-// schedule comes to each day in the end.
+// recheckDays is after how many days the copy of a file in a folder of backups is hashed again. It is prime, so that
+// any schedule comes to each day in the end.
 const recheckDays = 31
 
-// sharedDirectory is the folder of files in dir. They leave room for the next backup's rows, and for a server on the same disk.
+// sharedDirectory is the folder of files in dir. They leave room for the next backup's rows, and for a
+// server on the same disk.
 func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Backup) backupfiles.Folder {
 	reserved := reservedRoom(dir, c.data, b.Head.Settings)
 	day := uint64(time.Now().Unix() / (24 * 60 * 60))
@@ -263,7 +279,9 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 		return err
 	}
 	t := fileTally{wanted: b.Files}
-	if t.missing, err = backupfiles.Copy(ctx, "checking the files", b.Files, from.list, backupfiles.Discard); err != nil {
+	if t.missing, err = backupfiles.Copy(
+		ctx, "checking the files", b.Files, from.list, backupfiles.Discard,
+	); err != nil {
 		return err
 	}
 	describeFiles(io.Out, t)
@@ -271,14 +289,17 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 	lacks := fmt.Errorf("%s lacks a good copy of %s", file, cli.CountOfFiles(t.unexpected()))
 	switch {
 	case b.Contents == backup.CutShort:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errCutShort), "copy it again. If there is no better one, restore it with --damaged")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errCutShort),
+			"copy it again. If there is no better one, restore it with --damaged")
 	case t.unexpected() == 0:
 		return nil
 	case b.Contents == backup.Beside:
-		return cli.Fail(cli.ExitNo, lacks, "its files are in the folder "+backupfiles.FolderName+" beside it; --files SOURCE names another place. "+
-			"Delete damaged copies there, and the next scheduled backup makes them again")
+		return cli.Fail(cli.ExitNo, lacks,
+			"its files are in the folder "+backupfiles.FolderName+" beside it; --files SOURCE names another place. "+
+				"Delete damaged copies there, and the next scheduled backup makes them again")
 	}
-	return cli.Fail(cli.ExitNo, lacks, "all else can be restored. Make a new backup; --files SOURCE takes files from another one")
+	return cli.Fail(cli.ExitNo, lacks,
+		"all else can be restored. Make a new backup; --files SOURCE takes files from another one")
 }
 
 func describeFiles(w io.Writer, t fileTally) {
@@ -288,7 +309,9 @@ func describeFiles(w io.Writer, t fileTally) {
 }
 
 // restoreWithFiles makes a server's directory of a backup, with each file that from has.
-func restoreWithFiles(ctx context.Context, b *backup.Backup, dir string, h realnet.Home, from *fileSources) (t fileTally, err error) {
+func restoreWithFiles(
+	ctx context.Context, b *backup.Backup, dir string, h realnet.Home, from *fileSources,
+) (t fileTally, err error) {
 	t.wanted = b.Files
 	if err := mustHaveRoomForFiles(b, dir); err != nil {
 		return t, err
@@ -319,7 +342,8 @@ func mustHaveRoomForFiles(b *backup.Backup, dir string) error {
 	}
 	if free, known := realnet.FreeSpace(nearest); len(stored) > 0 && known && free < needed {
 		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for %s in %s: the restore needs about %s, and %s are free",
-			cli.CountOfFiles(int64(len(stored))), folder, cli.Size(needed).Rounded(), cli.Size(free).Rounded()), noRoomRemedy(dir))
+			cli.CountOfFiles(int64(len(stored))), folder, cli.Size(needed).Rounded(), cli.Size(free).Rounded()),
+			noRoomRemedy(dir))
 	}
 	return nil
 }
@@ -331,7 +355,9 @@ func noRoomRemedy(dir string) string {
 
 // restoreWithoutFiles makes a server's directory of only the rows of a backup.
 func restoreWithoutFiles(ctx context.Context, b *backup.Backup, dir string, h realnet.Home) error {
-	return showRestore(ctx, "restoring", b, func() error { return b.RestoreWith(dir, h, func(realnet.FileFolder) error { return nil }) })
+	return showRestore(ctx, "restoring", b, func() error {
+		return b.RestoreWith(dir, h, func(realnet.FileFolder) error { return nil })
+	})
 }
 
 // reportLeftOut says what becomes of the files that a restore has left out.
@@ -339,8 +365,10 @@ func reportLeftOut(w io.Writer, dir string, b *backup.Backup) {
 	if len(b.Files) == 0 {
 		return
 	}
-	fmt.Fprintf(w, "left out %s. The cluster declares lost what neither a server nor the bucket has. To add copies later:  %s\n",
-		cli.AmountOfFiles(int64(len(b.Files)), backupfiles.Bytes(b.Files)), cli.DirOf(dir).Command("parleyd files import SOURCE"))
+	fmt.Fprintf(w,
+		"left out %s. The cluster declares lost what neither a server nor the bucket has. To add copies later:  %s\n",
+		cli.AmountOfFiles(int64(len(b.Files)), backupfiles.Bytes(b.Files)),
+		cli.DirOf(dir).Command("parleyd files import SOURCE"))
 }
 
 // reportRestored says which files a restored server has.
@@ -352,13 +380,15 @@ func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 		fmt.Fprintf(w, "warning: this server lacks %s. The cluster declares lost what none of its servers has. To add copies later:  %s\n",
 			cli.CountOfFiles(n), cli.DirOf(dir).Command("parleyd files import SOURCE"))
 		if b.Contents == backup.Beside {
-			fmt.Fprintf(w, "this is a scheduled backup: its files are in the folder %s that was beside it\n", backupfiles.FolderName)
+			fmt.Fprintf(w, "this is a scheduled backup: its files are in the folder %s that was beside it\n",
+				backupfiles.FolderName)
 		}
 	}
 	fmt.Fprint(w, confirmAdvice(dir, b))
 }
 
-// confirmAdvice is a line for a cluster made of a backup that has a bucket, a domain, Web Push or company sign-in, and else empty.
+// confirmAdvice is a line for a cluster made of a backup that has a bucket, a domain, Web Push or company
+// sign-in, and else empty.
 func confirmAdvice(dir string, b *backup.Backup) string {
 	var waits []string
 	if b.HasBucket() {
@@ -412,7 +442,8 @@ func (s *scheduler) lookAtFiles(ctx context.Context) {
 		known.problem = "the files of the latest backup cannot be listed: " + err.Error()
 		known.retryAt = s.now().Add(retryBucket)
 	} else if l := last.lacking; l.Files > 0 {
-		known.problem = fmt.Sprintf("the latest backup lacks %s: %s", cli.AmountOfFiles(l.Files, l.Bytes), s.whyLacking(l.Bytes))
+		known.problem = fmt.Sprintf("the latest backup lacks %s: %s",
+			cli.AmountOfFiles(l.Files, l.Bytes), s.whyLacking(l.Bytes))
 	}
 	if known.problem != "" && known.problem != s.files.problem {
 		s.log.Warn(known.problem)
@@ -427,7 +458,8 @@ func (s *scheduler) whyLacking(bytes int64) string {
 	reserved := reservedRoom(s.plan.Dir, s.data, s.settings())
 	switch {
 	case s.folder.inBucket() || !known || bytes <= free-reserved:
-		return s.plan.Dir + " had no room or has lost them, or no server with a copy answered. The next backup tries again"
+		return s.plan.Dir +
+			" had no room or has lost them, or no server with a copy answered. The next backup tries again"
 	case onServersDisk(s.plan.Dir, s.data):
 		return s.plan.Dir + " is on the server's own disk, and the chat needs the room that is left there. " + elsewhere
 	}

@@ -21,7 +21,8 @@ func TestRestoreRefusesFilesThatDoNotFit(t *testing.T) {
 	b := &backup.Backup{}
 	b.Files = []chat.File{{ID: 1, Size: math.MaxInt64 / 2, State: chat.FileStored}}
 	_, err := restoreWithFiles(t.Context(), b, dir, realnet.Home{}, new(fileSources))
-	if exit, is := errors.AsType[*cli.Error](err); !is || exit.Code != cli.ExitDisk || !strings.Contains(exit.Hint, "--without-files") || cli.Exists(filepath.Dir(dir), "") {
+	if exit, is := errors.AsType[*cli.Error](err); !is || exit.Code != cli.ExitDisk ||
+		!strings.Contains(exit.Hint, "--without-files") || cli.Exists(filepath.Dir(dir), "") {
 		t.Errorf("it ends with %v", err)
 	}
 }

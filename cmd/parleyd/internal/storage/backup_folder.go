@@ -25,8 +25,8 @@ import (
 	"parley/realnet/backup"
 )
 
-// backupFolder is what one server knows of the folder that has its scheduled backups. Other servers and clusters may share it:
-// each file is named after its cluster, server and time.
+// backupFolder is what one server knows of the folder that has its scheduled backups. Other servers and clusters may
+// share it: each file is named after its cluster, server and time.
 type backupFolder struct {
 	backupStorage
 	data   string // the server's directory
@@ -35,8 +35,9 @@ type backupFolder struct {
 	prefix string            // of the names that this server gives
 	own    map[string]string // cluster ids by prefix: this server's, and those that its directory had before a recover
 
-	files     []*backupFile    // those with a prefix in own, newest first
-	inherited []string         // the names of other backups of the clusters that this one was made from, and of a lost future
+	files []*backupFile // those with a prefix in own, newest first
+	// the names of other backups of the clusters that this one was made from, and of a lost future
+	inherited []string
 	names     []string         // of all backups
 	manifests map[string]int64 // their sizes, by the names of their backups
 
@@ -203,7 +204,8 @@ func (f *backupFolder) read(ctx context.Context, b *backupFile, now time.Time) {
 	b.readAt = now
 	b.foreign = false
 	b.recipients = ""
-	if b.head, b.bad = f.readHead(ctx, b.info); b.bad != nil && b.info.Mode().IsRegular() && !errors.As(b.bad, new(unreadError)) {
+	if b.head, b.bad = f.readHead(ctx, b.info); b.bad != nil && b.info.Mode().IsRegular() &&
+		!errors.As(b.bad, new(unreadError)) {
 		f.readEncrypted(ctx, b)
 	}
 	if b.bad != nil {
@@ -259,7 +261,8 @@ func (f *backupFolder) checkFiles(ctx context.Context, recheck func([]chat.File)
 	return nil
 }
 
-// readAll lists and reads the server's backups for a command. With files it reads those too: all in a directory, and a sample in a bucket.
+// readAll lists and reads the server's backups for a command. With files it reads those too: all in a directory, and a
+// sample in a bucket.
 func (f *backupFolder) readAll(ctx context.Context, files bool) error {
 	if err := f.list(ctx); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -276,7 +279,8 @@ func (f *backupFolder) readAll(ctx context.Context, files bool) error {
 	return f.checkFiles(ctx, slices.Clone, time.Now())
 }
 
-// fault decides what a good backup is, for status and for all commands. It says why b is none, and is empty if nothing is known against it.
+// fault decides what a good backup is, for status and for all commands. It says why b is none, and is empty if nothing
+// is known against it.
 func (b *backupFile) fault(now time.Time) string {
 	if why := b.damage(now); why != "" || b.lacking.Files == 0 {
 		return why
@@ -299,8 +303,8 @@ func (b *backupFile) damage(now time.Time) string {
 
 func (b *backupFile) good(now time.Time) bool { return b.fault(now) == "" && !b.readAt.IsZero() }
 
-// intact reports whether a backup is good but for its files. The schedule goes by these: all backups share their files, so a folder
-// without room for them would otherwise get backup after backup, and lose none.
+// intact reports whether a backup is good but for its files. The schedule goes by these: all backups share their files,
+// so a folder without room for them would otherwise get backup after backup, and lose none.
 func (b *backupFile) intact(now time.Time) bool { return b.damage(now) == "" && !b.readAt.IsZero() }
 
 // newestGood returns nil if this cluster has no good backup here.
@@ -313,13 +317,14 @@ func (f *backupFolder) newestGood(now time.Time) *backupFile {
 	return nil
 }
 
-// spared gives the prefixes from before a recover whose backups must stay. One of them holds something that this cluster lacks,
-// or came after the recover: then this directory was a copy, and the original still makes backups.
+// spared gives the prefixes from before a recover whose backups must stay. One of them holds something that this
+// cluster lacks, or came after the recover: then this directory was a copy, and the original still makes backups.
 func (f *backupFolder) spared() map[string]bool {
 	spared := map[string]bool{}
 	for _, b := range f.files {
 		fork, _ := f.ancestor(f.own[b.prefix])
-		if b.prefix != f.prefix && (b.readAt.IsZero() || b.head.Index > fork.Index || b.at.After(time.UnixMilli(int64(f.home.Epoch)))) {
+		if b.prefix != f.prefix &&
+			(b.readAt.IsZero() || b.head.Index > fork.Index || b.at.After(time.UnixMilli(int64(f.home.Epoch)))) {
 			spared[b.prefix] = true
 		}
 	}
@@ -332,7 +337,9 @@ const lostFuture = ".before-rollback.backup"
 // move renames a backup, which has a manifest at every moment if it has one now.
 func (f *backupFolder) move(ctx context.Context, b *backupFile, to string) error {
 	if size, has := f.manifests[b.name]; has {
-		if err := copyWithin(ctx, f.Place(), b.name+backupfiles.ManifestSuffix, to+backupfiles.ManifestSuffix, size); err != nil {
+		if err := copyWithin(
+			ctx, f.Place(), b.name+backupfiles.ManifestSuffix, to+backupfiles.ManifestSuffix, size,
+		); err != nil {
 			return err
 		}
 	}
@@ -371,7 +378,9 @@ func (f *backupFolder) forget(ctx context.Context, name string) error {
 
 // dropStrayManifests removes this server's manifests that have no backup, unless one may belong to a renamed backup.
 func (f *backupFolder) dropStrayManifests(ctx context.Context) {
-	if slices.ContainsFunc(f.names, func(name string) bool { return !backupName.MatchString(name) && f.manifests[name] == 0 }) {
+	if slices.ContainsFunc(f.names, func(name string) bool {
+		return !backupName.MatchString(name) && f.manifests[name] == 0
+	}) {
 		return
 	}
 	for name := range f.manifests {
@@ -381,13 +390,15 @@ func (f *backupFolder) dropStrayManifests(ctx context.Context) {
 	}
 }
 
-// sweep deletes the files that no backup needs, and the unfinished work of removed servers. owner is as in backupfiles.Folder.
+// sweep deletes the files that no backup needs, and the unfinished work of removed servers. owner is as in
+// backupfiles.Folder.
 func (f *backupFolder) sweep(ctx context.Context, owner string) error {
 	shared := backupfiles.Folder{Place: f.Place(), Owner: owner, Removed: f.removedServers()}
 	if !f.inBucket() {
 		entries, _ := os.ReadDir(f.path("")) // Sweep reports that
 		for _, e := range entries {
-			if name, hidden := strings.CutPrefix(e.Name(), "."); hidden && strings.HasSuffix(name, "-work") && (shared.Removed(name) || name == owner+"work") {
+			if name, hidden := strings.CutPrefix(e.Name(), "."); hidden && strings.HasSuffix(name, "-work") &&
+				(shared.Removed(name) || name == owner+"work") {
 				if err := os.RemoveAll(f.path(e.Name())); err != nil {
 					return err
 				}
@@ -461,7 +472,8 @@ func (d backupDirectory) path(name string) string { return filepath.Join(string(
 func (d backupDirectory) entries(context.Context) (list []fs.FileInfo, err error) {
 	entries, err := os.ReadDir(string(d))
 	for _, e := range entries {
-		if !strings.HasSuffix(strings.TrimSuffix(e.Name(), backupfiles.ManifestSuffix), ".backup") || litter.Is(e.Name()) {
+		if !strings.HasSuffix(strings.TrimSuffix(e.Name(), backupfiles.ManifestSuffix), ".backup") ||
+			litter.Is(e.Name()) {
 			continue
 		}
 		if info, gone := os.Stat(d.path(e.Name())); gone == nil {
@@ -489,7 +501,8 @@ func (d backupDirectory) rename(_ context.Context, info fs.FileInfo, to string) 
 
 func (d backupDirectory) Place() place.Place { return place.Dir(d) }
 
-// mountPoint gives the root of the file system that has path, or that would get it. It is empty if that cannot be found out.
+// mountPoint gives the root of the file system that has path, or that would get it. It is empty if that
+// cannot be found out.
 func mountPoint(path string) string {
 	if bucket.IsURL(path) {
 		return ""

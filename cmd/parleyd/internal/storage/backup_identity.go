@@ -17,12 +17,13 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// backupAccess is what a command was given to read backups with. It is in the command's context, because any source of files may
-// turn out to be a backup.
+// backupAccess is what a command was given to read backups with. It is in the command's context, because any source of
+// files may turn out to be a backup.
 type backupAccess struct {
 	identities backupcrypt.Identities
 	data       string // the directory with the key for a bucket; empty: that is in the environment
-	salvageIn  string // where the start of an encrypted backup that is cut short may be decrypted; empty: such a backup is refused
+	// where the start of an encrypted backup that is cut short may be decrypted; empty: such a backup is refused
+	salvageIn string
 
 	stdin           io.Reader // standard input, after the keys if it began with them
 	server, scratch string    // --data and --scratch, for a backup that is a stream
@@ -35,7 +36,8 @@ func accessOf(ctx context.Context) backupAccess {
 	return a
 }
 
-// IdentityFlag gives --identity to a command that reads backups. Its RunE must be set, and runs only if the keys can be read.
+// IdentityFlag gives --identity to a command that reads backups. Its RunE must be set, and runs only if
+// the keys can be read.
 func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
 	files := cmd.Flags().StringArray("identity", nil,
 		"decrypt backups with the secret key in `FILE` (repeatable); pass - for standard input (before "+
@@ -92,7 +94,8 @@ func countStandardInput(names []string) (n int) {
 	return n
 }
 
-var errTwoInputs = cli.Fail(cli.ExitUsage, errors.New("only one thing can come from standard input: give --identity a file"),
+var errTwoInputs = cli.Fail(cli.ExitUsage,
+	errors.New("only one thing can come from standard input: give --identity a file"),
 	"only a key and its backup can come together, the key first:  cat KEY_FILE BACKUP | COMMAND")
 
 // splitKeys reads the secret keys that come before a backup on standard input. So they need not be on any disk here.
@@ -122,7 +125,8 @@ func readIdentities(file string, std cli.Stdio) (backupcrypt.Identities, error) 
 		f, err := os.Open(file)
 		if err != nil {
 			return nil, cli.Misconfigured(fmt.Errorf("--identity: %w", err),
-				cli.Either(errors.Is(err, fs.ErrPermission), "nothing was changed. Let your shell read it:  --identity - < FILE", identityRemedy))
+				cli.Either(errors.Is(err, fs.ErrPermission),
+					"nothing was changed. Let your shell read it:  --identity - < FILE", identityRemedy))
 		}
 		defer f.Close()
 		from = f
@@ -138,12 +142,13 @@ func readIdentities(file string, std cli.Stdio) (backupcrypt.Identities, error) 
 
 // keyError is for a backup, or a folder of them, whose key was not given.
 func keyError(name string, err error) error {
-	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), cli.Either(errors.Is(err, backupcrypt.ErrNoKey), identityRemedy,
-		"nothing was changed. A backup needs the key that was in use when it was made; --identity may be given once for each key that you have"))
+	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err),
+		cli.Either(errors.Is(err, backupcrypt.ErrNoKey), identityRemedy,
+			"nothing was changed. A backup needs the key that was in use when it was made; --identity may be given once for each key that you have"))
 }
 
-// openDecrypted returns the bytes of a backup, which people know by name, and the file to close afterwards. An encrypted one is
-// decrypted as it is read.
+// openDecrypted returns the bytes of a backup, which people know by name, and the file to close afterwards. An
+// encrypted one is decrypted as it is read.
 func openDecrypted(ctx context.Context, f *os.File, name string) (*io.SectionReader, *os.File, error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -173,7 +178,9 @@ func openDecrypted(ctx context.Context, f *os.File, name string) (*io.SectionRea
 }
 
 // keepIntactStart copies a stream up to its damage into a temporary file without a name.
-func keepIntactStart(ctx context.Context, stream io.Reader, dir string, size int64) (*io.SectionReader, *os.File, error) {
+func keepIntactStart(
+	ctx context.Context, stream io.Reader, dir string, size int64,
+) (*io.SectionReader, *os.File, error) {
 	f, err := os.CreateTemp(dir, ".parley-scratch-")
 	if err != nil {
 		return nil, nil, cli.Misconfigured(err, ScratchRemedy)

@@ -20,8 +20,8 @@ import (
 	"parley/realnet"
 )
 
-// A leftover is a backup that an operator may believe to be gone. It still has what was erased since. Status names it, and
-// parleyd backup delete removes it. No server does that by itself, because it may be the only copy of something.
+// A leftover is a backup that an operator may believe to be gone. It still has what was erased since. Status names it,
+// and parleyd backup delete removes it. No server does that by itself, because it may be the only copy of something.
 type leftover struct {
 	kind  *leftoverKind
 	name  string
@@ -108,12 +108,14 @@ func (f *backupFolder) leftoverNotes() (notes []string) {
 		} else if plain := slices.DeleteFunc(list, func(l leftover) bool { return !l.plain }); len(plain) > 0 {
 			text += fmt.Sprintf(", %d of them unencrypted", len(plain))
 		}
-		notes = append(notes, text+". To list and delete them:  "+cli.DirOf(f.data).Command("parleyd backup delete")+" --"+kind.flag)
+		notes = append(notes,
+			text+". To list and delete them:  "+cli.DirOf(f.data).Command("parleyd backup delete")+" --"+kind.flag)
 	}
 	return notes
 }
 
-// formerFoldersFile is in a server's directory. It has a line for each folder or bucket in which the server has stopped making backups.
+// formerFoldersFile is in a server's directory. It has a line for each folder or bucket in which the server has stopped
+// making backups.
 const formerFoldersFile = "former-backup-folders"
 
 func recallFormerFolders(data string) []string {
@@ -123,15 +125,19 @@ func recallFormerFolders(data string) []string {
 
 func rememberFormerFolder(data, dir string) error {
 	dirs := recallFormerFolders(data)
-	if slices.Contains(dirs, dir) || dir == defaultBackupFolder(data) { // that one is always looked at, and moves with the server
+	// that one is always looked at, and moves with the server
+	if slices.Contains(dirs, dir) || dir == defaultBackupFolder(data) {
 		return nil
 	}
 	text := strings.Join(append(dirs, dir), "\n") + "\n"
 	return place.Dir(data).Put(context.Background(), formerFoldersFile, int64(len(text)), strings.NewReader(text))
 }
 
-// formerFolders finds the leftovers in the folders that the plan does not use. unlisted describes those that cannot be read.
-func formerFolders(ctx context.Context, data string, home *realnet.Home, plan BackupPlan) (folders []*backupFolder, unlisted []string) {
+// formerFolders finds the leftovers in the folders that the plan does not use. unlisted describes those
+// that cannot be read.
+func formerFolders(
+	ctx context.Context, data string, home *realnet.Home, plan BackupPlan,
+) (folders []*backupFolder, unlisted []string) {
 	if plan.Dir != "" && plan.last == "" { // they are all that the server has
 		return nil, nil
 	}
@@ -142,7 +148,9 @@ func formerFolders(ctx context.Context, data string, home *realnet.Home, plan Ba
 		f := newBackupFolder(dir, data, home)
 		if err := f.list(ctx); err != nil {
 			if i > 0 && !errors.Is(err, fs.ErrNotExist) {
-				unlisted = append(unlisted, fmt.Sprintf("%s may still hold old backups: %v. If they are gone, delete its line in %s", dir, err, filepath.Join(f.data, formerFoldersFile)))
+				unlisted = append(unlisted,
+					fmt.Sprintf("%s may still hold old backups: %v. If they are gone, delete its line in %s",
+						dir, err, filepath.Join(f.data, formerFoldersFile)))
 			}
 			continue
 		}
@@ -160,8 +168,9 @@ func formerFolders(ctx context.Context, data string, home *realnet.Home, plan Ba
 	return folders, unlisted
 }
 
-// differsFrom reports whether two folders certainly have different backups under a name, as when both were made in one second.
-// Paths and inodes cannot tell that, because one folder may be mounted twice. But each backup begins with a random key.
+// differsFrom reports whether two folders certainly have different backups under a name, as when both were made in one
+// second. Paths and inodes cannot tell that, because one folder may be mounted twice. But each backup begins with a
+// random key.
 func (f *backupFolder) differsFrom(ctx context.Context, other *backupFolder, name string) bool {
 	var starts [2][]byte
 	for i, folder := range []*backupFolder{f, other} {
@@ -177,7 +186,8 @@ func (f *backupFolder) differsFrom(ctx context.Context, other *backupFolder, nam
 	return !bytes.Equal(starts[0], starts[1])
 }
 
-// watchFormerFolders keeps LeftoverBackups up to date. It runs beside the scheduler, so an old disk that hangs delays no backup.
+// watchFormerFolders keeps LeftoverBackups up to date. It runs beside the scheduler, so an old disk that
+// hangs delays no backup.
 func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
 	var lookedWith BackupPlan
 	var lookAt time.Time

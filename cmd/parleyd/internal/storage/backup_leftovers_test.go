@@ -32,7 +32,9 @@ func (n *nights) encrypt(index uint64, files ...chat.File) {
 		n.tries++
 		c := creation{data: n.data, recipients: n.recipients}
 		name := n.folder.nameAt(n.clock)
-		b := &backup.Backup{Head: backup.Head{Cluster: hex.EncodeToString(n.home.Cluster[:]), Node: "n1", Taken: n.clock, Index: index}}
+		b := &backup.Backup{
+			Head: backup.Head{Cluster: hex.EncodeToString(n.home.Cluster[:]), Node: "n1", Taken: n.clock, Index: index},
+		}
 		b.Files = files
 		return c.share(ctx, b, setup.RememberedFile(n.data), n.t.TempDir(), n.folder.shared(), name, func(file string) error {
 			text, err := os.ReadFile(file)
@@ -89,7 +91,8 @@ func TestBackupWithoutItsFilesIsNotGood(t *testing.T) {
 	n.encrypt(10, chat.File{ID: 1, Size: 1, State: chat.FileStored})
 	n.free = func(string) (int64, bool) { return 2*serverRoom + 1000, true }
 	n.pass(day, day, day, time.Hour, time.Hour)
-	n.shows(-1, "the chat needs the room that is left there. Make room, or start the server once with --backups", "it lacks 1 file")
+	n.shows(-1, "the chat needs the room that is left there. Make room, or start the server once with --backups",
+		"it lacks 1 file")
 	if n.tries != 5 || len(n.folder.names) != 3 {
 		t.Errorf("%d attempts have left %q", n.tries, n.folder.names)
 	}
@@ -100,13 +103,16 @@ func TestBackupsThatNobodyPrunesAreNamed(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
 	data := t.TempDir()
-	birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}, {ID: 3, Address: "127.0.0.1:3"}}, chat.DefaultSettings())
+	birth, err := realnet.NewBirth("home",
+		[]realnet.Member{{ID: 1, Address: "127.0.0.1:1"}, {ID: 3, Address: "127.0.0.1:3"}}, chat.DefaultSettings())
 	n.must(err)
-	n.must(realnet.CreateHome(data, realnet.Home{Birth: birth, ID: 1}, func(string, *realnet.Home) error { return nil }))
+	n.must(realnet.CreateHome(data, realnet.Home{Birth: birth, ID: 1},
+		func(string, *realnet.Home) error { return nil }))
 	n.start(data, setup.Remembered{"backups": n.dir})
 	removed := n.put(homeOf(1, 2), n.clock, 1)
 	work := "." + backupPrefix(homeOf(1, 2)) + "work"
-	others := []string{n.put(homeOf(1, 3), n.clock, 1), n.put(homeOf(1, 4), n.clock, 1), n.put(homeOf(2, 2), n.clock, 1)}
+	others := []string{n.put(homeOf(1, 3), n.clock, 1), n.put(homeOf(1, 4), n.clock, 1),
+		n.put(homeOf(2, 2), n.clock, 1)}
 	n.write(filepath.Join(n.dir, "monday.backup"), n.home, n.clock, 1)
 	n.write(filepath.Join(n.dir, work, "backup"), n.home, n.clock, 1)
 	n.pass(day)
@@ -132,7 +138,8 @@ func TestFormerFolderIsNotThePresentOne(t *testing.T) {
 	for dir, want := range map[string]int{link: 0, t.TempDir(): 1} {
 		n.start(n.data, setup.Remembered{"backups": dir})
 		n.pass(day)
-		if folders, unlisted := formerFolders(t.Context(), n.data, n.home, n.plan); len(folders) != want || unlisted != nil {
+		if folders, unlisted := formerFolders(t.Context(), n.data, n.home, n.plan); len(folders) != want ||
+			unlisted != nil {
 			t.Errorf("with %s there are %d former folders, want %d: %q", dir, len(folders), want, unlisted)
 		}
 	}
@@ -145,13 +152,15 @@ func TestFormerFolderWithABackupOfTheSameSecond(t *testing.T) {
 		former := t.TempDir()
 		n.must(rememberFormerFolder(n.data, former))
 		n.write(filepath.Join(former, n.plan.last), n.home, n.clock, 4711)
-		if folders, _ := formerFolders(t.Context(), n.data, n.home, n.plan); len(folders) != 1 || len(folders[0].leftovers) != 1 {
+		if folders, _ := formerFolders(t.Context(), n.data, n.home, n.plan); len(folders) != 1 ||
+			len(folders[0].leftovers) != 1 {
 			t.Errorf("beside %s, the former folders are %v", n.plan.Dir, folders)
 		}
 	}
 }
 
-// backup delete --renamed spares the files of other clusters and programs. --unencrypted names the unencrypted backups that it leaves.
+// backup delete --renamed spares the files of other clusters and programs. --unencrypted names the unencrypted backups
+// that it leaves.
 func TestDeleteSparesFilesOfOthers(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
@@ -165,7 +174,9 @@ func TestDeleteSparesFilesOfOthers(t *testing.T) {
 	n.write(filepath.Join(n.dir, "ours.backup"), &home, n.clock, 1)
 	n.write(filepath.Join(n.dir, "theirs.backup"), homeOf(2, 1), n.clock, 1)
 	n.must(os.WriteFile(filepath.Join(n.dir, "postgres.backup"), []byte("PGDMP and a database"), 0o600))
-	for _, c := range [][2]string{{"--unencrypted", "ours.backup stays: it is unencrypted too"}, {"--renamed", "theirs.backup stays"}} {
+	for _, c := range [][2]string{
+		{"--unencrypted", "ours.backup stays: it is unencrypted too"}, {"--renamed", "theirs.backup stays"},
+	} {
 		var said strings.Builder
 		cmd := newBackupDelete(cli.Stdio{Out: &said, Err: &said})
 		cmd.SetArgs([]string{c[0], "--yes", "--data", data})
@@ -180,7 +191,8 @@ func TestDeleteSparesFilesOfOthers(t *testing.T) {
 	}
 }
 
-// A backup from before backup-recipient was set brings back a cluster without it. The restore says so when it recommends the bucket.
+// A backup from before backup-recipient was set brings back a cluster without it. The restore says so when it
+// recommends the bucket.
 func TestRestoreWarnsThatEncryptionIsOff(t *testing.T) {
 	t.Parallel()
 	var said strings.Builder

@@ -22,10 +22,11 @@ import (
 	"parley/realnet"
 )
 
-// backup list and backup cat must work when a server is damaged. So they need no running server, no store and no node.json.
+// backup list and backup cat must work when a server is damaged. So they need no running server, no store
+// and no node.json.
 
-// scheduledBackups lists the backups in all folders that the server in data uses or has used, newest first. A folder may be shared,
-// so those of other clusters are left out, if the directory still tells its own.
+// scheduledBackups lists the backups in all folders that the server in data uses or has used, newest first. A folder
+// may be shared, so those of other clusters are left out, if the directory still tells its own.
 func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]listedBackup, error) {
 	if data == "" {
 		return nil, cli.ErrNoData
@@ -64,7 +65,8 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]l
 	return found, nil
 }
 
-// history has the ids of a server's cluster, of those that it was made from, and of those that recover has set aside in its directory.
+// history has the ids of a server's cluster, of those that it was made from, and of those that recover has set aside in
+// its directory.
 type history []string
 
 func historyOf(data string, home *realnet.Home) history {
@@ -98,9 +100,11 @@ func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (
 		}
 	}
 	if name == "" {
-		return listedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s has no scheduled backups", data), "parleyd backup schedule says why")
+		return listedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s has no scheduled backups", data),
+			"parleyd backup schedule says why")
 	}
-	return listedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no scheduled backup %q", name), "parleyd backup list shows all names")
+	return listedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no scheduled backup %q", name),
+		"parleyd backup list shows all names")
 }
 
 // backupView is one line of parleyd backup list.
@@ -152,7 +156,8 @@ func printBackups(std cli.Stdio, list []listedBackup, asJSON bool) error {
 	t := tabwriter.NewWriter(std.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tTAKEN\tSIZE\tFOLDER")
 	for i, v := range views {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", v.Name, v.Taken.Format(time.RFC3339), cli.Size(v.Size).Rounded(), cli.OneLine(list[i].dir()))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", v.Name, v.Taken.Format(time.RFC3339), cli.Size(v.Size).Rounded(),
+			cli.OneLine(list[i].dir()))
 	}
 	return t.Flush()
 }

@@ -17,7 +17,8 @@ import (
 func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(), error) {
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		hint, _ := newestBackups(ctx, backupDirectory(file)) // the error is clear without them
-		return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s is a directory, and not a backup: nothing was changed", name), cmp.Or(hint, "name the backup's file"))
+		return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s is a directory, and not a backup: nothing was changed",
+			name), cmp.Or(hint, "name the backup's file"))
 	}
 	f, err := os.Open(file)
 	if err != nil {
@@ -45,15 +46,18 @@ func readBackup(ctx context.Context, f *os.File, name string) (*backup.Backup, f
 	if err != nil {
 		return nil, nil, err
 	}
-	defer progress.From(ctx).Start("checking the backup", 2*backup.RowsSize(plain, plain.Size()), progress.Share)() // their sum, then each row
+	// their sum, then each row
+	defer progress.From(ctx).Start("checking the backup", 2*backup.RowsSize(plain, plain.Size()), progress.Share)()
 	b, err := backup.Read(interruptible{ctx, plain}, plain.Size())
 	if err != nil {
-		return nil, nil, errors.Join(cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), "nothing was changed"), f.Close())
+		return nil, nil,
+			errors.Join(cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), "nothing was changed"), f.Close())
 	}
 	return b, func() { _ = f.Close() }, nil
 }
 
-// withBackup has do work with a backup that was found good. What comes from standard input is kept in scratch meanwhile.
+// withBackup has do work with a backup that was found good. What comes from standard input is kept in
+// scratch meanwhile.
 func withBackup(ctx context.Context, file, scratch string, do func(*backup.Backup) error) error {
 	if bucket.IsURL(file) {
 		return withBucketBackup(ctx, file, scratch, do)

@@ -14,8 +14,9 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// A backup's name has the date of a clock that may have been wrong. So the backups of one cluster are ordered by their place in the
-// log. A later date with an earlier place means a rollback, unless the server has seen its clock go back: see BackupPlan.ahead.
+// A backup's name has the date of a clock that may have been wrong. So the backups of one cluster are ordered by their
+// place in the log. A later date with an earlier place means a rollback, unless the server has seen its clock go back:
+// see BackupPlan.ahead.
 
 // isInLog reports whether b is a whole backup of the present cluster, whatever its date is.
 func (f *backupFolder) isInLog(b *backupFile) bool {
@@ -35,8 +36,8 @@ func (f *backupFolder) datedAhead(plan BackupPlan) string {
 	return strings.Join(names, " ")
 }
 
-// setAsideLostFuture renames the backups that are further in the log than one that was made later. The log will pass them again,
-// so only their names can keep them.
+// setAsideLostFuture renames the backups that are further in the log than one that was made later. The log will pass
+// them again, so only their names can keep them.
 func (f *backupFolder) setAsideLostFuture(ctx context.Context, plan BackupPlan) (err error) {
 	lowest := f.find(plan.last).head.Index
 	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
@@ -128,7 +129,8 @@ func sortNewestFirst(found []listedBackup) {
 	}
 }
 
-// newestBackups is a hint for somebody who has named a folder in place of a backup. It is empty if there is no scheduled one.
+// newestBackups is a hint for somebody who has named a folder in place of a backup. It is empty if there is no
+// scheduled one.
 func newestBackups(ctx context.Context, folder backupStorage) (string, error) {
 	found, err := listBackups(ctx, folder)
 	if err != nil || len(found) == 0 {

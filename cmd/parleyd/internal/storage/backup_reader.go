@@ -8,7 +8,9 @@ import (
 )
 
 // WithBackup opens and checks a backup, wherever it is, and finds its files: in it, beside it, and in the named places.
-func WithBackup(ctx context.Context, file, scratch string, named []string, do func(*backup.Backup, backupfiles.Sources) error) error {
+func WithBackup(
+	ctx context.Context, file, scratch string, named []string, do func(*backup.Backup, backupfiles.Sources) error,
+) error {
 	ctx, file = locateBackup(ctx, file)
 	return withBackup(ctx, file, scratch, func(b *backup.Backup) error {
 		from, err := backupSources(ctx, file, b, named)

@@ -78,7 +78,8 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 	cmd.SetContext(ctx)
 	return withBackup(cmd.Context(), file, f.scratch, func(b *backup.Backup) error {
 		if b.Contents == backup.CutShort && !f.damaged && !f.withoutFiles {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errCutShort), "nothing was changed. Copy it again; if there is no better one, add --damaged")
+			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errCutShort),
+				"nothing was changed. Copy it again; if there is no better one, add --damaged")
 		}
 		from, err := backupSources(cmd.Context(), file, b, f.sources)
 		defer from.close()
@@ -103,7 +104,8 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 					files, err = restoreWithFiles(cmd.Context(), b, dir, h, from)
 				}
 				if err != nil {
-					return setup.ExplainNotMade(dir, err, "restore never touches existing data, and nothing was changed; choose another --data, or move the data away yourself")
+					return setup.ExplainNotMade(dir, err,
+						"restore never touches existing data, and nothing was changed; choose another --data, or move the data away yourself")
 				}
 				fmt.Fprintf(io.Err, "restored index %d of %s\n", b.Head.Index, file)
 				reportErasedSince(io.Err, dir, b)
@@ -113,19 +115,24 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 				}
 				reportRestored(io.Err, dir, b, files)
 				if h.Settings.BackupEverySec == 0 {
-					fmt.Fprintln(io.Err, "the backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
+					fmt.Fprintln(io.Err,
+						"the backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
 				}
 				reportNextBackups(cmd.Context(), io.Err, file, b)
 				if hasDomain(b) {
-					fmt.Fprintln(io.Err, "the server will serve the backup's domain on port 443. For a drill, start it with --web off")
+					fmt.Fprintln(io.Err,
+						"the server will serve the backup's domain on port 443. For a drill, start it with --web off")
 				}
 				if f.Token == "" && !cmd.Flags().Changed("peers") {
-					fmt.Fprintf(io.Err, "warning: without --peers the founders are %s, which only this machine reaches.\n"+
-						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", setup.DefaultPeers, shell.Path(dir), f.Name)
+					fmt.Fprintf(io.Err,
+						"warning: without --peers the founders are %s, which only this machine reaches.\n"+
+							"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n",
+						setup.DefaultPeers, shell.Path(dir), f.Name)
 				}
 				if f.Token == "" {
-					fmt.Fprintln(io.Err, "the servers have new keys. People who use the terminal stay logged in if they run  parley join  and paste what  "+
-						cli.DirOf(dir).Command("parleyd invite --no-code")+"  prints")
+					fmt.Fprintln(io.Err,
+						"the servers have new keys. People who use the terminal stay logged in if they run  parley join  and paste what  "+
+							cli.DirOf(dir).Command("parleyd invite --no-code")+"  prints")
 				}
 				return nil
 			},
@@ -137,19 +144,25 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 func reportNextBackups(ctx context.Context, w io.Writer, file string, b *backup.Backup) {
 	if at, err := bucket.Parse(file); err == nil {
 		folder, _ := at.Split()
-		fmt.Fprintf(w, "warning: new backups do not go to this bucket. Unless this is a drill, start the server once with --backups %s\n", shell.Path(folder.String()))
+		fmt.Fprintf(w, "warning: new backups do not go to this bucket. Unless this is a drill, start the server once with --backups %s\n",
+			shell.Path(folder.String()))
 	}
 	if encryptsBackups(b) {
-		fmt.Fprintln(w, "scheduled backups will be encrypted for the keys that were set when this one was made. Leave no secret key on this machine")
+		fmt.Fprintln(w,
+			"scheduled backups will be encrypted for the keys that were set when this one was made. Leave no secret key on this machine")
 	} else if bucket.IsURL(file) || accessOf(ctx).identities != nil {
-		fmt.Fprintln(w, "warning: scheduled backups will not be encrypted, because backup-recipient was off when this one was made. Set it before they go to a bucket")
+		fmt.Fprintln(w,
+			"warning: scheduled backups will not be encrypted, because backup-recipient was off when this one was made. Set it before they go to a bucket")
 	}
 }
 
-// reportErasedSince says what a restore undoes. The backup cannot know whether anything was erased later, so it says that always.
+// reportErasedSince says what a restore undoes. The backup cannot know whether anything was erased later,
+// so it says that always.
 func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
-	fmt.Fprintf(w, "warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
-		"deleted rooms, and erased accounts. Erase them again; see docs/operating/erasure.md\n", b.Head.Taken.Format(time.RFC3339))
+	fmt.Fprintf(w,
+		"warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
+			"deleted rooms, and erased accounts. Erase them again; see docs/operating/erasure.md\n",
+		b.Head.Taken.Format(time.RFC3339))
 	if hasRows(b, "retention") {
 		fmt.Fprintf(w, "warning: the backup's retention takes effect as soon as the cluster starts, also if it was raised or turned off later.\n"+
 			"This shows it then: %s\n", cli.DirOf(dir).Command("parleyd retention"))
@@ -159,9 +172,11 @@ func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
 // reportAccessSince says who can sign in to a restored cluster, and what company sign-in lacks there.
 func reportAccessSince(w io.Writer, dir string, b *backup.Backup) {
 	fmt.Fprintf(w, "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\n"+
-		"offboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n", cli.DirOf(dir).Command("parleyd user list"))
+		"offboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n",
+		cli.DirOf(dir).Command("parleyd user list"))
 	if hasRows(b, "provider") {
-		fmt.Fprintf(w, "no backup has the client secret of company sign-in. Once the server runs:  %s\n", cli.DirOf(dir).Command("parleyd sso set --client-secret-file FILE"))
+		fmt.Fprintf(w, "no backup has the client secret of company sign-in. Once the server runs:  %s\n",
+			cli.DirOf(dir).Command("parleyd sso set --client-secret-file FILE"))
 	}
 }
 

@@ -24,8 +24,8 @@ import (
 	"parley/realnet"
 )
 
-// BackupPlan says where and how often a server makes backups. It comes from the server's own flags and from the cluster's
-// settings, and the flags win. The server remembers both.
+// BackupPlan says where and how often a server makes backups. It comes from the server's own flags and from the
+// cluster's settings, and the flags win. The server remembers both.
 type BackupPlan struct {
 	Dir   string // absolute, or the URL of a bucket; empty: it makes none
 	every realnet.Lifetime
@@ -48,8 +48,8 @@ type backupChoice struct{ dir, every, keep string }
 
 var defaultPlan = BackupPlan{every: realnet.Lifetime(24 * time.Hour), keep: chat.DefaultBackupKeep}
 
-// defaultBackupFolder is for a server that was given none. Only the data directory is sure to be writable, and to outlast a
-// container. The service has a folder of its own.
+// defaultBackupFolder is for a server that was given none. Only the data directory is sure to be writable, and to
+// outlast a container. The service has a folder of its own.
 func defaultBackupFolder(data string) string {
 	if whole, err := setup.Absolute(data); err == nil {
 		data = whole
@@ -88,7 +88,8 @@ func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 		p.mount = old["backup-mount"]
 		p.ahead = old["backups-ahead"]
 	}
-	if text := cmp.Or(p.own.every, p.cluster.every); text != "" && (p.every.Set(text) != nil || time.Duration(p.every) < time.Second) {
+	if text := cmp.Or(p.own.every, p.cluster.every); text != "" &&
+		(p.every.Set(text) != nil || time.Duration(p.every) < time.Second) {
 		p.every = defaultPlan.every
 		p.own.every = ""
 		err = fmt.Errorf("%s is damaged: backup-every is %q", setup.RememberedFile(data), text)
@@ -101,7 +102,9 @@ func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 		}
 	}
 	if _, named := changes["backups"]; err != nil && !named {
-		return defaultPlan, fmt.Errorf("read the schedule: %w. Start the server with --backups DIR, --backups default or --backups off", err)
+		return defaultPlan,
+			fmt.Errorf("read the schedule: %w. Start the server with --backups DIR, --backups default or --backups off",
+				err)
 	}
 	return p, nil
 }
@@ -174,13 +177,14 @@ func (s *Schedule) Check(flags *pflag.FlagSet) error {
 		}
 	}
 	if s.given.keep < 1 || time.Duration(s.given.every) < time.Second {
-		return cli.Usage("--backup-keep is %d and --backup-every %v: want at least 1 and 1s", s.given.keep, s.given.every)
+		return cli.Usage("--backup-keep is %d and --backup-every %v: want at least 1 and 1s",
+			s.given.keep, s.given.every)
 	}
 	return nil
 }
 
-// CheckFolder refuses flags that would change a schedule which the server in data does not have. Those that it remembers pass:
-// the cluster may have ended its schedule, and a service gives the same flags at each start.
+// CheckFolder refuses flags that would change a schedule which the server in data does not have. Those that it
+// remembers pass: the cluster may have ended its schedule, and a service gives the same flags at each start.
 func (s *Schedule) CheckFolder(data string) error {
 	old, _ := setup.Recall(data)
 	isNew := func(name string) bool { return s.flags[name] != "" && s.flags[name] != old[name] }
@@ -193,7 +197,8 @@ func (s *Schedule) CheckFolder(data string) error {
 	return nil
 }
 
-// LastKnownPlan is recallPlan for a server that may not have run yet. That one knows the settings which the cluster began with.
+// LastKnownPlan is recallPlan for a server that may not have run yet. That one knows the settings which
+// the cluster began with.
 func LastKnownPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 	if home, err := realnet.LoadHome(data); err == nil && !cli.Exists(data, "lives") {
 		changes = changes.With(clusterBackups(home.Settings))
@@ -213,8 +218,8 @@ func (s *Schedule) Remember(data string) error {
 	return cli.ExplainDataError(data, plan.save(data))
 }
 
-// Run makes backups of the server in data until ctx ends, and begins anew when the cluster's schedule changes. That server is
-// open, so a start that is refused changes no plan.
+// Run makes backups of the server in data until ctx ends, and begins anew when the cluster's schedule changes. That
+// server is open, so a start that is refused changes no plan.
 func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server, log *slog.Logger) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -248,7 +253,10 @@ func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server,
 }
 
 // follow carries out one plan.
-func (s *Schedule) follow(ctx context.Context, data string, changes setup.Remembered, settings func() chat.Settings, catchUp func(), log *slog.Logger) {
+func (s *Schedule) follow(
+	ctx context.Context, data string, changes setup.Remembered, settings func() chat.Settings,
+	catchUp func(), log *slog.Logger,
+) {
 	before, _ := recallPlan(data, nil)
 	plan, err := recallPlan(data, changes)
 	home, unknown := realnet.LoadHome(data)
@@ -275,10 +283,12 @@ func (s *Schedule) follow(ctx context.Context, data string, changes setup.Rememb
 		log.Info("this server makes no backups: " + plan.origin())
 		s.report.Store(nil)
 	default:
-		log.Info("backups are scheduled: "+plan.origin(), "folder", plan.Dir, "every", plan.every.String(), "keep", plan.keep)
+		log.Info("backups are scheduled: "+plan.origin(), "folder", plan.Dir, "every",
+			plan.every.String(), "keep", plan.keep)
 		scheduler := newScheduler(data, home, plan, &s.backupState, log)
 		scheduler.settings = settings
-		if plan.own.dir == "" && plan.last == "" { // a server that joins begins with the settings that the cluster was founded with
+		// a server that joins begins with the settings that the cluster was founded with
+		if plan.own.dir == "" && plan.last == "" {
 			scheduler.report()
 			catchUp()
 			if ctx.Err() != nil {
@@ -330,12 +340,14 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		return err
 	}
 	if plan.Dir == "" {
-		fmt.Fprintf(io.Out, "%s makes no backups; %s\n", realnet.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.own.dir == setup.Off,
-			"it remembers --backups off: start it once with --backups DIR or --backups default",
-			"start it once with --backups DIR, or have all servers make them: parleyd set backup-every 1d")))
+		fmt.Fprintf(io.Out, "%s makes no backups; %s\n",
+			realnet.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.own.dir == setup.Off,
+				"it remembers --backups off: start it once with --backups DIR or --backups default",
+				"start it once with --backups DIR, or have all servers make them: parleyd set backup-every 1d")))
 		return nil
 	}
-	fmt.Fprintf(io.Out, "%s makes a backup every %v in %s, and keeps %d\n", realnet.NodeName(home.ID), plan.every, plan.Dir, plan.keep)
+	fmt.Fprintf(io.Out, "%s makes a backup every %v in %s, and keeps %d\n",
+		realnet.NodeName(home.ID), plan.every, plan.Dir, plan.keep)
 	recipients, err := parseRecipients(plan.recipient)
 	if err != nil {
 		return err

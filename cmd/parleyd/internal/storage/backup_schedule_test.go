@@ -28,7 +28,9 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 	start := func(want string, flags ...string) {
 		t.Helper()
 		var s Schedule
-		cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true, RunE: func(cmd *cobra.Command, _ []string) error {
+		cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true, RunE: func(
+			cmd *cobra.Command, _ []string,
+		) error {
 			if err := s.Check(cmd.Flags()); err != nil {
 				return err
 			}
@@ -38,7 +40,9 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 		cmd.SetArgs(append([]string{}, flags...))
 		err := cmd.Execute()
 		plan, damaged := recallPlan(data, nil)
-		if got := fmt.Sprint(cmp.Or(err, damaged), " [", plan.Dir, "] ", plan.every, " ", plan.keep); !strings.Contains(got, want) {
+		if got := fmt.Sprint(
+			cmp.Or(err, damaged), " [", plan.Dir, "] ", plan.every, " ", plan.keep,
+		); !strings.Contains(got, want) {
 			t.Errorf("%q: %s, want %s", flags, got, want)
 		}
 	}
@@ -56,7 +60,9 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 	if r, err := setup.Recall(data); r["other"] != "stays" {
 		t.Errorf("remembered is %v, %v", r, err)
 	}
-	for _, text := range []string{"", `{"backups": "/b", "backup-keep": "0"}`, `{"backups": "/b", "backup-every": "1ms"}`} {
+	for _, text := range []string{
+		"", `{"backups": "/b", "backup-keep": "0"}`, `{"backups": "/b", "backup-every": "1ms"}`,
+	} {
 		write(text)
 		start("is damaged")
 		start("<nil> ["+a+"] 1d 7", "--backups", a)

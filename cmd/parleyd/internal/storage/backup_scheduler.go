@@ -21,8 +21,8 @@ import (
 	"parley/realnet"
 )
 
-// scheduler carries out a plan. Each second it looks at the folder, makes a backup if one is due, and reports to status.
-// It trusts no backup that it has not read.
+// scheduler carries out a plan. Each second it looks at the folder, makes a backup if one is due, and reports to
+// status. It trusts no backup that it has not read.
 type scheduler struct {
 	data   string
 	plan   BackupPlan
@@ -74,7 +74,8 @@ const (
 )
 
 func newScheduler(data string, home *realnet.Home, plan BackupPlan, state *backupState, log *slog.Logger) *scheduler {
-	s := &scheduler{data: data, plan: plan, folder: newBackupFolder(plan.Dir, data, home), state: state, log: log, now: time.Now, free: realnet.FreeSpace}
+	s := &scheduler{data: data, plan: plan, folder: newBackupFolder(plan.Dir, data, home), state: state, log: log,
+		now: time.Now, free: realnet.FreeSpace}
 	s.create = s.runCreate
 	s.settings = chat.DefaultSettings
 	s.recipients, _ = parseRecipients(plan.recipient) // follow has checked it
@@ -155,7 +156,8 @@ func (s *scheduler) look(ctx context.Context) {
 	if slices.Contains(s.folder.inherited, s.plan.last) { // it is there, but of the cluster before a recover
 		s.plan.last = ""
 	}
-	if b := s.folder.newestGood(now); b != nil && s.plan.last == "" { // of an older version, or from before --backups off
+	// of an older version, or from before --backups off
+	if b := s.folder.newestGood(now); b != nil && s.plan.last == "" {
 		s.plan.last = b.name
 	}
 	mount := mountPoint(s.plan.Dir)
@@ -184,8 +186,8 @@ func (s *scheduler) block(why error) {
 	s.blocked = why
 }
 
-// readFiles reads files that are new or have changed. It reads the others again from time to time, because decay changes no date.
-// A bucket looks for decay itself.
+// readFiles reads files that are new or have changed. It reads the others again from time to time, because decay
+// changes no date. A bucket looks for decay itself.
 func (s *scheduler) readFiles(ctx context.Context) {
 	var total, read int64
 	for _, b := range s.folder.files {
@@ -204,8 +206,9 @@ func (s *scheduler) readFiles(ctx context.Context) {
 	}
 }
 
-// obstacle says why no backup may go into a folder that lacks the latest one. listed is the result of reading the folder, and
-// mount is where its disk is mounted. Backups below an empty mount point would fill the wrong disk, and vanish at the next mount.
+// obstacle says why no backup may go into a folder that lacks the latest one. listed is the result of reading the
+// folder, and mount is where its disk is mounted. Backups below an empty mount point would fill the wrong disk, and
+// vanish at the next mount.
 func (s *scheduler) obstacle(listed error, mount string) error {
 	const otherwise = "or start the server with another --backups DIR"
 	dir := s.plan.Dir
@@ -227,14 +230,18 @@ func (s *scheduler) obstacle(listed error, mount string) error {
 		}
 	}
 	if _, err := os.Stat(filepath.Dir(dir)); err != nil && s.plan.last != "" {
-		return fmt.Errorf("%s held backups, and is gone with the folder above it. Mount its disk, or make it again:  mkdir -p %s", dir, shell.Path(dir))
+		return fmt.Errorf(
+			"%s held backups, and is gone with the folder above it. Mount its disk, or make it again:  mkdir -p %s",
+			dir, shell.Path(dir),
+		)
 	}
 	return nil
 }
 
 // attempt makes a backup, and deletes the oldest once it has read the new one in its place.
 func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
-	done := s.expect(3*DirSize(filepath.Join(s.data, "store"))+DirSize(filepath.Join(s.data, "files")), "the backup into "+s.plan.Dir+" does not end")
+	done := s.expect(3*DirSize(filepath.Join(s.data, "store"))+DirSize(filepath.Join(s.data, "files")),
+		"the backup into "+s.plan.Dir+" does not end")
 	err := s.leavesRoom()
 	if err == nil {
 		err = s.create(ctx, s.folder.path(name))
@@ -287,14 +294,16 @@ func (s *scheduler) leavesRoom() error {
 	needed := 4*DirSize(filepath.Join(s.data, "store")) + serverRoom
 	if (s.folder.inBucket() || s.recipients != nil) && known && free < needed {
 		return fmt.Errorf("%s has about %s free; a backup needs about %s there before it %s. Make room",
-			s.data, cli.Size(free).Rounded(), cli.Size(needed).Rounded(), cli.Either(s.folder.inBucket(), "goes to the bucket", "is encrypted"))
+			s.data, cli.Size(free).Rounded(), cli.Size(needed).Rounded(),
+			cli.Either(s.folder.inBucket(), "goes to the bucket", "is encrypted"))
 	}
 	free, known = s.free(mountPoint(s.plan.Dir))
 	if needed += serverRoom; !known || free >= needed || !s.sameDisk {
 		return nil
 	}
 	return fmt.Errorf("%s is on the server's own disk, which has about %s free; a backup needs about %s. Make room, "+
-		"or start the server with --backups DIR on another disk", s.plan.Dir, cli.Size(free).Rounded(), cli.Size(needed).Rounded())
+		"or start the server with --backups DIR on another disk", s.plan.Dir, cli.Size(free).Rounded(),
+		cli.Size(needed).Rounded())
 }
 
 // confirm reads a new backup under its name.
@@ -312,8 +321,8 @@ func (s *scheduler) confirm(ctx context.Context, name string) error {
 	return nil
 }
 
-// runCreate runs backup create as a process of its own. So its memory is not the server's, and a write that hangs cannot
-// keep the server from ending.
+// runCreate runs backup create as a process of its own. So its memory is not the server's, and a write that hangs
+// cannot keep the server from ending.
 func (s *scheduler) runCreate(ctx context.Context, file string) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -391,9 +400,11 @@ func (s *scheduler) report() {
 	if err := cmp.Or(s.blocked, s.failed); err != nil {
 		r.problems = append(r.problems, err.Error())
 		if s.newFolderFails() {
-			r.notes = append(r.notes, "--backups "+shell.Path(s.plan.Dir)+" is not remembered until it has taken a backup")
+			r.notes = append(r.notes,
+				"--backups "+shell.Path(s.plan.Dir)+" is not remembered until it has taken a backup")
 		} else if s.plan.own.dir != "" {
-			r.notes = append(r.notes, "--backups "+shell.Path(s.plan.Dir)+" is remembered; a start with --backups default or --backups off ends that")
+			r.notes = append(r.notes, "--backups "+shell.Path(s.plan.Dir)+
+				" is remembered; a start with --backups default or --backups off ends that")
 		}
 	}
 	switch lost := s.folder.path(s.lost.name) + " is lost: " + s.lost.why; {
@@ -401,15 +412,19 @@ func (s *scheduler) report() {
 	case !last.intact(now):
 		r.problems = append(r.problems, lost)
 	case s.lost.folder:
-		r.problems = append(r.problems, "the earlier backups in "+s.plan.Dir+" are gone, and a new one was made. Check that this is the right disk. "+
-			"This warning ends with the next backup or restart")
+		r.problems = append(r.problems,
+			"the earlier backups in "+s.plan.Dir+
+				" are gone, and a new one was made. Check that this is the right disk. "+
+				"This warning ends with the next backup or restart")
 	case s.folder.find(s.lost.name) == nil: // else the folder's notes cover it
 		r.notes = append(r.notes, lost+". A new one was made")
 	}
 	if s.sameDisk { // also after a replacement or a restore, which forget --backups
-		r.notes = append(r.notes, "they are on the server's own disk, and are lost with it. --backups takes another disk, or a bucket")
+		r.notes = append(r.notes,
+			"they are on the server's own disk, and are lost with it. --backups takes another disk, or a bucket")
 	} else if s.folder.inBucket() && s.recipients == nil {
-		r.notes = append(r.notes, "whoever can read the bucket can read all messages. parleyd set backup-recipient KEY encrypts them")
+		r.notes = append(r.notes,
+			"whoever can read the bucket can read all messages. parleyd set backup-recipient KEY encrypts them")
 	}
 	if s.files.problem != "" {
 		r.problems = append(r.problems, s.files.problem)

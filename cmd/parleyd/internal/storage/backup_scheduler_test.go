@@ -41,7 +41,8 @@ const day = 24 * time.Hour
 
 // newNights has made one backup, with --backup-keep 3.
 func newNights(t *testing.T) *nights {
-	n := &nights{t: t, home: homeOf(1, 1), dir: filepath.Join(t.TempDir(), "disk", "backups"), clock: time.Date(2030, 1, 1, 3, 0, 0, 0, time.UTC)}
+	n := &nights{t: t, home: homeOf(1, 1), dir: filepath.Join(t.TempDir(), "disk", "backups"),
+		clock: time.Date(2030, 1, 1, 3, 0, 0, 0, time.UTC)}
 	n.start(t.TempDir(), setup.Remembered{"backups": n.dir, "backup-keep": "3"})
 	n.pass(0)
 	return n
@@ -74,7 +75,8 @@ func (n *nights) must(err error) {
 
 func (n *nights) write(file string, h *realnet.Home, at time.Time, index raft.Index) {
 	var b bytes.Buffer
-	n.must(backup.Write(&b, h, replica.Snapshot{Mark: raft.Mark{Index: index}, Size: 100}, bytes.NewReader(make([]byte, 100)), at))
+	n.must(backup.Write(&b, h, replica.Snapshot{Mark: raft.Mark{Index: index}, Size: 100},
+		bytes.NewReader(make([]byte, 100)), at))
 	n.must(errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, b.Bytes(), 0o600)))
 }
 
@@ -162,7 +164,8 @@ func TestLostBackupIsReplaced(t *testing.T) {
 	}
 }
 
-// A restart neither makes a backup early nor forgets its age, and the backups of a version that remembered nothing count.
+// A restart neither makes a backup early nor forgets its age, and the backups of a version that
+// remembered nothing count.
 func TestBackupIsDueByItsFile(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
@@ -189,7 +192,8 @@ func TestBackupFromTheFutureDelaysNone(t *testing.T) {
 	n.shows(0, "", "")
 }
 
-// A folder that is deleted is made again, with a warning that outlasts the new backup. One that went with its parent is not.
+// A folder that is deleted is made again, with a warning that outlasts the new backup. One that went with
+// its parent is not.
 func TestBackupFolderIsGone(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
@@ -242,7 +246,8 @@ func TestPruningKeepsGoodBackups(t *testing.T) {
 	n.shows(3*day, "no majority", "")
 }
 
-// --backup-keep covers the backups from before a recover, unless they may be another cluster's or hold more. Then status names them.
+// --backup-keep covers the backups from before a recover, unless they may be another cluster's or hold more. Then
+// status names them.
 func TestBackupsOfAnEarlierCluster(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -257,11 +262,13 @@ func TestBackupsOfAnEarlierCluster(t *testing.T) {
 		"the original goes on": {true, 10, time.Hour, true},
 	} {
 		n := newNights(t)
-		birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
+		birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}},
+			chat.DefaultSettings())
 		n.must(err)
 		old := realnet.Home{Birth: birth, ID: 1}
 		if c.recovered {
-			n.must(realnet.CreateHome(filepath.Join(n.data, "before-recover-1"), old, func(string, *realnet.Home) error { return nil }))
+			n.must(realnet.CreateHome(filepath.Join(n.data, "before-recover-1"), old,
+				func(string, *realnet.Home) error { return nil }))
 		}
 		file := n.put(&old, n.clock.Add(c.after), c.index)
 		n.home.Epoch = uint64(n.clock.UnixMilli())

@@ -28,7 +28,9 @@ const majorityLimit = 5 * time.Second
 const aloneCaveat = "no majority was asked, so another server may have more: back up each one that is left\n"
 
 // fetch gives take the server's rows. If they come from its files, end says where those end.
-func (c *creation) fetch(ctx context.Context, home *realnet.Home, scratch string, take realnet.TakeSnapshot) (end string, err error) {
+func (c *creation) fetch(
+	ctx context.Context, home *realnet.Home, scratch string, take realnet.TakeSnapshot,
+) (end string, err error) {
 	fromFiles := func(caveat string) func(*realnet.Whole) error {
 		return func(w *realnet.Whole) error {
 			end = describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "in the backup") + caveat
@@ -50,10 +52,12 @@ func (c *creation) fetch(ctx context.Context, home *realnet.Home, scratch string
 				return end, c.refuse(err)
 			}
 		}
-		return "", cli.Fail(cli.ExitNo, fmt.Errorf("no backup was made: the disk of %s has no room for a copy of the server's rows", c.data),
+		return "", cli.Fail(cli.ExitNo,
+			fmt.Errorf("no backup was made: the disk of %s has no room for a copy of the server's rows", c.data),
 			"make room there, or stop the server and give this command again: then it needs no room on that disk")
 	}
-	if errors.Is(err, realnet.ErrNotRunning) && !c.scheduled { // the schedule must not lock the store of a server that restarts
+	// the schedule must not lock the store of a server that restarts
+	if errors.Is(err, realnet.ErrNotRunning) && !c.scheduled {
 		err = c.refuse(realnet.ReadWhole(ctx, c.data, scratch, fromFiles(whoHasMore(home))))
 	}
 	return end, err
@@ -74,7 +78,8 @@ func (c *creation) ask(ctx context.Context, home *realnet.Home, take realnet.Tak
 	defer watcher.Wait()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	ctx, cancel := context.WithTimeoutCause(ctx, status.BackupLimit, c.noAnswer(home, fmt.Sprintf("has not sent the backup within %v", status.BackupLimit)))
+	ctx, cancel := context.WithTimeoutCause(ctx, status.BackupLimit,
+		c.noAnswer(home, fmt.Sprintf("has not sent the backup within %v", status.BackupLimit)))
 	defer cancel()
 	var arriving atomic.Bool
 	watcher.Go(func() { giveUp(c.watch(ctx, home, &arriving)) })
@@ -88,14 +93,15 @@ func (c *creation) ask(ctx context.Context, home *realnet.Home, take realnet.Tak
 	return err
 }
 
-// watch returns when the server cannot give a backup, or when ctx ends. A large snapshot takes minutes to begin, so silence
-// tells nothing. Instead watch reads the settings, which needs a majority as a backup does.
+// watch returns when the server cannot give a backup, or when ctx ends. A large snapshot takes minutes to begin, so
+// silence tells nothing. Instead watch reads the settings, which needs a majority as a backup does.
 func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atomic.Bool) error {
 	for told := false; ; {
 		begin := time.Now()
 		probe, cancel := context.WithTimeout(ctx, majorityLimit)
 		_, err := realnet.ReadSettings(probe, c.data)
-		late := err != nil && time.Since(begin) > majorityLimit/2 // version 0.1 does not know the question, and says so at once
+		// version 0.1 does not know the question, and says so at once
+		late := err != nil && time.Since(begin) > majorityLimit/2
 		<-probe.Done()
 		cancel()
 		if ctx.Err() != nil {
@@ -113,7 +119,8 @@ func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atom
 			return c.noAnswer(home, "reaches no majority, so it cannot know all that was acknowledged")
 		case !told && !c.scheduled:
 			told = true
-			fmt.Fprintf(progress.From(ctx).Above(c.err), "waiting for %s to catch up with its leader; --alone takes what it has now\n", v.Server.ID)
+			fmt.Fprintf(progress.From(ctx).Above(c.err),
+				"waiting for %s to catch up with its leader; --alone takes what it has now\n", v.Server.ID)
 		}
 	}
 }

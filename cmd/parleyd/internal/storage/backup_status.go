@@ -41,7 +41,8 @@ func (s *backupState) statusAt(now time.Time) *wire.BackupStatus {
 	if w := s.waiting.Load(); w != nil && now.After(w.until) {
 		problems = append([]string{w.warning}, problems...)
 	}
-	b := &wire.BackupStatus{EveryMs: time.Duration(r.every).Milliseconds(), AgeMs: -1, Error: cli.OneLine(strings.Join(problems, "; "))}
+	b := &wire.BackupStatus{EveryMs: time.Duration(r.every).Milliseconds(), AgeMs: -1,
+		Error: cli.OneLine(strings.Join(problems, "; "))}
 	if !r.newest.IsZero() {
 		b.AgeMs = max(0, now.Sub(r.newest).Milliseconds())
 	}

@@ -76,14 +76,17 @@ func tryBucket(ctx context.Context, data, url string, write bool) error {
 	defer stop()
 	problem, err := realnet.TryBucket(ctx, data, url, write)
 	if err == nil && problem != "" {
-		return cli.Fail(cli.ExitNo, errors.New(cli.OneLine(problem)), "nothing was changed"+cli.Either(bucket.AboutCredentials(problem), ". "+credentialsAdvice(data), ""))
+		return cli.Fail(cli.ExitNo, errors.New(cli.OneLine(problem)),
+			"nothing was changed"+cli.Either(bucket.AboutCredentials(problem), ". "+credentialsAdvice(data), ""))
 	}
 	return cli.ExplainCallError(ctx, data, err)
 }
 
 func credentialsAdvice(data string) string {
-	return "Each server reads its credentials from the file " + bucket.CredentialsFile + " in its directory, without a restart. Here that is " +
-		shell.Path(filepath.Join(data, bucket.CredentialsFile)) + ". Only the server's user should be able to read it. It has two lines:\n" +
+	return "Each server reads its credentials from the file " + bucket.CredentialsFile +
+		" in its directory, without a restart. Here that is " +
+		shell.Path(filepath.Join(data, bucket.CredentialsFile)) +
+		". Only the server's user should be able to read it. It has two lines:\n" +
 		"  AWS_ACCESS_KEY_ID=...\n  AWS_SECRET_ACCESS_KEY=..."
 }
 
@@ -92,7 +95,8 @@ func chooseBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool)
 	if err != nil {
 		return err
 	}
-	next := chat.Bucket{URL: url, Folder: cmp.Or(o.Bucket.Folder, "parley-"+strings.ToLower(rand.Text()[:12])), Epoch: home.Epoch}
+	next := chat.Bucket{URL: url, Folder: cmp.Or(o.Bucket.Folder, "parley-"+strings.ToLower(rand.Text()[:12])),
+		Epoch: home.Epoch}
 	if o.BucketInherited { // also for another URL: that may be another name of the same bucket
 		if err := tryBucket(ctx, data, next.Place(), false); err != nil {
 			return err
@@ -114,7 +118,8 @@ func chooseBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool)
 		return err
 	}
 	fmt.Fprintf(io.Out, "files are kept in the bucket %s\n", url)
-	fmt.Fprintf(io.Err, "files that exist move there now; this shows how far that is: %s\n", cli.DirOf(data).Command("parleyd files bucket"))
+	fmt.Fprintf(io.Err, "files that exist move there now; this shows how far that is: %s\n",
+		cli.DirOf(data).Command("parleyd files bucket"))
 	if o.Bucket.URL != "" && o.Bucket.URL != url {
 		fmt.Fprintf(io.Err, "keep %s until all have moved. Its objects are not deleted\n", o.Bucket.Place())
 	}
@@ -136,8 +141,10 @@ func leaveBucket(ctx context.Context, io cli.Stdio, data string) error {
 		if err := cli.Operate(ctx, data, chat.SetBucket{Folder: o.Bucket.Folder, Epoch: o.Bucket.Epoch}); err != nil {
 			return err
 		}
-		fmt.Fprintf(io.Err, "each server needs room for all files, and fetches them now. Keep %s and the credentials until\n"+
-			"no server lacks a file:  %s\nThe objects there are not deleted\n", o.Bucket.Place(), cli.DirOf(data).Command("parleyd status"))
+		fmt.Fprintf(io.Err,
+			"each server needs room for all files, and fetches them now. Keep %s and the credentials until\n"+
+				"no server lacks a file:  %s\nThe objects there are not deleted\n", o.Bucket.Place(),
+			cli.DirOf(data).Command("parleyd status"))
 	}
 	fmt.Fprintln(io.Out, filesOnDisks)
 	return nil
@@ -151,17 +158,21 @@ func showBucket(ctx context.Context, io cli.Stdio, data string) error {
 		return err
 	}
 	if o.Bucket.URL == "" {
-		fmt.Fprintf(io.Out, "%s; this moves them to a bucket: %s\n", filesOnDisks, cli.DirOf(data).Command("parleyd files bucket URL"))
+		fmt.Fprintf(io.Out, "%s; this moves them to a bucket: %s\n",
+			filesOnDisks, cli.DirOf(data).Command("parleyd files bucket URL"))
 		return nil
 	}
 	fmt.Fprintf(io.Out, "files are kept in the bucket %s, in the folder %s\n", o.Bucket.URL, o.Bucket.Folder)
 	if o.BucketInherited {
-		fmt.Fprintf(io.Out, "this cluster was restored, so it only reads there, and keeps its files on its disks. If it replaces the old one: %s\n",
+		fmt.Fprintf(io.Out,
+			"this cluster was restored, so it only reads there, and keeps its files on its disks. If it replaces the old one: %s\n",
 			cli.DirOf(data).Command("parleyd confirm-restore"))
 	}
 	keys, _ := realnet.ReadKeys(data) // without them the servers tell no details
 	if v := status.AskWithKeys(ctx, status.AddressesOf(home), keys); !v.PrintBucket(io.Out) {
-		needsKey := slices.ContainsFunc(v.Members, func(m status.MemberView) bool { return m.Files != nil && bucket.AboutCredentials(m.Files.BucketError) })
+		needsKey := slices.ContainsFunc(v.Members, func(m status.MemberView) bool {
+			return m.Files != nil && bucket.AboutCredentials(m.Files.BucketError)
+		})
 		return cli.Fail(cli.ExitNo, errors.New("not all servers can use the bucket"),
 			cli.Either(needsKey, credentialsAdvice(data), "correct the cause above, and they go on by themselves"))
 	}

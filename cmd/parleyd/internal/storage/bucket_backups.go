@@ -21,31 +21,36 @@ import (
 	"parley/realnet/progress"
 )
 
-// toBucket makes a scheduled backup in a bucket. Its rows are written and verified in the server's directory first. Files go
-// straight to the bucket, so they need no room here.
+// toBucket makes a scheduled backup in a bucket. Its rows are written and verified in the server's directory first.
+// Files go straight to the bucket, so they need no room here.
 func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
 	at, err := bucket.Parse(c.file)
 	if err != nil {
 		return cli.Usage("%v", err)
 	}
 	if !c.scheduled {
-		return cli.Fail(cli.ExitUsage, errors.New("backup create writes a file"), "only a schedule writes to a bucket: start the server once with --backups URL")
+		return cli.Fail(cli.ExitUsage, errors.New("backup create writes a file"),
+			"only a schedule writes to a bucket: start the server once with --backups URL")
 	}
 	folder, name := at.Split()
 	to := bucket.Open(folder, bucket.CredentialsOf(c.data))
 	shared := backupfiles.Folder{Place: to.Place(), Owner: backupPrefix(home), Recheck: sampleOf}
 	return c.inServerDirectory(func(work string) error {
 		return c.create(ctx, io, home, work, func(draft string, b *backup.Backup) error {
-			return c.share(ctx, b, draft, work, shared, name, func(file string) error { return uploadBackup(ctx, to, name, file) })
+			return c.share(ctx, b, draft, work, shared, name, func(file string) error {
+				return uploadBackup(ctx, to, name, file)
+			})
 		})
 	})
 }
 
-const keptBackupsWarning = "the bucket keeps deleted objects as old versions, so pruned backups stay there. " + status.KeptVersionsRemedy
+const keptBackupsWarning = "the bucket keeps deleted objects as old versions, so pruned backups stay there. " +
+	status.KeptVersionsRemedy
 
 // probeDeletion lets a bucket show whether it keeps what is deleted, long before the first backup is pruned.
 func (f *backupFolder) probeDeletion(ctx context.Context) {
-	if name := "parley-probe-" + f.prefix + "delete"; f.inBucket() && f.Place().Put(ctx, name, 1, strings.NewReader("x")) == nil {
+	if name := "parley-probe-" + f.prefix + "delete"; f.inBucket() &&
+		f.Place().Put(ctx, name, 1, strings.NewReader("x")) == nil {
 		_ = f.Place().Remove(ctx, name) // pruning reports a key that may not delete
 	}
 }
@@ -128,7 +133,8 @@ func nameABackup(ctx context.Context, folder bucket.Location, why error) error {
 		return err
 	}
 	if hint == "" {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", folder), "give the URL that --backups had, with its prefix")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", folder),
+			"give the URL that --backups had, with its prefix")
 	}
 	return cli.Fail(cli.ExitUsage, why, hint)
 }
@@ -174,7 +180,8 @@ func (objectInfo) ModTime() time.Time { return time.Time{} }
 func (objectInfo) IsDir() bool        { return false }
 func (objectInfo) Sys() any           { return nil }
 
-// objectReader is an io.ReaderAt for one goroutine that reads mostly forwards. To go back, it begins the download again.
+// objectReader is an io.ReaderAt for one goroutine that reads mostly forwards. To go back, it begins the
+// download again.
 type objectReader struct {
 	open   func() (io.ReadCloser, error)
 	body   io.ReadCloser // nil: not open

@@ -31,7 +31,8 @@ type bucketNights struct {
 }
 
 func newBucketNights(t *testing.T) *bucketNights {
-	n := &bucketNights{&nights{t: t, home: homeOf(1, 1), clock: time.Date(2030, 1, 1, 3, 0, 0, 0, time.UTC)}, servertest.NewFakeS3(t), 10}
+	n := &bucketNights{&nights{t: t, home: homeOf(1, 1), clock: time.Date(2030, 1, 1, 3, 0, 0, 0, time.UTC)},
+		servertest.NewFakeS3(t), 10}
 	n.startIn(t.TempDir())
 	n.pass(0)
 	return n
@@ -45,7 +46,8 @@ func (n *bucketNights) startIn(data string) {
 		at, err := bucket.Parse(url)
 		n.must(err)
 		var b bytes.Buffer
-		n.must(backup.Write(&b, n.home, replica.Snapshot{Mark: raft.Mark{Index: n.index}, Size: 100}, bytes.NewReader(make([]byte, 100)), n.clock))
+		n.must(backup.Write(&b, n.home, replica.Snapshot{Mark: raft.Mark{Index: n.index}, Size: 100},
+			bytes.NewReader(make([]byte, 100)), n.clock))
 		_, name := at.Split()
 		return n.storage().Put(ctx, name, int64(b.Len()), &b)
 	}
@@ -57,13 +59,15 @@ func (n *bucketNights) has(want ...string) {
 	n.t.Helper()
 	objects, err := n.storage().List(n.t.Context(), "")
 	n.must(err)
-	got := strings.NewReplacer("parley-", "", "000000-n1-203001", " day ", "T030000Z", "", ".backup", "").Replace(strings.Join(slices.Sorted(maps.Keys(objects)), ", "))
+	got := strings.NewReplacer("parley-", "", "000000-n1-203001", " day ", "T030000Z", "", ".backup",
+		"").Replace(strings.Join(slices.Sorted(maps.Keys(objects)), ", "))
 	if got != strings.Join(want, ", ") {
 		n.t.Errorf("the bucket has %q, want %q", got, want)
 	}
 }
 
-// Backups in a bucket are pruned like those in a directory. Those of a lost future stay, and so do those of an ancestor.
+// Backups in a bucket are pruned like those in a directory. Those of a lost future stay, and so do those
+// of an ancestor.
 func TestBucketKeepsTheNewestBackupsAndTheAncestors(t *testing.T) {
 	n := newBucketNights(t)
 	n.pass(day)
@@ -96,7 +100,8 @@ func TestRefusingBucketLosesNoBackup(t *testing.T) {
 	n := newBucketNights(t)
 	n.s3.Refuses.Store("/chat")
 	n.pass(day)
-	if status := n.state.statusAt(n.clock); !strings.Contains(status.Error, "access is denied") || strings.Contains(status.Error+n.said.String(), "is lost") {
+	if status := n.state.statusAt(n.clock); !strings.Contains(status.Error, "access is denied") ||
+		strings.Contains(status.Error+n.said.String(), "is lost") {
 		t.Errorf("status: %v\nlog: %s", status, n.said.String())
 	}
 	n.s3.Refuses.Store("")
@@ -126,7 +131,8 @@ func TestBackupInBucketIsReadBeforeItCounts(t *testing.T) {
 	}
 }
 
-// Files are found in a bucket by the URL of a backup as by that of its folder, with the credentials in the server's directory.
+// Files are found in a bucket by the URL of a backup as by that of its folder, with the credentials in
+// the server's directory.
 func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
 	t.Parallel()
 	s3 := servertest.NewFakeS3(t)
@@ -145,7 +151,9 @@ func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
 		if err := from.addNamed(t.Context(), []string{s3.URL + "/backups" + name + "?region=test"}); err != nil {
 			t.Fatal(err)
 		}
-		if missing, err := backupfiles.Copy(t.Context(), "", []chat.File{file}, from.list, backupfiles.Discard); len(missing) > 0 || err != nil {
+		if missing, err := backupfiles.Copy(
+			t.Context(), "", []chat.File{file}, from.list, backupfiles.Discard,
+		); len(missing) > 0 || err != nil {
 			t.Errorf("backups%s: %v, %v", name, missing, err)
 		}
 	}

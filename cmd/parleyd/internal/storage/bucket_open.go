@@ -7,7 +7,8 @@ import (
 	"parley/realnet"
 )
 
-// openBucket opens a folder in a bucket, with the credentials of the server in data. Without data they are the environment's.
+// openBucket opens a folder in a bucket, with the credentials of the server in data. Without data they are the
+// environment's.
 func openBucket(data, url string) (*bucket.Bucket, error) {
 	at, err := bucket.Parse(url)
 	if err != nil {

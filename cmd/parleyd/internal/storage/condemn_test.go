@@ -30,9 +30,11 @@ func TestWhoIsAnHeir(t *testing.T) {
 			m.State = "mending"
 			m.Mending = "rot"
 		}, "n2 is mending itself"},
-		{"it is far behind", func(_ *status.View, m *status.MemberView) { m.Durable = 99 }, "n2 has the first 99 entries, and this log begins after 100"},
+		{"it is far behind", func(_ *status.View, m *status.MemberView) { m.Durable = 99 },
+			"n2 has the first 99 entries, and this log begins after 100"},
 		{"it is this one", func(_ *status.View, m *status.MemberView) { m.ID = "n1" }, "no other server answers"},
-		{"it is of another cluster", func(v *status.View, _ *status.MemberView) { v.ID = "77" }, "no other server answers"},
+		{"it is of another cluster", func(v *status.View, _ *status.MemberView) { v.ID = "77" },
+			"no other server answers"},
 	} {
 		v := &status.View{ID: fmt.Sprintf("%x", h.Cluster)}
 		m := sound

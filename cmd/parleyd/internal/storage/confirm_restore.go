@@ -51,7 +51,8 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 			return nil
 		}
 		if !yes { // the cluster works fully, so a script must not fail here
-			fmt.Fprintf(io.Out, "nothing waits for a confirmation, except %sparleyd backup delete --before-restore. If the old cluster has stopped for good and this is no drill, add --yes\n",
+			fmt.Fprintf(io.Out,
+				"nothing waits for a confirmation, except %sparleyd backup delete --before-restore. If the old cluster has stopped for good and this is no drill, add --yes\n",
 				cli.Either(o.Domain != "", "parleyd domain off --revoke and ", ""))
 			return nil
 		}
@@ -75,7 +76,9 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 func askWhetherReplaces(ctx context.Context, io cli.Stdio, o realnet.Outside, given bool, flag string) error {
 	fmt.Fprintln(io.Err, "This cluster was made from another one. Once you confirm that it replaces that one, it")
 	if o.BucketInherited {
-		fmt.Fprintf(io.Err, "  - DELETES each file in %s that it does not know. That includes all that the old cluster got after the backup\n", o.Bucket.Place())
+		fmt.Fprintf(io.Err,
+			"  - DELETES each file in %s that it does not know. That includes all that the old cluster got after the backup\n",
+			o.Bucket.Place())
 	}
 	if o.DomainInherited {
 		fmt.Fprintf(io.Err, "  - orders and renews the certificates of %s\n", o.Domain)
@@ -84,24 +87,30 @@ func askWhetherReplaces(ctx context.Context, io cli.Stdio, o realnet.Outside, gi
 		fmt.Fprintln(io.Err, "  - lets parleyd backup delete --before-restore delete the old cluster's backups")
 	}
 	if o.KeysInherited && o.Domain != "" {
-		fmt.Fprintln(io.Err, "  - lets parleyd domain off --revoke revoke all certificates that it has, also the old cluster's")
+		fmt.Fprintln(io.Err,
+			"  - lets parleyd domain off --revoke revoke all certificates that it has, also the old cluster's")
 	}
 	if o.PushInherited {
-		fmt.Fprintln(io.Err, "  - sends notifications to the devices that had subscribed, also of messages that were read after the backup")
+		fmt.Fprintln(io.Err,
+			"  - sends notifications to the devices that had subscribed, also of messages that were read after the backup")
 	}
 	if o.ProviderInherited {
-		fmt.Fprintln(io.Err, "  - renews company sign-ins, which can sign people out of the old cluster. Those with an outdated token sign in again")
+		fmt.Fprintln(io.Err,
+			"  - renews company sign-ins, which can sign people out of the old cluster. Those with an outdated token sign in again")
 	}
 	if o.ScheduledInherited {
-		fmt.Fprintln(io.Err, "  - sends the backup's scheduled messages and reminders that become due from now on. Earlier ones stay held")
+		fmt.Fprintln(io.Err,
+			"  - sends the backup's scheduled messages and reminders that become due from now on. Earlier ones stay held")
 	}
 	if given {
 		return nil
 	}
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"), "if the old cluster has stopped for good and this is no drill, add "+flag)
+		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"),
+			"if the old cluster has stopped for good and this is no drill, add "+flag)
 	}
-	answer, err := cli.PromptLine(ctx, io, "Has the old cluster stopped for good, and does this one replace it? Type yes to go on: ", false)
+	answer, err := cli.PromptLine(ctx, io,
+		"Has the old cluster stopped for good, and does this one replace it? Type yes to go on: ", false)
 	if err == nil && strings.TrimSpace(answer) != "yes" {
 		err = errors.New("nothing was changed")
 	}

@@ -34,7 +34,8 @@ func (c *creation) salvage(ctx context.Context, scratch string, take realnet.Tak
 	})
 }
 
-// report tells what is missing from a backup of a damaged server: on standard error, and beside the file, if there is one.
+// report tells what is missing from a backup of a damaged server: on standard error, and beside the file,
+// if there is one.
 func (c *creation) report(std cli.Stdio, file string) error {
 	if !c.damaged {
 		return nil
@@ -43,7 +44,8 @@ func (c *creation) report(std cli.Stdio, file string) error {
 		fmt.Fprintln(std.Err, "nothing is known to be missing")
 		return nil
 	}
-	text := "Missing from this backup, or not certain:\n\n- " + strings.Join(c.missing, "\n- ") + "\n\n" + checkAfterLoss
+	text := "Missing from this backup, or not certain:\n\n- " + strings.Join(c.missing, "\n- ") +
+		"\n\n" + checkAfterLoss
 	fmt.Fprint(std.Err, text)
 	if file == "-" {
 		return nil

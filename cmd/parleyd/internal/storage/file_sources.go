@@ -52,7 +52,8 @@ func (s *fileSources) addPeers(data string) {
 	}
 }
 
-// addBuckets adds the buckets that the rows name, with the credentials of the server in data. There are two while files move.
+// addBuckets adds the buckets that the rows name, with the credentials of the server in data. There are
+// two while files move.
 func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
 	added := map[string]bool{"": true}
 	for _, f := range rows.Files {
@@ -66,19 +67,23 @@ func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
 			s.addFailed("the bucket", err)
 			continue
 		}
-		remote := backupfiles.Remote("the bucket", func(ctx context.Context, f chat.File) (io.ReadCloser, error) { return b.Get(ctx, f.Key().String()) })
-		s.list = append(s.list, backupfiles.Source{Name: remote.Name, Get: func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
-			if rows.Bucket(f) != url {
-				return nil, fs.ErrNotExist
-			}
-			return remote.Get(ctx, f)
-		}})
+		remote := backupfiles.Remote("the bucket", func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
+			return b.Get(ctx, f.Key().String())
+		})
+		s.list = append(s.list,
+			backupfiles.Source{Name: remote.Name, Get: func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
+				if rows.Bucket(f) != url {
+					return nil, fs.ErrNotExist
+				}
+				return remote.Get(ctx, f)
+			}})
 	}
 }
 
 func (s *fileSources) addFailed(name string, err error) {
 	why := errors.New(err.Error()) // a missing key is not a missing file
-	s.list = append(s.list, backupfiles.Source{Name: name, Get: func(context.Context, chat.File) (io.ReadCloser, error) { return nil, why }})
+	s.list = append(s.list, backupfiles.Source{Name: name,
+		Get: func(context.Context, chat.File) (io.ReadCloser, error) { return nil, why }})
 }
 
 // addBackup adds what a backup holds, or the folder beside it. file is what it was opened from.
@@ -89,7 +94,8 @@ func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Back
 	case bucket.IsURL(file):
 		return s.addBackupBucket(ctx, file, s.data)
 	case file != "-":
-		if real, err := filepath.EvalSymlinks(file); err == nil && !cli.Exists(filepath.Dir(file), backupfiles.FolderName) {
+		if real, err := filepath.EvalSymlinks(file); err == nil &&
+			!cli.Exists(filepath.Dir(file), backupfiles.FolderName) {
 			file = real
 		}
 		s.addFolder(ctx, filepath.Join(filepath.Dir(file), backupfiles.FolderName))
@@ -98,11 +104,12 @@ func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Back
 }
 
 func (s *fileSources) addFolder(ctx context.Context, dir string) {
-	s.list = append(s.list, backupfiles.InFolder(dir, place.Dir(dir), ""), backupfiles.EncryptedInFolder(dir, place.Dir(dir), "", accessOf(ctx).identities))
+	s.list = append(s.list, backupfiles.InFolder(dir, place.Dir(dir), ""),
+		backupfiles.EncryptedInFolder(dir, place.Dir(dir), "", accessOf(ctx).identities))
 }
 
-// addBackupBucket adds the files of scheduled backups. The URL names their folder, one of them, or the folder of files beside them.
-// The server in data has the credentials.
+// addBackupBucket adds the files of scheduled backups. The URL names their folder, one of them, or the folder of files
+// beside them. The server in data has the credentials.
 func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) error {
 	at, err := bucket.Parse(url)
 	if err != nil {
@@ -159,10 +166,13 @@ func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 	}
 	info, err := os.Stat(name)
 	if err != nil && !cli.IsStandardInput(name) {
-		return cli.Misconfigured(fmt.Errorf("look for files: %w", err), "name a backup, a folder of scheduled backups, or a server's directory")
+		return cli.Misconfigured(fmt.Errorf("look for files: %w", err),
+			"name a backup, a folder of scheduled backups, or a server's directory")
 	}
 	if name != "-" && err == nil && info.IsDir() {
-		for _, folder := range []string{backupfiles.FolderName, "files", filepath.Join("backups", backupfiles.FolderName), "."} {
+		for _, folder := range []string{
+			backupfiles.FolderName, "files", filepath.Join("backups", backupfiles.FolderName), ".",
+		} {
 			if cli.Exists(name, folder) {
 				s.addFolder(ctx, filepath.Join(name, folder))
 			}
@@ -209,7 +219,8 @@ func (t fileTally) unexpected() (n int64) {
 func (t fileTally) list() string {
 	var text strings.Builder
 	for _, m := range t.missing {
-		fmt.Fprintf(&text, "%s: %s: %s\n", cli.Either(m.State == chat.FileLost, "lost", "missing"), describeFile(m.File), cli.OneLine(m.Why))
+		fmt.Fprintf(&text, "%s: %s: %s\n", cli.Either(m.State == chat.FileLost, "lost", "missing"),
+			describeFile(m.File), cli.OneLine(m.Why))
 	}
 	return text.String()
 }

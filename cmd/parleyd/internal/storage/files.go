@@ -90,8 +90,11 @@ func (s survey) views(list []replica.SurveyedFile) []fileView {
 	views := []fileView{}
 	members := s.home.Configuration().IDs()
 	for _, f := range list {
-		silent := slices.DeleteFunc(slices.Clone(members), func(id raft.ID) bool { return slices.Contains(f.Holders, id) || slices.Contains(f.Lackers, id) })
-		views = append(views, fileView{f.ID, fmt.Sprintf("%x", f.Sum), f.Size, f.Name, f.State == chat.FileLost, nodeNames(f.Holders), nodeNames(f.Lackers), nodeNames(silent)})
+		silent := slices.DeleteFunc(slices.Clone(members), func(id raft.ID) bool {
+			return slices.Contains(f.Holders, id) || slices.Contains(f.Lackers, id)
+		})
+		views = append(views, fileView{f.ID, fmt.Sprintf("%x", f.Sum), f.Size, f.Name, f.State == chat.FileLost,
+			nodeNames(f.Holders), nodeNames(f.Lackers), nodeNames(silent)})
 	}
 	return views
 }
@@ -109,7 +112,8 @@ func printFileViews(io cli.Stdio, views []fileView) error {
 	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "ID\tSIZE\tSTATE\tHELD BY\tLACKING\tNOT HEARD\tNAME")
 	for _, f := range views {
-		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\t%q\n", f.ID, cli.Size(f.Size).Rounded(), cli.Either(f.Lost, "lost", "stored"), names(f.HeldBy), names(f.Lacking), names(f.NotHeard), f.Name)
+		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\t%q\n", f.ID, cli.Size(f.Size).Rounded(),
+			cli.Either(f.Lost, "lost", "stored"), names(f.HeldBy), names(f.Lacking), names(f.NotHeard), f.Name)
 	}
 	return t.Flush()
 }
@@ -140,7 +144,8 @@ func listFiles(ctx context.Context, io cli.Stdio, data string, all, asJSON bool)
 		fmt.Fprintf(io.Out, "and %d more: --all lists them\n", n)
 	}
 	if len(views[0].HeldBy) == 0 {
-		fmt.Fprintf(io.Err, "to take files that no server holds from a backup or an old directory:  %s\n", cli.DirOf(data).Command("parleyd files import SOURCE"))
+		fmt.Fprintf(io.Err, "to take files that no server holds from a backup or an old directory:  %s\n",
+			cli.DirOf(data).Command("parleyd files import SOURCE"))
 	}
 	return nil
 }
@@ -157,7 +162,9 @@ IDs, run parleyd files.
 Users then see these attachments as lost, but nothing is deleted. An attachment becomes available
 again once a majority of servers have it, for example after parleyd files import SOURCE.`,
 		Example: "  parleyd files lost 17 42",
-		RunE:    func(cmd *cobra.Command, args []string) error { return loseFiles(cmd.Context(), io, *data, args, yes) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return loseFiles(cmd.Context(), io, *data, args, yes)
+		},
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	return cmd
@@ -189,10 +196,14 @@ func loseFiles(ctx context.Context, io cli.Stdio, data string, args []string, ye
 	}
 	var chosen []replica.SurveyedFile
 	for _, id := range ids {
-		i, found := slices.BinarySearchFunc(s.list, id, func(f replica.SurveyedFile, id chat.FileID) int { return cmp.Compare(f.ID, id) })
+		i, found := slices.BinarySearchFunc(s.list, id, func(f replica.SurveyedFile, id chat.FileID) int {
+			return cmp.Compare(f.ID, id)
+		})
 		if !found || (s.list[i].State == chat.FileStored &&
 			s.home.Configuration().Quorum(func(id raft.ID) bool { return slices.Contains(s.list[i].Holders, id) })) {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was changed: there is no file %d, or a majority or the bucket has it", id), "parleyd files shows who has what")
+			return cli.Fail(cli.ExitNo,
+				fmt.Errorf("nothing was changed: there is no file %d, or a majority or the bucket has it", id),
+				"parleyd files shows who has what")
 		}
 		chosen = append(chosen, s.list[i])
 	}
@@ -206,11 +217,15 @@ func loseFiles(ctx context.Context, io cli.Stdio, data string, args []string, ye
 	}
 	for some := range slices.Chunk(ids, chat.MaxItems) {
 		err := cli.Operate(ctx, data, chat.LoseFiles{Files: chat.FileIDsOf(some...), GiveUp: true})
-		if refused, is := errors.AsType[*realnet.RefusedError](err); err != nil && !(is && refused.Code == chat.NoSuchFile) { // one was deleted just now
+		// one was deleted just now
+		if refused, is := errors.AsType[*realnet.RefusedError](err); err != nil &&
+			!(is && refused.Code == chat.NoSuchFile) {
 			return err
 		}
 	}
-	fmt.Fprintf(io.Out, "declared %s lost. Keep the directories of the servers that are gone, in case they can still be read\n", cli.CountOfFiles(int64(len(ids))))
+	fmt.Fprintf(io.Out,
+		"declared %s lost. Keep the directories of the servers that are gone, in case they can still be read\n",
+		cli.CountOfFiles(int64(len(ids))))
 	return nil
 }
 
@@ -219,7 +234,8 @@ func confirmLoss(ctx context.Context, io cli.Stdio, n int) error {
 	if _, typed := cli.TerminalOf(io); !typed {
 		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: "+effect), "add --yes to do it; "+importRemedy)
 	}
-	answer, err := cli.PromptLine(ctx, io, fmt.Sprintf("Warning: %s.\nType lost to give up %s: ", effect, cli.CountOfFiles(int64(n))), false)
+	answer, err := cli.PromptLine(ctx, io, fmt.Sprintf("Warning: %s.\nType lost to give up %s: ",
+		effect, cli.CountOfFiles(int64(n))), false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "lost") {
 		err = errors.New("nothing was changed")
 	}
@@ -266,17 +282,21 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 		return err
 	}
 	t := fileTally{wanted: wanted}
-	if t.missing, err = backupfiles.Copy(ctx, "importing the files", wanted, from.list, realnet.FilesIn(data).Put); err != nil {
+	if t.missing, err = backupfiles.Copy(
+		ctx, "importing the files", wanted, from.list, realnet.FilesIn(data).Put,
+	); err != nil {
 		return cli.ExplainDataError(data, fmt.Errorf("import files: %w", err))
 	}
 	fmt.Fprintf(io.Out, "imported %v\n%s", t, t.list())
 	if runs {
 		if err := realnet.FindFiles(ctx, data); err != nil {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("tell the server of the files: %w", err), "it finds them when it starts again")
+			return cli.Fail(cli.ExitNo, fmt.Errorf("tell the server of the files: %w", err),
+				"it finds them when it starts again")
 		}
 	}
 	if n := int64(len(t.missing)); n > 0 {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("this server still lacks %s", cli.CountOfFiles(n)), "try other backups, and the directories of old servers")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("this server still lacks %s", cli.CountOfFiles(n)),
+			"try other backups, and the directories of old servers")
 	}
 	return nil
 }

@@ -47,7 +47,8 @@ func CopyUntil(ctx context.Context, to io.Writer, from io.Reader) error {
 
 // DirSize returns the bytes of all regular files below a directory.
 func DirSize(data string) (n int64) {
-	_ = filepath.WalkDir(data+"/", func(_ string, e fs.DirEntry, err error) error { // what cannot be seen does not count
+	// what cannot be seen does not count
+	_ = filepath.WalkDir(data+"/", func(_ string, e fs.DirEntry, err error) error {
 		if err == nil && e.Type().IsRegular() {
 			if info, err := e.Info(); err == nil {
 				n += info.Size()

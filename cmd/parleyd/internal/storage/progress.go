@@ -14,7 +14,9 @@ import (
 func ShowSnapshotProgress(ctx context.Context, data, dir string) (end func()) {
 	before := DirSize(dir)
 	total := sqlite.DatabaseSize(filepath.Join(data, "store"))
-	return progress.From(ctx).Poll("taking a snapshot", total, progress.Share, func() int64 { return DirSize(dir) - before })
+	return progress.From(ctx).Poll("taking a snapshot", total, progress.Share, func() int64 {
+		return DirSize(dir) - before
+	})
 }
 
 // showRestore shows work that reads a backup of openBackup once.

@@ -71,7 +71,8 @@ missing. This discards everything newer than the backup and undoes any later era
 	fl.BoolVar(&r.force, "force", false, "continue even if other servers respond")
 	fl.BoolVar(&r.trial, "trial", false,
 		"run a test recovery on a copy in DIR; the new cluster will never shut down the old servers")
-	fl.BoolVar(&r.damaged, "damaged", false, "keep the intact data and list the rest (automatic if corruption is detected)")
+	fl.BoolVar(&r.damaged, "damaged", false,
+		"keep the intact data and list the rest (automatic if corruption is detected)")
 	fl.StringVar(&r.from, "from", "",
 		"restore this `BACKUP` in place: a name from parleyd backup list, a file, a URL, or - for standard input")
 	sourcesFlag(cmd, &r.sources)
@@ -99,7 +100,8 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	report, err := os.ReadFile(filepath.Join(r.data, reportName))
 	fmt.Fprintf(std.Out, "%sthe old files are kept in %s\n", cli.ForPod(string(report)), kept)
 	dir := cli.DirOf(r.data)
-	fmt.Fprintf(std.Err, "run it with:  %s\nthen add servers with:  %s\n%s", dir.StartCommand(), dir.Command("parleyd invite server"), r.advice())
+	fmt.Fprintf(std.Err, "run it with:  %s\nthen add servers with:  %s\n%s",
+		dir.StartCommand(), dir.Command("parleyd invite server"), r.advice())
 	return err
 }
 
@@ -155,7 +157,9 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 }
 
 // build makes the directory next of a backup's rows. The files stay in the server's own directory.
-func (r *recovery) build(ctx context.Context, b *backup.Backup, from *fileSources, next string, old, home *realnet.Home) error {
+func (r *recovery) build(
+	ctx context.Context, b *backup.Backup, from *fileSources, next string, old, home *realnet.Home,
+) error {
 	address := home.Address(home.ID)
 	if err := restoreWithoutFiles(ctx, b, next, *home); err != nil {
 		return err
@@ -166,7 +170,9 @@ func (r *recovery) build(ctx context.Context, b *backup.Backup, from *fileSource
 	if err := r.spareUnnamed(ctx, b, next, home.Epoch); err != nil {
 		return err
 	}
-	if err := errors.Join(r.protectBackups(old, address), r.forgetAddresses(old, address), r.protectDomain(b)); err != nil {
+	if err := errors.Join(
+		r.protectBackups(old, address), r.forgetAddresses(old, address), r.protectDomain(b),
+	); err != nil {
 		return err
 	}
 	return r.finishReport(next, b, home, address)
@@ -224,8 +230,8 @@ func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Hom
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// protectBackups keeps the new cluster from deleting backups that it cannot replace. Those of a damaged store may hold more than it
-// does. Those of a copy belong to the original, and so does the folder unless the copy takes its address.
+// protectBackups keeps the new cluster from deleting backups that it cannot replace. Those of a damaged store may hold
+// more than it does. Those of a copy belong to the original, and so does the folder unless the copy takes its address.
 func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 	isCopy := r.trial || !old.InPlace(address)
 	if !isCopy && !r.damaged && r.from == "" {
@@ -235,9 +241,11 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 	if r.trial { // its status must not offer to delete the original's backups
 		_ = os.Remove(filepath.Join(r.data, formerFoldersFile))
 	}
-	if plan, _ := recallPlan(r.data, nil); isCopy && plan.Dir != "" && plan.own.dir != "" && !replica.SameAddress(address, old.Address(old.ID)) {
+	if plan, _ := recallPlan(r.data, nil); isCopy && plan.Dir != "" && plan.own.dir != "" &&
+		!replica.SameAddress(address, old.Address(old.ID)) {
 		changes["backups"] = ""
-		fmt.Fprintf(&r.report, "the backups in %s are left to the original: give this server a folder with --backups DIR\n", plan.Dir)
+		fmt.Fprintf(&r.report,
+			"the backups in %s are left to the original: give this server a folder with --backups DIR\n", plan.Dir)
 	}
 	return setup.Remember(r.data, changes)
 }
@@ -260,8 +268,8 @@ func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
 	return setup.Remember(r.data, changes)
 }
 
-// protectDomain keeps a drill away from the cluster's domain. It has valid certificates, so people could not tell it from the original
-// if it took port 443 while that restarts. Its orders would also use up the original's validations.
+// protectDomain keeps a drill away from the cluster's domain. It has valid certificates, so people could not tell it
+// from the original if it took port 443 while that restarts. Its orders would also use up the original's validations.
 func (r *recovery) protectDomain(b *backup.Backup) error {
 	if !r.trial || (!hasDomain(b) && web.RequestedDomain(r.data) == "") {
 		return nil
@@ -280,7 +288,9 @@ func (r *recovery) claim(w *realnet.Whole, address string, answering []raft.ID) 
 	if !stops {
 		r.report.WriteString("the old cluster still runs, so its servers will not stop when they meet this one\n")
 	} else if !w.Home.InPlace(address) {
-		r.report.WriteString("this directory may be a copy, so old servers stop only if they meet this one at a member's address\n")
+		r.report.WriteString(
+			"this directory may be a copy, so old servers stop only if they meet this one at a member's address\n",
+		)
 	}
 	return claim
 }
@@ -317,8 +327,8 @@ func (r *recovery) describe(w *realnet.Whole) {
 	}
 }
 
-// askOthers says which members answer. Without --force it refuses to recover if a server that answers shows a better way.
-// end is the last entry that the new cluster would have.
+// askOthers says which members answer. Without --force it refuses to recover if a server that answers shows a better
+// way. end is the last entry that the new cluster would have.
 func (r *recovery) askOthers(ctx context.Context, home *realnet.Home, end raft.Index) (answering []raft.ID, err error) {
 	if r.trial { // the cluster may well run
 		return nil, nil
@@ -330,7 +340,8 @@ func (r *recovery) askOthers(ctx context.Context, home *realnet.Home, end raft.I
 		return nil, cli.Misconfigured(err, "--force recovers without asking the other servers")
 	}
 	c, err := realnet.NewClient(realnet.ClientConfig{
-		Servers: slices.Sorted(maps.Keys(keys.Servers)), Keys: realnet.NewKeyring(keys, nil), Insecure: true, Agent: "parleyd recover",
+		Servers: slices.Sorted(maps.Keys(keys.Servers)), Keys: realnet.NewKeyring(keys, nil), Insecure: true,
+		Agent: "parleyd recover",
 	})
 	if err != nil {
 		return nil, err
@@ -353,8 +364,10 @@ func (r *recovery) askOthers(ctx context.Context, home *realnet.Home, end raft.I
 		}
 	}
 	if len(running) > 0 && !r.force {
-		return nil, cli.Misconfigured(fmt.Errorf("servers of this cluster still run, at %s", strings.Join(running, ", ")),
-			"if they are a majority with this one, start it: "+cli.DirOf(r.data).StartCommand()+"; then parleyd members remove NAME drops a lost one. "+
+		return nil, cli.Misconfigured(fmt.Errorf("servers of this cluster still run, at %s",
+			strings.Join(running, ", ")),
+			"if they are a majority with this one, start it: "+cli.DirOf(r.data).StartCommand()+
+				"; then parleyd members remove NAME drops a lost one. "+
 				"If not, stop them, and recover the one whose log ends latest (parleyd log inspect --data EACH_DIR). --force goes on all the same")
 	}
 	for _, m := range home.Servers() {

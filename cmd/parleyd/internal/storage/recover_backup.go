@@ -15,7 +15,8 @@ import (
 	"parley/realnet/backup"
 )
 
-// recover --from is a restore in place. It needs no second directory, which a pod does not have, and the old store stays.
+// recover --from is a restore in place. It needs no second directory, which a pod does not have, and the
+// old store stays.
 
 // restore makes the new server's directory of a backup. It does not read the old store.
 func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string, hold func() error) error {
@@ -53,7 +54,8 @@ func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string,
 		if err != nil {
 			return err
 		}
-		birth.Epoch = max(birth.Epoch, old.Epoch+1) // the backup may be of an earlier cluster, and devices never go back
+		// the backup may be of an earlier cluster, and devices never go back
+		birth.Epoch = max(birth.Epoch, old.Epoch+1)
 		if r.trial {
 			birth.Ancestors[len(birth.Ancestors)-1].Claim = "" // a drill never stops the old servers
 		}

@@ -43,7 +43,9 @@ func cleanAfterRecover(ctx context.Context, std cli.Stdio, data string, yes bool
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}
-	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() || !keptName.MatchString(e.Name()) })
+	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
+		return !e.IsDir() || !keptName.MatchString(e.Name())
+	})
 	if len(entries) == 0 {
 		fmt.Fprintln(std.Out, "no old data is kept here")
 		return nil

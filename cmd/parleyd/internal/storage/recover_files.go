@@ -13,13 +13,19 @@ import (
 	"parley/realnet/backup"
 )
 
-// The files of a recovered server stay where they are. But it was one of a majority, so others may have had files that it lacks.
+// The files of a recovered server stay where they are. But it was one of a majority, so others may have
+// had files that it lacks.
 
-// mustOwnFiles keeps a copy of a directory away from the original's files. Each cluster would delete those that only the other names.
+// mustOwnFiles keeps a copy of a directory away from the original's files. Each cluster would delete those that only
+// the other names.
 func (r *recovery) mustOwnFiles(old *realnet.Home, address string) error {
 	link := filepath.Join(r.data, "files")
 	if to, err := os.Readlink(link); err == nil && (r.trial || !old.InPlace(address)) {
-		return cli.Misconfigured(fmt.Errorf("%s is a link to %s, and this directory may be a copy: the new cluster would delete the original's files", link, to), cli.OwnFilesRemedy)
+		return cli.Misconfigured(
+			fmt.Errorf(
+				"%s is a link to %s, and this directory may be a copy: the new cluster would delete the original's files", link, to,
+			), cli.OwnFilesRemedy,
+		)
 	}
 	return realnet.MayUseFiles(r.data)
 }
@@ -40,12 +46,15 @@ func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *file
 		from.addPeers(r.data)
 	}
 	bad := t.missing
-	if t.missing, err = backupfiles.Copy(ctx, "fetching files", missingFiles(bad), from.list, realnet.FilesIn(r.data).Put); err != nil {
+	if t.missing, err = backupfiles.Copy(
+		ctx, "fetching files", missingFiles(bad), from.list, realnet.FilesIn(r.data).Put,
+	); err != nil {
 		return fmt.Errorf("fetch the files that this server lacks: %w", err)
 	}
 	fmt.Fprintf(&r.report, "kept %v, %d of them fetched from elsewhere\n%s", t, len(bad)-len(t.missing), t.list())
 	if t.unexpected() > 0 {
-		fmt.Fprintf(&r.report, "the cluster declares the missing files lost. Keep the old servers' directories, and bring copies back with:  %s\n",
+		fmt.Fprintf(&r.report,
+			"the cluster declares the missing files lost. Keep the old servers' directories, and bring copies back with:  %s\n",
 			cli.DirOf(r.data).Command("parleyd files import SOURCE"))
 	}
 	return nil
@@ -58,8 +67,8 @@ func missingFiles(missing []backupfiles.Missing) (files []chat.File) {
 	return files
 }
 
-// spareUnnamed keeps the copies that the recovered rows do not name, because the server would delete them. Their rows may be among
-// the damaged ones, or only on the servers that are gone.
+// spareUnnamed keeps the copies that the recovered rows do not name, because the server would delete them. Their rows
+// may be among the damaged ones, or only on the servers that are gone.
 func (r *recovery) spareUnnamed(ctx context.Context, b *backup.Backup, next string, epoch uint64) error {
 	name := fmt.Sprint("files-before-recover-", epoch)
 	n, err := realnet.FilesIn(r.data).SpareOthers(ctx, b.Files, filepath.Join(next, name))
@@ -67,7 +76,8 @@ func (r *recovery) spareUnnamed(ctx context.Context, b *backup.Backup, next stri
 		return fmt.Errorf("keep the files that no row names: %w", err)
 	}
 	if n > 0 {
-		fmt.Fprintf(&r.report, "no row names %s: see %s, and delete it when nobody misses anything\n", cli.CountOfFiles(n), filepath.Join(r.data, name))
+		fmt.Fprintf(&r.report, "no row names %s: see %s, and delete it when nobody misses anything\n",
+			cli.CountOfFiles(n), filepath.Join(r.data, name))
 	}
 	return nil
 }

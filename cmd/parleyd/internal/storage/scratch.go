@@ -66,7 +66,8 @@ func RoomForCopies(data string, n int64) int64 {
 	return emptyStoreRoom + n*DirSize(filepath.Join(data, "store"))
 }
 
-// scratchError names the directory that has no room for temporary data. need is all that the command takes there; 0: not known.
+// scratchError names the directory that has no room for temporary data. need is all that the command
+// takes there; 0: not known.
 func scratchError(err error, dir string, need int64) error {
 	if errors.As(err, new(*cli.Error)) || !realnet.DiskFull(err) {
 		return err
@@ -78,7 +79,8 @@ func scratchError(err error, dir string, need int64) error {
 	}
 	amounts := fmt.Sprintf("about %s are needed, and %s are free", cli.Size(need).Rounded(), cli.Size(free).Rounded())
 	if need <= free {
-		amounts = fmt.Sprintf("more than the free %s are needed, or a quota or the inodes have run out", cli.Size(free).Rounded())
+		amounts = fmt.Sprintf("more than the free %s are needed, or a quota or the inodes have run out",
+			cli.Size(free).Rounded())
 	}
 	return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for temporary data in %s: %s: %w", dir, amounts, err),
 		"make room there, or choose another place: --scratch DIR")
@@ -89,11 +91,13 @@ func FolderFor(file string) (string, error) {
 	dir := filepath.Dir(file)
 	switch info, err := os.Stat(dir); {
 	case errors.Is(err, os.ErrNotExist):
-		return "", cli.Misconfigured(fmt.Errorf("write %s: there is no directory %s", file, dir), "make it first:  mkdir -p "+shell.Path(dir))
+		return "", cli.Misconfigured(fmt.Errorf("write %s: there is no directory %s", file, dir),
+			"make it first:  mkdir -p "+shell.Path(dir))
 	case err != nil:
 		return "", cli.Misconfigured(fmt.Errorf("write %s: %w", file, err), "")
 	case !info.IsDir():
-		return "", cli.Misconfigured(fmt.Errorf("write %s: %s is a file, not a directory", file, dir), "choose another place")
+		return "", cli.Misconfigured(fmt.Errorf("write %s: %s is a file, not a directory", file, dir),
+			"choose another place")
 	}
 	return dir, nil
 }

@@ -15,7 +15,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// Spool keeps a stream in a file, for readers that must seek. The file has no name, so it is gone however the process ends.
+// Spool keeps a stream in a file, for readers that must seek. The file has no name, so it is gone however
+// the process ends.
 type Spool struct {
 	Places []string // the directories that may take it; the one with most room does
 	Data   string   // if a server runs there, it keeps the room that it needs
@@ -82,7 +83,8 @@ func (s Spool) create(ctx context.Context) (w *spoolWriter, err error) {
 	serves := s.Data != "" && adminsocket.IsOpen(ctx, s.Data)
 	var choices []*spoolWriter
 	for _, dir := range s.Places {
-		choices = append(choices, &spoolWriter{dir: dir, shared: serves && onServersDisk(dir, s.Data), free: realnet.FreeSpace})
+		choices = append(choices,
+			&spoolWriter{dir: dir, shared: serves && onServersDisk(dir, s.Data), free: realnet.FreeSpace})
 	}
 	slices.SortStableFunc(choices, func(a, b *spoolWriter) int { return cmp.Compare(b.room(), a.room()) })
 	for _, w := range choices {

@@ -17,8 +17,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// fileRowsOf gives the files of the stopped server in data, whose store holds rec. After a crash the newest are only in its log,
-// which is then applied to a copy.
+// fileRowsOf gives the files of the stopped server in data, whose store holds rec. After a crash the newest are only in
+// its log, which is then applied to a copy.
 func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered) (files backup.FileRows, err error) {
 	if realnet.LogEnd(rec).Index == rec.Raft.Applied || !cli.Exists(data, "files") {
 		for _, r := range rec.Hot {
@@ -38,7 +38,8 @@ func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered
 	return files, err
 }
 
-// checkDisk hashes the copies that the server in data has. It needs none of a file that is in the bucket in force; those are only counted.
+// checkDisk hashes the copies that the server in data has. It needs none of a file that is in the bucket in force;
+// those are only counted.
 func checkDisk(ctx context.Context, data string, rows *backup.FileRows) (t fileTally, onlyInBucket int64, err error) {
 	if err := realnet.FilesIn(data).Mounted(); err != nil {
 		return t, 0, cli.Misconfigured(err, "")
@@ -71,8 +72,10 @@ func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realn
 	if t.unexpected() == 0 {
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("its rows are sound, but it lacks a good copy of %s", cli.CountOfFiles(t.unexpected())),
-		cli.Either(home.Alone(), importRemedy, "start it, and run parleyd verify again: then it fetches them from the other servers"))
+	return cli.Fail(cli.ExitNo, fmt.Errorf("its rows are sound, but it lacks a good copy of %s",
+		cli.CountOfFiles(t.unexpected())),
+		cli.Either(home.Alone(), importRemedy,
+			"start it, and run parleyd verify again: then it fetches them from the other servers"))
 }
 
 const importRemedy = "parleyd files import SOURCE takes them from a backup"
@@ -84,7 +87,8 @@ func ownFiles(ctx context.Context, data string) *wire.FileStatus {
 	if err != nil || unknown != nil || !adminsocket.IsOpen(ctx, data) {
 		return nil
 	}
-	answers, _ := status.AskEach(ctx, append(status.LocalAddresses(home), home.Address(home.ID)), map[string]bool{}, keys)
+	answers, _ := status.AskEach(ctx, append(status.LocalAddresses(home), home.Address(home.ID)),
+		map[string]bool{}, keys)
 	for _, r := range answers {
 		if r.GetId() == uint64(home.ID) && string(r.GetCluster()) == string(home.Cluster[:]) {
 			return r.GetFiles()

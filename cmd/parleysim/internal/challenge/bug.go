@@ -14,12 +14,14 @@ type Bug struct {
 
 // Hunk is one changed place.
 type Hunk struct {
-	File  string   `json:"file"`
-	Line  int      `json:"line"`  // of the first change, in the source as it is
-	Lines []string `json:"lines"` // each begins with "-" if Parley has it, with "+" if the bug has it, and with a space if both do
+	File string `json:"file"`
+	Line int    `json:"line"` // of the first change, in the source as it is
+	// each begins with "-" if Parley has it, with "+" if the bug has it, and with a space if both do
+	Lines []string `json:"lines"`
 }
 
-// ReadHunks finds the hunks of a patch in a tree. It ignores the patch's line numbers, which grow old as the source changes.
+// ReadHunks finds the hunks of a patch in a tree. It ignores the patch's line numbers, which grow old as
+// the source changes.
 func ReadHunks(tree fs.FS, patch string) ([]Hunk, error) {
 	var hunks []Hunk
 	file := ""

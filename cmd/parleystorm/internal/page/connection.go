@@ -60,11 +60,12 @@ func (p *Page) now() time.Duration { return time.Since(p.began) }
 
 func (p *Page) followRules(servers []string, home int) {
 	p.servers = servers
-	p.rules = pagerules.New(pagerules.Config{Servers: len(servers), Home: home, Visible: p.cfg.Visible, Seed: p.cfg.Seed})
+	p.rules = pagerules.New(pagerules.Config{Servers: len(servers), Home: home,
+		Visible: p.cfg.Visible, Seed: p.cfg.Seed})
 }
 
-// learnServers takes the list that a server sends on the socket, and that server's own address. The rules know a fixed list, so new
-// rules take over the open socket.
+// learnServers takes the list that a server sends on the socket, and that server's own address. The rules know a fixed
+// list, so new rules take over the open socket.
 func (p *Page) learnServers(servers []string, own string) {
 	if !slices.Contains(servers, own) { // it is no member any more
 		servers = append(servers, own)
@@ -271,7 +272,8 @@ func (p *Page) receive(s *socket, text []byte) {
 		return
 	}
 	if b := f.Beat; b != nil {
-		p.step(pagerules.Beat{Current: b.GetCurrent(), Return: time.Duration(b.GetReturnMs()) * time.Millisecond, Lost: len(b.GetLost())})
+		p.step(pagerules.Beat{Current: b.GetCurrent(), Return: time.Duration(b.GetReturnMs()) * time.Millisecond,
+			Lost: len(b.GetLost())})
 	}
 	p.step(pagerules.Frame{Attached: len(f.Attached) > 0})
 	if f.address != "" {
@@ -312,7 +314,8 @@ func (p *Page) takeReply(w *wire.Reply) {
 		return
 	}
 	if r.Code == string(replica.WrongEpoch) {
-		p.failf("%s says that the cluster has lost what the page has shown, up to position %d", s.address, p.anchor.Index)
+		p.failf("%s says that the cluster has lost what the page has shown, up to position %d",
+			s.address, p.anchor.Index)
 		return
 	}
 	p.notePosition(w.GetIndex(), w.GetCheck())

@@ -108,5 +108,6 @@ func (p *Page) acknowledge(marks []chat.Mark) {
 	}
 	p.acked = p.n
 	p.record(client.Observation{Kind: client.Acked, Feed: p.stretch, N: p.n})
-	p.send(p.socket, &wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&replica.Ack{Sub: feedSub, N: p.n, Marks: marks})}})
+	p.send(p.socket,
+		&wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&replica.Ack{Sub: feedSub, N: p.n, Marks: marks})}})
 }

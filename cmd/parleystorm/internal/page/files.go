@@ -13,7 +13,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Upload is like client.Client.Upload, but makes one attempt. Like parts/upload/transfer.js, it asks before it sends a byte.
+// Upload is like client.Client.Upload, but makes one attempt. Like parts/upload/transfer.js, it asks
+// before it sends a byte.
 func (p *Page) Upload(ctx context.Context, u client.Upload) (chat.File, error) {
 	content, err := io.ReadAll(io.NewSectionReader(u.Content, 0, u.Size))
 	if err != nil {
@@ -35,8 +36,8 @@ func (p *Page) Upload(ctx context.Context, u client.Upload) (chat.File, error) {
 	return wire.DecodeFile(&stored)
 }
 
-// Download is like client.Client.Download, but makes one attempt. Like a browser, it does not check the bytes, and learns nothing
-// else of the file.
+// Download is like client.Client.Download, but makes one attempt. Like a browser, it does not check the bytes, and
+// learns nothing else of the file.
 func (p *Page) Download(ctx context.Context, d client.Download) (chat.File, error) {
 	get := Request{Method: http.MethodGet, Path: "/api/files/" + d.File.String(), Expected: d.Size}
 	a, err := p.transfer(ctx, get, http.StatusOK)

@@ -22,7 +22,9 @@ func TestCallIsPlainJSON(t *testing.T) {
 
 // A body is read as text, also if it looks like a field.
 func TestBodyIsReadAsText(t *testing.T) {
-	f, err := decodeFrame([]byte(`{"pushes":[{"message":{"body":"ö \"body\":\"x\"","chain":null}},{"message":{"body":""}}]}`))
+	f, err := decodeFrame(
+		[]byte(`{"pushes":[{"message":{"body":"ö \"body\":\"x\"","chain":null}},{"message":{"body":""}}]}`),
+	)
 	if err != nil || len(f.Pushes) != 2 || string(f.Pushes[0].GetMessage().GetBody()) != `ö "body":"x"` {
 		t.Errorf("got %v and the error %v", f, err)
 	}

@@ -1,7 +1,7 @@
 package page
 
-// Commands follow outbox.js: only the first has a number, and it is repeated until the cluster has decided it. Queries follow ask in
-// connection.js.
+// Commands follow outbox.js: only the first has a number, and it is repeated until the cluster has decided it. Queries
+// follow ask in connection.js.
 
 import (
 	"cmp"
@@ -37,7 +37,8 @@ type request struct {
 	after uint64 // a position that the page knew before the first attempt
 }
 
-// Start is like client.Client.Start, for a Command or a Query. Done must not block, and is not called if the page ends first.
+// Start is like client.Client.Start, for a Command or a Query. Done must not block, and is not called if
+// the page ends first.
 func (p *Page) Start(r client.Request) {
 	if q, ok := r.Query.(replica.History); ok {
 		q.Limit = min(q.Limit, maxHistory)
@@ -81,7 +82,8 @@ func isDecided(r *replica.Reply) bool {
 }
 
 func isTemporary(r *replica.Reply) bool {
-	return slices.Contains([]replica.Code{replica.Unavailable, replica.NotLeader, replica.Busy, replica.Rate}, replica.Code(r.Code))
+	return slices.Contains([]replica.Code{replica.Unavailable, replica.NotLeader, replica.Busy, replica.Rate},
+		replica.Code(r.Code))
 }
 
 func pauseAfter(r *replica.Reply) time.Duration {
@@ -157,10 +159,11 @@ func (p *Page) takeNumber(s *socket, reply *replica.Reply) {
 	}
 }
 
-// takeAnswer takes the reply to any attempt of a command. Only this page numbers the device's commands, and nobody restores the
-// cluster. So the rules for a number that was lost or used twice must never apply.
+// takeAnswer takes the reply to any attempt of a command. Only this page numbers the device's commands, and nobody
+// restores the cluster. So the rules for a number that was lost or used twice must never apply.
 func (p *Page) takeAnswer(r *request, reply *replica.Reply) {
-	misnumbered := slices.Contains([]session.Code{session.SeqGap, session.SeqReused, session.Window}, session.Code(reply.Code))
+	misnumbered := slices.Contains([]session.Code{session.SeqGap, session.SeqReused, session.Window},
+		session.Code(reply.Code))
 	switch {
 	case len(p.commands) == 0 || p.commands[0] != r: // another attempt was faster
 	case !isDecided(reply) && (isTemporary(reply) || reply.Code == string(replica.NoSpace)):
@@ -168,7 +171,8 @@ func (p *Page) takeAnswer(r *request, reply *replica.Reply) {
 	case !isDecided(reply) || misnumbered:
 		p.failf("command %d, a %T, is refused with %s %s", p.next, r.Command, reply.Code, reply.Why)
 	case reply.Replayed && uint64(reply.Pos.Index) <= r.after:
-		p.failf("command %d was first sent after position %d, and gets the answer of position %d", p.next, r.after, reply.Pos.Index)
+		p.failf("command %d was first sent after position %d, and gets the answer of position %d",
+			p.next, r.after, reply.Pos.Index)
 	default:
 		p.settle(r, p.next, reply)
 		p.commands = p.commands[1:]

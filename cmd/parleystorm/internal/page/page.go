@@ -28,16 +28,18 @@ type Config struct {
 	Visible   bool
 	Seed      uint64
 
-	// Record gets what the page does and sees, as client.Config.Record does. A sign-in must be recorded before the server has drawn
-	// the device's id, so the history knows the device as Alias.
+	// Record gets what the page does and sees, as client.Config.Record does. A sign-in must be recorded before the
+	// server has drawn the device's id, so the history knows the device as Alias.
 	Record func(client.Observation)
 	Alias  session.DeviceID
 
-	// Suspend is called before each step, and returns when the page may run. Until then it reads nothing, and its timers wait.
+	// Suspend is called before each step, and returns when the page may run. Until then it reads nothing,
+	// and its timers wait.
 	Suspend func()
 }
 
-// Page is one browser with one open tab. Its methods are safe for concurrent use, but SignIn must have returned before Run.
+// Page is one browser with one open tab. Its methods are safe for concurrent use, but SignIn must have
+// returned before Run.
 type Page struct {
 	cfg     Config
 	browser *http.Client
@@ -58,12 +60,14 @@ type Page struct {
 func New(ctx context.Context, cfg Config) *Page {
 	jar, _ := cookiejar.New(nil) // never fails
 	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	p := &Page{cfg: cfg, browser: &http.Client{Transport: cfg.Transport, Jar: jar, CheckRedirect: noRedirect}, steps: make(chan func())}
+	p := &Page{cfg: cfg, browser: &http.Client{Transport: cfg.Transport, Jar: jar, CheckRedirect: noRedirect},
+		steps: make(chan func())}
 	p.ctx, p.end = context.WithCancelCause(ctx)
 	return p
 }
 
-// Run keeps the page open until its context ends or a check fails, and returns the cause. It leaves no goroutine and no connection.
+// Run keeps the page open until its context ends or a check fails, and returns the cause. It leaves no
+// goroutine and no connection.
 func (p *Page) Run() error {
 	defer p.cfg.Transport.CloseIdleConnections()
 	defer p.workers.Wait()

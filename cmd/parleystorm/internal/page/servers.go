@@ -69,9 +69,11 @@ func (p *Page) exchange(ctx context.Context, address string, r Request, within t
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	a := Answer{response.StatusCode, response.Header, body}
-	allowed := a.Header.Get("Access-Control-Allow-Origin") == p.cfg.URL && a.Header.Get("Access-Control-Allow-Credentials") == "true"
+	allowed := a.Header.Get("Access-Control-Allow-Origin") == p.cfg.URL &&
+		a.Header.Get("Access-Control-Allow-Credentials") == "true"
 	if crossOrigin && !allowed && a.Status != http.StatusServiceUnavailable { // a server that stops has no more to say
-		p.failf("a browser would hide the answer to %s %s%s from the page, for lack of CORS headers: %v", r.Method, address, r.Path, a)
+		p.failf("a browser would hide the answer to %s %s%s from the page, for lack of CORS headers: %v",
+			r.Method, address, r.Path, a)
 	}
 	return a, err
 }
@@ -79,8 +81,8 @@ func (p *Page) exchange(ctx context.Context, address string, r Request, within t
 // errOffline is the cause of a request that the page has not made, because it has no server.
 var errOffline = errors.New("the page is offline")
 
-// Fetch makes one attempt at the server of the page's socket, and gives up when the page leaves that. If another attempt may help, its
-// error is a *client.NotAppliedError.
+// Fetch makes one attempt at the server of the page's socket, and gives up when the page leaves that. If another
+// attempt may help, its error is a *client.NotAppliedError.
 func (p *Page) Fetch(ctx context.Context, r Request) (Answer, error) {
 	online := make(chan *socket, 1)
 	p.post(p.ctx, func() {
@@ -105,7 +107,8 @@ func (p *Page) Fetch(ctx context.Context, r Request) (Answer, error) {
 
 // Load is Fetch under the shared name, which alone has the page's files.
 func (p *Page) Load(ctx context.Context, path string, header http.Header) (Answer, error) {
-	return markRetryable(p.exchange(ctx, p.cfg.URL, Request{Method: http.MethodGet, Path: path, Header: header}, loadWithin))
+	return markRetryable(p.exchange(ctx, p.cfg.URL, Request{Method: http.MethodGet, Path: path, Header: header},
+		loadWithin))
 }
 
 // temporaryStatuses are those after which the real page tries again.
@@ -135,7 +138,8 @@ func (p *Page) SignIn(command chat.Command) error {
 	const first = 1
 	op := newRecordID()
 	p.record(client.Observation{Kind: client.Called, Op: op, DSeq: first, Command: command})
-	a, err := p.exchange(p.ctx, p.cfg.URL, Request{Method: http.MethodPost, Path: "/api/session", Body: encode(call)}, requestWithin)
+	a, err := p.exchange(p.ctx, p.cfg.URL, Request{Method: http.MethodPost, Path: "/api/session", Body: encode(call)},
+		requestWithin)
 	if err != nil {
 		return fmt.Errorf("sign in: %w", err)
 	}
@@ -154,7 +158,8 @@ func (p *Page) SignIn(command chat.Command) error {
 	return nil
 }
 
-// askSession makes one request of a search. The rules assume a cookie for each server, so one that has none yet counts as silent.
+// askSession makes one request of a search. The rules assume a cookie for each server, so one that has
+// none yet counts as silent.
 func (p *Page) askSession(ctx context.Context, address string) pagerules.Verdict {
 	host, _ := url.Parse(address) // the request fails, too
 	hasCookie := host != nil && len(p.browser.Jar.Cookies(host)) > 0
@@ -182,7 +187,8 @@ func (p *Page) askSession(ctx context.Context, address string) pagerules.Verdict
 	return pagerules.NoAnswer
 }
 
-// updateCookies gives each other name the cookie of the device, by tickets of the socket's server. It goes on until all have it.
+// updateCookies gives each other name the cookie of the device, by tickets of the socket's server. It
+// goes on until all have it.
 func (p *Page) updateCookies() {
 	if p.endCookies != nil {
 		p.endCookies()
@@ -241,7 +247,9 @@ func (p *Page) setCookies(ctx context.Context, issuer string, addresses []string
 // postJSON leaves answer empty unless a server gives one.
 func (p *Page) postJSON(ctx context.Context, address, path string, body, answer any) {
 	text, _ := json.Marshal(body) // strings cannot fail
-	if a, err := p.exchange(ctx, address, Request{Method: http.MethodPost, Path: path, Body: text}, cookieWithin); err == nil {
+	if a, err := p.exchange(
+		ctx, address, Request{Method: http.MethodPost, Path: path, Body: text}, cookieWithin,
+	); err == nil {
 		_ = json.Unmarshal(a.Body, answer)
 	}
 }

@@ -66,7 +66,8 @@ type Bot struct {
 
 // Start returns a bot that keeps a socket open until Close, or until ctx ends.
 func Start(ctx context.Context, cfg Config) *Bot {
-	b := &Bot{cfg: cfg, turns: make(chan struct{}, handlers), unanswered: map[string]bool{}, failedAt: map[string]time.Time{}}
+	b := &Bot{cfg: cfg, turns: make(chan struct{}, handlers), unanswered: map[string]bool{},
+		failedAt: map[string]time.Time{}}
 	b.ctx, b.stop = context.WithCancel(ctx)
 	b.running.Go(b.stayConnected)
 	return b
@@ -89,7 +90,8 @@ func (b *Bot) Note(use func(*Ledger) error) error {
 	return nil
 }
 
-// LeaveUnanswered has the bot never acknowledge the new envelopes that skips chooses, also when they come again. nil ends that for new ones.
+// LeaveUnanswered has the bot never acknowledge the new envelopes that skips chooses, also when they come again. nil
+// ends that for new ones.
 func (b *Bot) LeaveUnanswered(skips func(Envelope) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -137,7 +139,8 @@ func (b *Bot) stayConnected() {
 	}
 }
 
-// dial returns no socket and no error if another attempt may work. silence closes the socket unless pings keep resetting it.
+// dial returns no socket and no error if another attempt may work. silence closes the socket unless pings keep
+// resetting it.
 func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 	opened, err := b.call("apps.connections.open", nil)
 	if err != nil {
@@ -218,7 +221,8 @@ func NumberIn(text string) int {
 	return number
 }
 
-// take handles an envelope. It acknowledges even commands first, as Bolt does, and odd ones last, as the manual's bot in Python does.
+// take handles an envelope. It acknowledges even commands first, as Bolt does, and odd ones last, as the manual's bot
+// in Python does.
 func (b *Bot) take(socket *websocket.Conn, f frame) error {
 	event := f.Payload.Event
 	e := Envelope{Number: NumberIn(event.Text), Event: event.Type, ID: f.Payload.EventID}
@@ -265,7 +269,8 @@ func (b *Bot) acknowledge(socket *websocket.Conn, e Envelope, envelopeID string)
 	}
 	b.mu.Unlock()
 	if sends {
-		_ = socket.Write(b.ctx, websocket.MessageText, fmt.Appendf(nil, `{"envelope_id":%q}`, envelopeID)) // listen notices a dead socket
+		// listen notices a dead socket
+		_ = socket.Write(b.ctx, websocket.MessageText, fmt.Appendf(nil, `{"envelope_id":%q}`, envelopeID))
 	}
 }
 
@@ -281,7 +286,8 @@ func (b *Bot) answer(e Envelope, channel, ts string) error {
 		return b.ctx.Err()
 	}
 	text := fmt.Sprint(AnswerPrefix, e.Number)
-	posted, err := b.call("chat.postMessage", arguments{"channel": channel, "thread_ts": ts, "text": text, keyArgument: e.ID})
+	posted, err := b.call("chat.postMessage",
+		arguments{"channel": channel, "thread_ts": ts, "text": text, keyArgument: e.ID})
 	if err != nil {
 		return err
 	}

@@ -109,8 +109,8 @@ func (b *Bot) request(verb, path, contentType string, body []byte) (status int, 
 	return 0, nil, b.ctx.Err()
 }
 
-// isTemporary says whether a status tells of trouble that can end by itself. Only an upload gets the last two: it has stalled, or
-// the disk is full.
+// isTemporary says whether a status tells of trouble that can end by itself. Only an upload gets the last two: it has
+// stalled, or the disk is full.
 func (b *Bot) isTemporary(status int) bool {
 	switch status {
 	case http.StatusServiceUnavailable, http.StatusTooManyRequests, http.StatusRequestTimeout:

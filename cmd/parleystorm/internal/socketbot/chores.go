@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Chores are what the bot does on its own, to use the other methods. Each change has a key, and each read must show all changes that
-// were acknowledged. So every answer is known, whatever has failed in between.
+// Chores are what the bot does on its own, to use the other methods. Each change has a key, and each read must show all
+// changes that were acknowledged. So every answer is known, whatever has failed in between.
 
 // Workshop is where one goroutine has a bot do chores. Nobody else may change what it names.
 type Workshop struct {
@@ -46,7 +46,8 @@ var chores = []struct {
 func (b *Bot) NewWorkshop(random *rand.Rand, name, partner, lobby string) (*Workshop, error) {
 	w := &Workshop{bot: b, random: random, name: name, partnerName: partner, chores: random.IntN(len(chores))}
 	w.self = w.read("auth.test", nil, "user", name).text("user_id")
-	w.partner = w.read("conversations.info", arguments{"channel": "@" + partner}, "channel.is_im", "true").text("channel.user")
+	w.partner = w.read("conversations.info", arguments{"channel": "@" + partner}, "channel.is_im",
+		"true").text("channel.user")
 	w.lobby = w.read("conversations.info", arguments{"channel": lobby}, "channel.is_member", "false").text("channel.id")
 	w.room = w.createRoom(name + "-workshop")
 	return w, w.err
@@ -68,8 +69,8 @@ func (w *Workshop) DoChore() (name string, _ error) {
 	return chore.name, w.err
 }
 
-// read calls a method. want has pairs of a path and the text that the answer must have there. Unless it begins with "error", the call
-// must succeed.
+// read calls a method. want has pairs of a path and the text that the answer must have there. Unless it begins with
+// "error", the call must succeed.
 func (w *Workshop) read(method string, args arguments, want ...string) (r reply) {
 	if w.err != nil {
 		return nil
@@ -165,12 +166,14 @@ func (w *Workshop) readThread() {
 	root := w.post(arguments{"text": w.text("question")})
 	var replies []string
 	for i := range 3 {
-		replies = append(replies, w.post(arguments{"text": w.text(fmt.Sprint("reply ", i)), "thread_ts": root}, "message.thread_ts", root))
+		replies = append(replies,
+			w.post(arguments{"text": w.text(fmt.Sprint("reply ", i)), "thread_ts": root}, "message.thread_ts", root))
 	}
 	last := w.post(arguments{"text": w.text("summary")})
 	got := w.list("conversations.replies", arguments{"channel": w.room, "ts": root}, "messages", "ts")
 	w.wantList("the messages of a thread", got, slices.Concat([]string{root}, replies)...)
-	got = w.list("conversations.history", arguments{"channel": w.room, "oldest": root, "inclusive": "true"}, "messages", "ts")
+	got = w.list("conversations.history",
+		arguments{"channel": w.room, "oldest": root, "inclusive": "true"}, "messages", "ts")
 	w.wantList("the messages from "+root+" on", got, last, root)
 }
 
@@ -185,10 +188,13 @@ const (
 )
 
 func (w *Workshop) postBlocks() {
-	content := arguments{"text": "fallback", "blocks": fmt.Sprintf(someBlocks, w.partner), "attachments": someAttachments}
+	content := arguments{"text": "fallback", "blocks": fmt.Sprintf(someBlocks, w.partner),
+		"attachments": someAttachments}
 	ts := w.post(content, "warning", "parts_left_out")
-	w.wantParts(ts, "*Report*", "<@"+w.partner+">", "<https://a.example|the plan> &amp; more", "*first*", "Approve", "12 GB")
-	w.change("chat.update", arguments{"channel": w.room, "ts": ts, "markdown_text": "**all** is [done](https://b.example)"})
+	w.wantParts(ts, "*Report*", "<@"+w.partner+">", "<https://a.example|the plan> &amp; more",
+		"*first*", "Approve", "12 GB")
+	w.change("chat.update",
+		arguments{"channel": w.room, "ts": ts, "markdown_text": "**all** is [done](https://b.example)"})
 	w.wantParts(ts, "*all* is <https://b.example|done>", "12 GB")
 	w.change("chat.postEphemeral", arguments{"channel": w.room, "user": w.partner, "text": w.text("whisper")})
 }
@@ -222,19 +228,22 @@ func only(list []string, ids ...string) []string {
 }
 
 func (w *Workshop) createRoom(name string) (id string) {
-	id = w.change("conversations.create", arguments{"name": name, "is_private": "true"}, "channel.name", name).text("channel.id")
+	id = w.change("conversations.create",
+		arguments{"name": name, "is_private": "true"}, "channel.name", name).text("channel.id")
 	w.change("conversations.invite", arguments{"channel": id, "users": w.partner}, "channel.num_members", "2")
 	return id
 }
 
 func (w *Workshop) runRoom() {
 	id := w.createRoom(fmt.Sprint(w.name, "-", w.chores))
-	w.change("conversations.setTopic", arguments{"channel": id, "topic": w.text("topic")}, "channel.topic.value", w.text("topic"))
+	w.change("conversations.setTopic", arguments{"channel": id, "topic": w.text("topic")}, "channel.topic.value",
+		w.text("topic"))
 	members := w.list("conversations.members", arguments{"channel": id}, "members", "")
 	w.wantList("the members of a new room", sorted(members...), sorted(w.self, w.partner)...)
 	w.change("conversations.archive", arguments{"channel": id})
 	w.read("conversations.info", arguments{"channel": id}, "channel.is_archived", "true")
-	active := w.list("conversations.list", arguments{"types": "private_channel", "exclude_archived": "true"}, "channels", "id")
+	active := w.list("conversations.list", arguments{"types": "private_channel", "exclude_archived": "true"},
+		"channels", "id")
 	w.wantList("the active ones of two rooms", only(active, id, w.room), w.room)
 }
 
@@ -253,12 +262,15 @@ func (w *Workshop) shareFile() {
 	}
 	id := w.upload(content)
 	files := fmt.Sprintf(`[{"id": %q, "title": "Figures"}]`, id)
-	w.change("files.completeUploadExternal", arguments{"files": files, "channel_id": w.room, "initial_comment": w.text("file")})
+	w.change("files.completeUploadExternal",
+		arguments{"files": files, "channel_id": w.room, "initial_comment": w.text("file")})
 	size := fmt.Sprint(len(content))
 	ts := w.wantNewest("subtype", "file_share", "files.0.size", size).text("messages.0.ts")
-	address := w.read("files.info", arguments{"file": id}, "file.title", "Figures", "file.size", size).text("file.url_private")
+	address := w.read("files.info", arguments{"file": id}, "file.title", "Figures", "file.size",
+		size).text("file.url_private")
 	if status, got := w.transfer(http.MethodGet, address, nil); status != http.StatusOK || !bytes.Equal(got, content) {
-		w.failf("the download of %s, %s bytes, gives the status %d and %d other bytes: %.200q", id, size, status, len(got), got)
+		w.failf("the download of %s, %s bytes, gives the status %d and %d other bytes: %.200q",
+			id, size, status, len(got), got)
 	}
 	w.change("chat.delete", arguments{"channel": w.room, "ts": ts})
 	w.read("files.info", arguments{"file": id}, "error", "file_not_found")
@@ -268,7 +280,8 @@ func (w *Workshop) shareFile() {
 func (w *Workshop) upload(content []byte) (id string) {
 	for w.err == nil {
 		began := time.Now()
-		ticket := w.read("files.getUploadURLExternal", arguments{"filename": "figures.bin", "length": fmt.Sprint(len(content))})
+		ticket := w.read("files.getUploadURLExternal",
+			arguments{"filename": "figures.bin", "length": fmt.Sprint(len(content))})
 		status, text := w.transfer(http.MethodPost, ticket.text("upload_url"), content)
 		if status == http.StatusOK {
 			return ticket.text("file_id")

@@ -10,22 +10,22 @@ import (
 // docs/reference/http-api.md gives no bounds in time, so these are the storm's own.
 const (
 	// Shortly is for how long a new socket may repeat what is acknowledged. An acknowledgement is *settled* once a
-	// socket has lived so long after it, while the bot was served. That is longer than a server keeps a socket that has no leader,
-	// or that answers no ping.
+	// socket has lived so long after it, while the bot was served. That is longer than a server keeps a socket that has
+	// no leader, or that answers no ping.
 	Shortly = 30 * time.Second
-	// ArriveWithin is how long a bot that is served may wait for an envelope, and for its answer to be acknowledged. It can notice a
-	// silent socket and try a few silent servers in that time.
+	// ArriveWithin is how long a bot that is served may wait for an envelope, and for its answer to be acknowledged. It
+	// can notice a silent socket and try a few silent servers in that time.
 	ArriveWithin = 90 * time.Second
-	// RepeatWithin is how long a bot that is served may wait for the repeat of an envelope. The manual's minute begins anew when the
-	// bot acknowledges an earlier one, which may take ArriveWithin.
+	// RepeatWithin is how long a bot that is served may wait for the repeat of an envelope. The manual's minute begins
+	// anew when the bot acknowledges an earlier one, which may take ArriveWithin.
 	RepeatWithin = 3 * time.Minute
 	// KeptKeys is for how many of a bot's changes the cluster remembers a key.
 	KeptKeys = 1000
 
 	// lastAttempt is the retry_attempt after which an envelope is given up.
 	lastAttempt = 3
-	// maxWaiting is how many envelopes may wait before some are given up early: the manual's 512, less those that may be sent while
-	// a pong is under way.
+	// maxWaiting is how many envelopes may wait before some are given up early: the manual's 512, less those that may
+	// be sent while a pong is under way.
 	maxWaiting = 512 - 64
 )
 
@@ -126,14 +126,15 @@ func (l *Ledger) Opened(now time.Time) {
 	for _, d := range l.delivered {
 		if d.mustComeAgain() {
 			l.socket.owes = append(l.socket.owes, d)
-		} else if d.everAcked && d.acknowledged.IsZero() { // an earlier acknowledgement may count yet, so it need not come again
+		} else if d.everAcked && d.acknowledged.IsZero() {
+			// an earlier acknowledgement may count yet, so it need not come again
 			d.acknowledged = now
 		}
 	}
 }
 
-// Pinged notes that the socket still lives. That also settles what was acknowledged on earlier sockets, because this one would have
-// brought it again by now.
+// Pinged notes that the socket still lives. That also settles what was acknowledged on earlier sockets, because this
+// one would have brought it again by now.
 func (l *Ledger) Pinged(now time.Time) {
 	if l.servedFor(now) >= Shortly && now.Sub(l.socket.opened) >= Shortly {
 		l.settledUpTo = now.Add(-Shortly)
@@ -167,7 +168,8 @@ func (l *Ledger) servedFor(now time.Time) time.Duration {
 	return now.Sub(l.servedSince)
 }
 
-// Arrived notes an envelope of the present socket, with its retry_attempt. It fails unless the envelope is new, or may come again.
+// Arrived notes an envelope of the present socket, with its retry_attempt. It fails unless the envelope
+// is new, or may come again.
 func (l *Ledger) Arrived(now time.Time, e Envelope, attempt int) error {
 	if e.Number < 1 || e.Number > len(l.messages) || !slices.Contains(l.messages[e.Number-1].kind.events(), e.Event) {
 		return fmt.Errorf("%v has come, and nobody has sent that", e)
@@ -226,7 +228,8 @@ func (l *Ledger) checkRepeat(d *delivery) error {
 	if d.acknowledged.After(l.socket.settledUpTo) {
 		return nil
 	}
-	return fmt.Errorf("%v was acknowledged at %s, and has come again on the socket of %s", d, clock(d.acknowledged), clock(l.socket.opened))
+	return fmt.Errorf("%v was acknowledged at %s, and has come again on the socket of %s",
+		d, clock(d.acknowledged), clock(l.socket.opened))
 }
 
 // checkAttempt demands a minute between the attempts on one socket, of which the first may have been Shortly under way.
@@ -249,7 +252,8 @@ func (l *Ledger) Acknowledged(now time.Time, e Envelope) {
 // Changing notes that the bot begins a call with a key.
 func (l *Ledger) Changing() { l.changes++ }
 
-// Answered notes that the cluster has acknowledged an answer to a command. All answers to it have one key, so they are one message.
+// Answered notes that the cluster has acknowledged an answer to a command. All answers to it have one
+// key, so they are one message.
 func (l *Ledger) Answered(number int, ts string) error {
 	m := l.messages[number-1]
 	m.answers[ts] = true
@@ -290,7 +294,8 @@ func (l *Ledger) Tick(now time.Time, served bool) error {
 
 func (l *Ledger) overdueRepeat(now time.Time) error {
 	for i := 0; l.servedFor(now) >= RepeatWithin && i < len(l.delivered); i++ {
-		if d := l.delivered[i]; d.mustComeAgain() && d.socket == l.socket.number && l.pingedAt.Sub(d.last) > RepeatWithin {
+		if d := l.delivered[i]; d.mustComeAgain() && d.socket == l.socket.number &&
+			l.pingedAt.Sub(d.last) > RepeatWithin {
 			return fmt.Errorf("%v came at %s, was not acknowledged, and is not repeated", d, clock(d.last))
 		}
 	}
@@ -301,7 +306,8 @@ func (s socket) debt() error {
 	if len(s.owes) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%v was never acknowledged, and the socket of %s has not brought it again", s.owes[0], clock(s.opened))
+	return fmt.Errorf("%v was never acknowledged, and the socket of %s has not brought it again",
+		s.owes[0], clock(s.opened))
 }
 
 func (l *Ledger) describeUnanswered() string {
@@ -310,7 +316,8 @@ func (l *Ledger) describeUnanswered() string {
 		return ""
 	}
 	d := l.delivered[i]
-	return fmt.Sprintf(". The bot has not acknowledged %v, which came first at %s and last at %s", d, clock(d.first), clock(d.last))
+	return fmt.Sprintf(". The bot has not acknowledged %v, which came first at %s and last at %s",
+		d, clock(d.first), clock(d.last))
 }
 
 // Lacks names the first envelope or answer that is missing, of the messages up to a number.
@@ -342,7 +349,8 @@ func (l *Ledger) Unsettled() error {
 	return l.socket.debt()
 }
 
-// Compare takes the numbers of the answers that the conversations have in the end. Each command must have its answer once.
+// Compare takes the numbers of the answers that the conversations have in the end. Each command must have
+// its answer once.
 func (l *Ledger) Compare(found []int) error {
 	count := map[int]int{}
 	for _, number := range found {

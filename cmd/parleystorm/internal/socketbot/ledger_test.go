@@ -136,7 +136,8 @@ func TestLedger(t *testing.T) {
 		{"again after a silent socket", obeyed + "silent 1h, opens, comes 1", ""},
 		{"again after a lost majority", obeyed + "away 1h, wait 20s, opens, comes 1", ""},
 		{"settled by a later socket", obeyed + "opens, wait 31s, opens, comes 1", "on the socket of"},
-		{"a lost repeat settles", obeyed + "opens, comes 1, opens, chatter, takes 2, wait 31s, opens, comes 2", "on the socket of"},
+		{"a lost repeat settles", obeyed + "opens, comes 1, opens, chatter, takes 2, wait 31s, opens, comes 2",
+			"on the socket of"},
 		{"before an unanswered one", obeyed + "chatter, comes 2, wait 1m, opens, comes 1", "on the socket of"},
 		{"behind an unanswered one", ignored + "wait 1m, opens, comes 1, comes 2", "on the socket of"},
 		{"a room's backlog", "chatter, chatter, takes 1, comes 2, wait 1m, opens, comes 1", "on the socket of"},
@@ -146,7 +147,8 @@ func TestLedger(t *testing.T) {
 		{"repeated too soon", ignored + "wait 29s, again 1 1", "as attempt 1"},
 		{"a repeat without its number", ignored + "wait 1m, comes 1", "as attempt 0"},
 		{"never repeated", ignored + "wait 182s", "is not repeated"},
-		{"repeated, and lost with its socket", ignored + "wait 1m, again 1 1, opens, wait 91s", "has not brought it again"},
+		{"repeated, and lost with its socket", ignored + "wait 1m, again 1 1, opens, wait 91s",
+			"has not brought it again"},
 		{"given up in a flood", ignored + "flood 500, wait 1s, opens, wait 1h", ""},
 
 		{"a repeated answer", obeyed + "changes 1000, answers 1 a, found 1", ""},
@@ -165,7 +167,8 @@ func TestLedger(t *testing.T) {
 				return
 			}
 			last := c.steps[strings.LastIndex(c.steps, ",")+1:]
-			if err == nil || !strings.HasPrefix(err.Error(), strings.TrimSpace(last)) || !strings.Contains(err.Error(), c.want) {
+			if err == nil || !strings.HasPrefix(err.Error(), strings.TrimSpace(last)) ||
+				!strings.Contains(err.Error(), c.want) {
 				t.Fatalf("got %v, want %q at the last step", err, c.want)
 			}
 		})

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// conn is one end of a connection, as its process sees it. tcp.go has what the system does with it. The network's lock guards it.
+// conn is one end of a connection, as its process sees it. tcp.go has what the system does with it. The
+// network's lock guards it.
 type conn struct {
 	process     *Process
 	ip          netip.Addr // that its machine had when it was made
@@ -83,7 +84,8 @@ func (c *conn) Read(b []byte) (int, error) {
 		case c.peerHasShut:
 			return 0, io.EOF
 		case c.failure != 0:
-			// Linux tells the failure once, and then io.EOF. Here it stays, so that a broken stream never looks complete.
+			// Linux tells the failure once, and then io.EOF. Here it stays, so that a broken stream never
+			// looks complete.
 			c.failureTold = true
 			return 0, c.opError("read", os.NewSyscallError("read", c.failure))
 		}
@@ -129,8 +131,8 @@ func (c *conn) write(b []byte) (written int, err error) {
 	}
 }
 
-// writeErrno returns the error of a write to a connection that has failed. Linux says EPIPE if it has told the failure already,
-// or if the reset has followed a FIN.
+// writeErrno returns the error of a write to a connection that has failed. Linux says EPIPE if it has told the failure
+// already, or if the reset has followed a FIN.
 func (c *conn) writeErrno() syscall.Errno {
 	if c.failureTold || (c.peerHasShut && c.failure == errReset) {
 		return syscall.EPIPE
@@ -153,7 +155,8 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// shut is Close for a caller that holds the lock. As on Linux, it is a reset if bytes are unread or nobody has accepted it.
+// shut is Close for a caller that holds the lock. As on Linux, it is a reset if bytes are unread or
+// nobody has accepted it.
 func (c *conn) shut() {
 	if c.closed {
 		return

@@ -28,7 +28,8 @@ func (p *Process) DialContext(ctx context.Context, network, address string) (net
 	return p.Dial(ctx, network, address, 0)
 }
 
-// Dial implements host.Network. Like net.Dialer, it also takes a name, tries its addresses in turn, and returns the first error.
+// Dial implements host.Network. Like net.Dialer, it also takes a name, tries its addresses in turn, and
+// returns the first error.
 func (p *Process) Dial(ctx context.Context, network, address string, ackWithin time.Duration) (net.Conn, error) {
 	list, err := p.socketAddresses(ctx, network, address)
 	if err != nil {

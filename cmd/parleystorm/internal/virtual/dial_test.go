@@ -19,11 +19,14 @@ func TestDialTakesARoundTrip(t *testing.T) {
 		equal(s, "the client", far.RemoteAddr().String(), near.LocalAddr().String())
 		s.shape(Link{Delay: time.Second})
 		s.wantAfter(time.Second+2*delay, nil, func() error { return s.dialError(s.client, "b.test:80") })
-		s.wantAfter(time.Second+2*delay, syscall.ECONNREFUSED, func() error { return s.dialError(s.server, "a.test:80") })
+		s.wantAfter(time.Second+2*delay, syscall.ECONNREFUSED, func() error {
+			return s.dialError(s.server, "a.test:80")
+		})
 	})
 }
 
-// A dial without an answer ends after 127 s, after ackWithin, or with its context. Each of these is a timeout to package net.
+// A dial without an answer ends after 127 s, after ackWithin, or with its context. Each of these is a
+// timeout to package net.
 func TestDialTimesOut(t *testing.T) {
 	for name, row := range map[string]struct {
 		link             Link
@@ -35,8 +38,10 @@ func TestDialTimesOut(t *testing.T) {
 		"dropping":   {Link{State: Dropping}, "198.18.0.2:80", 0, time.Hour, 127 * time.Second, syscall.ETIMEDOUT},
 		"no machine": {Link{}, "10.9.9.9:80", 0, time.Hour, 127 * time.Second, syscall.ETIMEDOUT},
 		"ackWithin":  {Link{State: Dropping}, "198.18.0.2:80", ackWithin, time.Hour, ackWithin, os.ErrDeadlineExceeded},
-		"too slow":   {Link{Delay: ackWithin}, "198.18.0.2:80", ackWithin, time.Hour, ackWithin, os.ErrDeadlineExceeded},
-		"context":    {Link{State: Dropping}, "198.18.0.2:80", 0, 5 * time.Second, 5 * time.Second, context.DeadlineExceeded},
+		"too slow": {Link{Delay: ackWithin}, "198.18.0.2:80", ackWithin, time.Hour, ackWithin,
+			os.ErrDeadlineExceeded},
+		"context": {Link{State: Dropping}, "198.18.0.2:80", 0, 5 * time.Second, 5 * time.Second,
+			context.DeadlineExceeded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, func(s *scene) {
@@ -65,7 +70,9 @@ func TestDialRepeatsItsFirstPacket(t *testing.T) {
 
 // A machine that leaves in the middle of a handshake neither accepts nor refuses.
 func TestDialGetsNoAnswerFromAMachineThatLeaves(t *testing.T) {
-	for _, leave := range []func(*Machine){func(m *Machine) { m.SetOff(true) }, func(m *Machine) { m.Renumber(uncached) }} {
+	for _, leave := range []func(*Machine){
+		func(m *Machine) { m.SetOff(true) }, func(m *Machine) { m.Renumber(uncached) },
+	} {
 		play(t, func(s *scene) {
 			time.AfterFunc(delay/2, func() { leave(s.b) })
 			s.wantAfter(127*time.Second, syscall.ETIMEDOUT, func() error { return s.dialError(s.client, "b.test:80") })
@@ -73,7 +80,8 @@ func TestDialGetsNoAnswerFromAMachineThatLeaves(t *testing.T) {
 	}
 }
 
-// The addresses of a name share the context's time, so a silent one does not hide the next. The first error is the one returned.
+// The addresses of a name share the context's time, so a silent one does not hide the next. The first
+// error is the one returned.
 func TestDialContextTriesEachAddress(t *testing.T) {
 	play(t, func(s *scene) {
 		silent := s.net.Add("c.test")
@@ -93,7 +101,9 @@ func TestDialContextTriesEachAddress(t *testing.T) {
 // Dial and Listen refuse what is no address of this network, with a *net.OpError.
 func TestBadAddressesAreRefused(t *testing.T) {
 	play(t, func(s *scene) {
-		for _, row := range [][2]string{{"udp", "b.test:81"}, {"tcp", "b.test"}, {"tcp", "b.test:65536"}, {"tcp", "nobody.test:81"}} {
+		for _, row := range [][2]string{
+			{"udp", "b.test:81"}, {"tcp", "b.test"}, {"tcp", "b.test:65536"}, {"tcp", "nobody.test:81"},
+		} {
 			_, dialErr := s.server.DialContext(s.Context(), row[0], row[1])
 			_, listenErr := s.server.Listen(s.Context(), row[0], row[1])
 			equal(s, "dial "+row[1], errors.As(dialErr, new(*net.OpError)), true)

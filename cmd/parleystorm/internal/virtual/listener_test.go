@@ -78,7 +78,8 @@ func TestListenerCloseEndsAccept(t *testing.T) {
 	})
 }
 
-// A unix socket belongs to one machine. No fault of the network touches it, and neither Inspect nor Connections sees it.
+// A unix socket belongs to one machine. No fault of the network touches it, and neither Inspect nor
+// Connections sees it.
 func TestUnixSocketStaysOnItsMachine(t *testing.T) {
 	play(t, func(s *scene) {
 		const path = "80" // not the port

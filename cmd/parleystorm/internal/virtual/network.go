@@ -48,10 +48,12 @@ type LinkState uint8
 // The states of a link.
 const (
 	Open LinkState = iota
-	// Holding is a proxy that hangs. It accepts connections and acknowledges bytes, and passes them on only when it is well again.
+	// Holding is a proxy that hangs. It accepts connections and acknowledges bytes, and passes them on
+	// only when it is well again.
 	Holding
-	// Dropping is a broken cable. Acknowledgements are lost too, so it stops both directions, and TCP gives up after a while.
-	// After a heal, lost bytes wait for their next retransmission: about as long as they have waited already, and at most 2 minutes.
+	// Dropping is a broken cable. Acknowledgements are lost too, so it stops both directions, and TCP gives up after a
+	// while. After a heal, lost bytes wait for their next retransmission: about as long as they have waited already,
+	// and at most 2 minutes.
 	Dropping
 )
 
@@ -60,12 +62,14 @@ func NewNetwork(delay time.Duration) *Network {
 	if delay <= 0 {
 		panic(fmt.Sprintf("virtual: the network's delay is %v, and must be above 0", delay))
 	}
-	return &Network{delay: delay, names: map[string][]*Machine{}, machines: map[netip.Addr]*Machine{}, ends: map[*conn]struct{}{},
+	return &Network{delay: delay, names: map[string][]*Machine{}, machines: map[netip.Addr]*Machine{},
+		ends:      map[*conn]struct{}{},
 		busyUntil: map[route]time.Time{}}
 }
 
 // Shape decides from now on how each link is; nil makes all of them well. That includes bytes that are on their way.
-// It reports whether the shape before has delayed, held or dropped anything, or ended a connection. shape must not call the network.
+// It reports whether the shape before has delayed, held or dropped anything, or ended a connection. shape
+// must not call the network.
 func (n *Network) Shape(shape func(from, to *Machine) Link) (hindered bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -76,7 +80,8 @@ func (n *Network) Shape(shape func(from, to *Machine) Link) (hindered bool) {
 	return hindered
 }
 
-// BreakHindered resets the connections that the shape holds or drops in some direction. What they have on its way is lost.
+// BreakHindered resets the connections that the shape holds or drops in some direction. What they have on
+// its way is lost.
 func (n *Network) BreakHindered() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -167,8 +172,8 @@ func (m *Machine) takeAddress() {
 	n.machines[m.ip] = m
 }
 
-// Renumber gives the machine a new address, as a new pod gets. Nothing answers at the old one. Each other machine goes on
-// finding the old one under the name, for as long as cachedFor says. cachedFor must not call the network.
+// Renumber gives the machine a new address, as a new pod gets. Nothing answers at the old one. Each other machine goes
+// on finding the old one under the name, for as long as cachedFor says. cachedFor must not call the network.
 func (m *Machine) Renumber(cachedFor func(asker *Machine) time.Duration) {
 	n := m.network
 	n.mu.Lock()
@@ -184,7 +189,9 @@ func (m *Machine) Renumber(cachedFor func(asker *Machine) time.Duration) {
 
 // inOrder lists the machines by name, so that random draws for them repeat. The caller holds the lock.
 func (n *Network) inOrder() []*Machine {
-	return slices.SortedFunc(maps.Values(n.machines), func(a, b *Machine) int { return strings.Compare(a.Name, b.Name) })
+	return slices.SortedFunc(maps.Values(n.machines), func(a, b *Machine) int {
+		return strings.Compare(a.Name, b.Name)
+	})
 }
 
 func (m *Machine) addressFor(asker *Machine) netip.Addr {

@@ -21,9 +21,11 @@ func TestShapeReportsWhetherItHindered(t *testing.T) {
 		"the way back": {Link{State: Holding}, func(s *scene, _, far net.Conn) { s.write(far, "x") }, false},
 		"held":         {Link{State: Holding}, func(s *scene, near, _ net.Conn) { s.write(near, "x") }, true},
 		"slowed":       {Link{BytesPerSecond: 1}, func(s *scene, near, _ net.Conn) { s.write(near, "x") }, true},
-		"dial":         {Link{State: Dropping}, func(s *scene, _, _ net.Conn) { _ = s.dialError(s.client, "b.test:80") }, true},
-		"keepalive":    {Link{State: Dropping}, func(*scene, net.Conn, net.Conn) { pass(time.Hour) }, true},
-		"broken":       {Link{State: Holding}, func(s *scene, _, _ net.Conn) { s.net.BreakHindered() }, true},
+		"dial": {Link{State: Dropping}, func(s *scene, _, _ net.Conn) {
+			_ = s.dialError(s.client, "b.test:80")
+		}, true},
+		"keepalive": {Link{State: Dropping}, func(*scene, net.Conn, net.Conn) { pass(time.Hour) }, true},
+		"broken":    {Link{State: Holding}, func(s *scene, _, _ net.Conn) { s.net.BreakHindered() }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, func(s *scene) {
@@ -37,7 +39,8 @@ func TestShapeReportsWhetherItHindered(t *testing.T) {
 	}
 }
 
-// BreakHindered resets both ends of what the shape stops, and their bytes are lost. It spares other links, and machines that are off.
+// BreakHindered resets both ends of what the shape stops, and their bytes are lost. It spares other links, and machines
+// that are off.
 func TestBreakHinderedResetsBothEnds(t *testing.T) {
 	for _, state := range []LinkState{Holding, Dropping} {
 		play(t, func(s *scene) {
@@ -75,14 +78,17 @@ func TestSetOffCutsAMachineOff(t *testing.T) {
 	})
 }
 
-// After Renumber each machine finds the old address for its own time. Nothing answers there, not even for an old connection.
+// After Renumber each machine finds the old address for its own time. Nothing answers there, not even for
+// an old connection.
 func TestRenumberLeavesCachedNames(t *testing.T) {
 	play(t, func(s *scene) {
 		near, _ := s.connect(0)
 		third := s.start(s.net.Add("c.test"))
 		lookup := func(p *Process) string { return fmt.Sprint(p.Lookup(s.Context(), "b.test")) }
 		old := lookup(s.client)
-		s.b.Renumber(func(asker *Machine) time.Duration { return map[*Machine]time.Duration{s.a: 3 * time.Minute}[asker] })
+		s.b.Renumber(func(asker *Machine) time.Duration {
+			return map[*Machine]time.Duration{s.a: 3 * time.Minute}[asker]
+		})
 		fresh := lookup(s.server)
 		equal(s, "the address has changed", fresh != old, true)
 		equal(s, "without a cache", lookup(third), fresh)

@@ -7,8 +7,8 @@ import (
 
 // Path describes a congested or unreliable route. The zero value adds no delay.
 //
-// A lost packet delays its stream by one retransmission timeout. Congestion control is not modelled, and loss never breaks
-// an established connection.
+// A lost packet delays its stream by one retransmission timeout. Congestion control is not modelled, and loss never
+// breaks an established connection.
 type Path struct {
 	Jitter     time.Duration // each segment takes up to this much longer
 	Loss       float64       // the probability for each packet, below 1
@@ -42,13 +42,16 @@ func (c *conn) enterPath(size int) (lag time.Duration) {
 	if link.Bottleneck > 0 {
 		busyUntil := c.process.machine.network.busyUntil
 		r := c.route()
-		busyUntil[r] = later(busyUntil[r], time.Now()).Add(time.Duration(size) * time.Second / time.Duration(link.Bottleneck))
+		busyUntil[r] = later(busyUntil[r], time.Now()).Add(
+			time.Duration(size) * time.Second / time.Duration(link.Bottleneck),
+		)
 		lag += time.Until(busyUntil[r])
 	}
 	return lag
 }
 
-// TCPState returns what Linux reports in TCP_INFO: the round-trip time with and without queueing, and the bytes in flight.
+// TCPState returns what Linux reports in TCP_INFO: the round-trip time with and without queueing, and the
+// bytes in flight.
 func (c *conn) TCPState() (rtt, minRTT time.Duration, unacked int) {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()

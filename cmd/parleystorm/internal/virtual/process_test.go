@@ -28,7 +28,8 @@ func TestExitSendsFINOrReset(t *testing.T) {
 	})
 }
 
-// A process that has ended can neither accept, listen nor dial. Its port is free for the next one, and its neighbours keep theirs.
+// A process that has ended can neither accept, listen nor dial. Its port is free for the next one, and
+// its neighbours keep theirs.
 func TestExitFreesThePort(t *testing.T) {
 	play(t, func(s *scene) {
 		s.listen(s.server, "tcp", "b.test:81")
@@ -47,7 +48,8 @@ func TestExitFreesThePort(t *testing.T) {
 	})
 }
 
-// After Vanish a peer learns the truth from the answer to its bytes, or to its keepalive probe. Bytes on their way are lost.
+// After Vanish a peer learns the truth from the answer to its bytes, or to its keepalive probe. Bytes on
+// their way are lost.
 func TestVanishIsLearnedBySendingOrByProbe(t *testing.T) {
 	play(t, func(s *scene) {
 		busy, far := s.connect(0)

@@ -169,7 +169,8 @@ func readFull(c net.Conn, b []byte) error {
 	return err
 }
 
-// wantAtRest waits until TCP has given up on everything. Then so many ends must be left, and none may have set its timer.
+// wantAtRest waits until TCP has given up on everything. Then so many ends must be left, and none may
+// have set its timer.
 func (s *scene) wantAtRest(ends int) {
 	s.Helper()
 	pass(time.Hour)

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Under random faults, bytes arrive in order and exactly once. A stream that lacks some ends with an error, and never with io.EOF.
-// The name of a subtest is its seed.
+// Under random faults, bytes arrive in order and exactly once. A stream that lacks some ends with an error, and never
+// with io.EOF. The name of a subtest is its seed.
 func TestBytesArriveInOrderAndOnceOrTheConnectionFails(t *testing.T) {
 	source := make([]byte, 2*window)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(source)

@@ -14,11 +14,13 @@ const (
 	window     = 512 << 10
 	maxSegment = 16 << 10
 
-	// Go turns on TCP's keepalive: a silent connection is probed every 15 s, and ends after nine probes without an answer.
+	// Go turns on TCP's keepalive: a silent connection is probed every 15 s, and ends after nine probes
+	// without an answer.
 	probeEvery      = 15 * time.Second
 	keepaliveWithin = 10 * probeEvery
 
-	// Linux retransmits after a round trip and 200 ms. It doubles that pause up to 2 minutes, and gives up after about 15.
+	// Linux retransmits after a round trip and 200 ms. It doubles that pause up to 2 minutes, and gives
+	// up after about 15.
 	shortestPause = 200 * time.Millisecond
 	longestPause  = 2 * time.Minute
 	repeatFor     = 15 * time.Minute
@@ -87,8 +89,8 @@ func (c *conn) send(kind segmentKind, b []byte) {
 	}
 }
 
-// advance delivers what is due, gives up on a peer that has been silent for too long, and sets the timer for the next of these.
-// Whatever changes a link calls it.
+// advance delivers what is due, gives up on a peer that has been silent for too long, and sets the timer for the next
+// of these. Whatever changes a link calls it.
 func (c *conn) advance() {
 	link := c.link()
 	if len(c.flying) > 0 {

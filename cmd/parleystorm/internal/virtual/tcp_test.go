@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Bytes take the network's delay, the link's own, and the time that its bandwidth demands. The way back is another link.
+// Bytes take the network's delay, the link's own, and the time that its bandwidth demands. The way back
+// is another link.
 func TestDelayAndBandwidth(t *testing.T) {
 	for name, row := range map[string]struct {
 		link Link
@@ -66,7 +67,8 @@ func TestHoldingDeliversLateBytes(t *testing.T) {
 	})
 }
 
-// Dropping stops both directions. After a heal, lost bytes come with the next retransmission, whose pauses double up to 2 minutes.
+// Dropping stops both directions. After a heal, lost bytes come with the next retransmission, whose
+// pauses double up to 2 minutes.
 func TestDroppedBytesComeWithTheNextRetransmission(t *testing.T) {
 	const pause = 200*time.Millisecond + 2*delay
 	for cut, repeat := range map[time.Duration]time.Duration{
@@ -131,7 +133,8 @@ func TestIdleConnectionSurvivesShortCuts(t *testing.T) {
 	})
 }
 
-// A heal comes too late if ackWithin ends before the next retransmission. The peer's keepalive then finds the connection gone.
+// A heal comes too late if ackWithin ends before the next retransmission. The peer's keepalive then finds the
+// connection gone.
 func TestAckWithinEndsBeforeTheRetransmission(t *testing.T) {
 	play(t, func(s *scene) {
 		near, far := s.connect(ackWithin)
@@ -149,7 +152,9 @@ func TestAckWithinEndsZeroWindow(t *testing.T) {
 	play(t, func(s *scene) {
 		near, far := s.connect(ackWithin)
 		time.AfterFunc(2*time.Second, func() { _ = readFull(far, make([]byte, 1)) })
-		s.wantAfter(2*time.Second+delay+ackWithin, syscall.ETIMEDOUT, func() error { return writeError(near, 2*window, "") })
+		s.wantAfter(2*time.Second+delay+ackWithin, syscall.ETIMEDOUT, func() error {
+			return writeError(near, 2*window, "")
+		})
 
 		near, _ = s.connect(ackWithin)
 		s.server.SetFrozen(true)
@@ -157,7 +162,8 @@ func TestAckWithinEndsZeroWindow(t *testing.T) {
 	})
 }
 
-// The network forgets a connection once both ends are closed, in whichever way and order. Until then no timer goes on for ever.
+// The network forgets a connection once both ends are closed, in whichever way and order. Until then no
+// timer goes on for ever.
 func TestClosedConnectionsAreForgotten(t *testing.T) {
 	ends := map[string]func(p *Process, c net.Conn){
 		"close":  func(_ *Process, c net.Conn) { _ = c.Close() },

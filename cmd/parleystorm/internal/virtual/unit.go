@@ -27,7 +27,8 @@ const Killed = -1
 // ParseUnit reads the text of a unit. It refuses rules that Restarts does not know, so that the storm never follows
 // other rules than systemd.
 func ParseUnit(text string) (Unit, error) {
-	u := Unit{RestartAfter: 100 * time.Millisecond, StopWithin: 90 * time.Second, policy: "no", startLimit: 10 * time.Second}
+	u := Unit{RestartAfter: 100 * time.Millisecond, StopWithin: 90 * time.Second, policy: "no",
+		startLimit: 10 * time.Second}
 	section := ""
 	for _, line := range unitLines(text) {
 		if strings.HasPrefix(line, "[") {
@@ -41,7 +42,8 @@ func ParseUnit(text string) (Unit, error) {
 		}
 	}
 	if u.startLimit != 0 {
-		return Unit{}, fmt.Errorf("read the unit: it limits starts, since [Unit] lacks StartLimitIntervalSec=0: %w", errors.ErrUnsupported)
+		return Unit{}, fmt.Errorf("read the unit: it limits starts, since [Unit] lacks StartLimitIntervalSec=0: %w",
+			errors.ErrUnsupported)
 	}
 	return u, nil
 }

@@ -19,7 +19,8 @@ func shippedUnit(t testing.TB) string {
 	return strings.ReplaceAll(string(text), "\r\n", "\n")
 }
 
-// The shipped unit restarts a server unless its exit code asks for a person. It means the same however an editor has saved it.
+// The shipped unit restarts a server unless its exit code asks for a person. It means the same however an
+// editor has saved it.
 func TestShippedUnitRestarts(t *testing.T) {
 	text := shippedUnit(t)
 	for name, text := range map[string]string{
@@ -36,7 +37,9 @@ func TestShippedUnitRestarts(t *testing.T) {
 			if err != nil || u.RestartAfter != 2*time.Second || u.StopWithin != 90*time.Second || !isSupervised {
 				t.Fatalf("got %+v, %v", u, err)
 			}
-			for code, want := range map[int]bool{0: true, 1: true, 2: true, Killed: true, 64: false, 74: false, 78: false} {
+			for code, want := range map[int]bool{
+				0: true, 1: true, 2: true, Killed: true, 64: false, 74: false, 78: false,
+			} {
 				if u.Restarts(code) != want {
 					t.Errorf("Restarts(%d) is not %v", code, want)
 				}

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Watchdog notices, in real time, that the clock of a bubble has stopped. That happens while one goroutine waits for a mutex
-// or a real socket, or never waits at all. The zero value is ready.
+// Watchdog notices, in real time, that the clock of a bubble has stopped. That happens while one goroutine waits for a
+// mutex or a real socket, or never waits at all. The zero value is ready.
 type Watchdog struct {
 	ticks     atomic.Int64
 	skipUntil atomic.Int64 // Unix milliseconds in the bubble
@@ -29,8 +29,8 @@ func (w *Watchdog) Sleep(d time.Duration) {
 	time.Sleep(d)
 }
 
-// Watch returns the stacks of all goroutines when a second of the bubble has taken longer than patience, or nil when ctx ends.
-// Call it outside the bubble. It counts its own looks, so a process that was suspended blames nobody.
+// Watch returns the stacks of all goroutines when a second of the bubble has taken longer than patience, or nil when
+// ctx ends. Call it outside the bubble. It counts its own looks, so a process that was suspended blames nobody.
 func (w *Watchdog) Watch(ctx context.Context, patience time.Duration) (stacks []byte) {
 	const looks = 10
 	seen := w.ticks.Load()

@@ -14,7 +14,8 @@ func waitForMutex(mu *sync.Mutex) {
 	defer mu.Unlock()
 }
 
-// A goroutine that waits for a mutex stops the bubble's clock. The watchdog reports that, and Awake names only this goroutine.
+// A goroutine that waits for a mutex stops the bubble's clock. The watchdog reports that, and Awake names
+// only this goroutine.
 func TestWatchdogReportsAStoppedClock(t *testing.T) {
 	var w Watchdog
 	var mu sync.Mutex
@@ -23,7 +24,8 @@ func TestWatchdogReportsAStoppedClock(t *testing.T) {
 	mu.Lock()
 	outside.Go(func() {
 		defer mu.Unlock()
-		// On a busy machine, a report can come before the bubble has settled. The limit only ends a test that has failed.
+		// On a busy machine, a report can come before the bubble has settled. The limit only ends a test
+		// that has failed.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		for ctx.Err() == nil && !namesOnlyTheWaiter(awake) {
@@ -43,7 +45,8 @@ func TestWatchdogReportsAStoppedClock(t *testing.T) {
 }
 
 func namesOnlyTheWaiter(awake string) bool {
-	return strings.Contains(awake, "[sync.Mutex.Lock") && strings.Contains(awake, "waitForMutex") && !strings.Contains(awake, "\n\n")
+	return strings.Contains(awake, "[sync.Mutex.Lock") && strings.Contains(awake, "waitForMutex") &&
+		!strings.Contains(awake, "\n\n")
 }
 
 // The watchdog is silent while the clock moves, and reports once the ticks have ended for its whole patience.

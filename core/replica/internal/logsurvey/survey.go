@@ -48,7 +48,8 @@ const Interval = 25 * time.Millisecond
 
 // These limits are multiples of the wait for a silent peer.
 const (
-	handshakeWaits = 3 // for a peer that accepted a connection: both sides sync their disks before they exchange messages
+	// for a peer that accepted a connection: both sides sync their disks before they exchange messages
+	handshakeWaits = 3
 	tailWaits      = 6 // for a peer with uncommitted entries to win an election
 )
 
@@ -67,8 +68,8 @@ type Survey struct {
 	wait  time.Duration
 	peers []peer
 
-	// The clock advances by rounds, and only after the first contact with any peer. The waits therefore don't expire while
-	// this server is paused or its network is still down.
+	// The clock advances by rounds, and only after the first contact with any peer. The waits therefore don't expire
+	// while this server is paused or its network is still down.
 	clock     time.Duration
 	connected bool
 	newsAt    time.Duration // when the latest peer reported for the first time

@@ -10,7 +10,8 @@ import (
 // What a notification says, and what the leader must know for that: texts from the store, and the local time.
 
 const (
-	// A device gets one summary if more conversations than maxSingle are due, or several of which one has waited for lateAfter delays.
+	// A device gets one summary if more conversations than maxSingle are due, or several of which one has waited for
+	// lateAfter delays.
 	maxSingle = 3
 	lateAfter = 30
 
@@ -33,7 +34,8 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 	due = slices.DeleteFunc(due, func(alert *chat.Alert) bool { return alert.Conversation != conversations[0] })
 	alert := due[len(due)-1]
 	c = Content{
-		Kind: OfMessage, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Message, Messages: len(due), Conversations: 1,
+		Kind: OfMessage, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Message,
+		Messages: len(due), Conversations: 1,
 		Room: h.Chat().RoomName(alert.Conversation), Author: h.Chat().AuthorLabel(alert.Author),
 	}
 	if alert.Author == 0 && c.Room == "" { // a reminder, or news of a scheduled message
@@ -68,7 +70,9 @@ func (t *messageTexts) get(alert *chat.Alert) (messageText, bool) {
 	if i := slices.IndexFunc(t.list, func(text messageText) bool { return text.message == alert.Message }); i >= 0 {
 		return t.list[i], true
 	}
-	if len(t.wanted) < maxTexts && !slices.ContainsFunc(t.wanted, func(a chat.Alert) bool { return a.Message == alert.Message }) {
+	if len(t.wanted) < maxTexts && !slices.ContainsFunc(t.wanted, func(a chat.Alert) bool {
+		return a.Message == alert.Message
+	}) {
 		t.wanted = append(t.wanted, *alert)
 	}
 	return messageText{}, false

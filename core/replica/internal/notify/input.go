@@ -16,8 +16,8 @@ type NotificationDone struct {
 	Why        string        // for people. It never has the endpoint's path
 }
 
-// Notification asks the shell for one request to a push service. The shell begins it at once, because rights were checked just now. It
-// gives up after Timeout. Trying again is left to the replica.
+// Notification asks the shell for one request to a push service. The shell begins it at once, because rights were
+// checked just now. It gives up after Timeout. Trying again is left to the replica.
 type Notification struct {
 	ID      uint64
 	Account chat.UID
@@ -89,15 +89,17 @@ type WebPushStatus struct {
 	Services    []ServiceStatus
 }
 
-// ServiceStatus is about one push service. All but Subscriptions is what this replica has met in this life, mostly as the leader.
+// ServiceStatus is about one push service. All but Subscriptions is what this replica has met in this
+// life, mostly as the leader.
 type ServiceStatus struct {
 	Name          string
 	Subscriptions int
 
 	Accepted, Gone, Failed uint64
 
-	// FailingFor is the time from the first to the last of the failures since the last success. Failure is the last reason. Both are zero
-	// again once nothing has failed for a while. FailingFor is also zero if only one of several accounts at the service has failed.
+	// FailingFor is the time from the first to the last of the failures since the last success. Failure is the last
+	// reason. Both are zero again once nothing has failed for a while. FailingFor is also zero if only one of several
+	// accounts at the service has failed.
 	FailingFor time.Duration
 	Failure    string
 }

@@ -62,7 +62,8 @@ type target struct {
 	sendAt   time.Duration // nothing is sent before
 }
 
-// handed says that the service has accepted a conversation's alerts up to a message. Older alerts of other conversations may still wait.
+// handed says that the service has accepted a conversation's alerts up to a message. Older alerts of other
+// conversations may still wait.
 type handed struct {
 	conversation chat.ConversationID
 	message      uint64
@@ -77,9 +78,11 @@ const (
 	longestRetry = 5 * time.Minute
 	longestWish  = time.Hour // of a service's Retry-After
 
-	// maxRequests bounds those that are out to one service. A dead service holds no more, and takes none from the others.
+	// maxRequests bounds those that are out to one service. A dead service holds no more, and takes none
+	// from the others.
 	maxRequests = 128
-	// maxInRound bounds those that begin together. Encrypting a burst of them would keep other people's messages waiting.
+	// maxInRound bounds those that begin together. Encrypting a burst of them would keep other people's
+	// messages waiting.
 	maxInRound = 8
 )
 
@@ -179,12 +182,14 @@ func (n *Notifier) target(uid chat.UID, sub *chat.Subscription) *target {
 	return t
 }
 
-// dueAlerts lists what is to be sent to a device now, the oldest first. It moves t.through up to the first alert that needs sending.
-// With onlyFirst it stops there: a round must not go through all that waits for a dead service.
+// dueAlerts lists what is to be sent to a device now, the oldest first. It moves t.through up to the first alert that
+// needs sending. With onlyFirst it stops there: a round must not go through all that waits for a dead service.
 func dueAlerts(h Host, t *target, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
 	now := h.ClusterNow()
 	delay := h.Chat().WebPush().DelayNs()
-	i, _ := slices.BinarySearchFunc(alerts, t.through+1, func(a chat.Alert, message uint64) int { return cmp.Compare(a.Message, message) })
+	i, _ := slices.BinarySearchFunc(alerts, t.through+1, func(a chat.Alert, message uint64) int {
+		return cmp.Compare(a.Message, message)
+	})
 	for ; i < len(alerts) && now-alerts[i].Time >= delay && !(onlyFirst && len(due) > 0); i++ {
 		if alert := &alerts[i]; !t.hasHanded(alert) && h.Chat().Notifies(dev, alert, now) {
 			due = append(due, alert)
@@ -202,8 +207,8 @@ func (t *target) hasHanded(alert *chat.Alert) bool {
 	})
 }
 
-// stillLeads says that a majority has lately taken this replica for the leader. A leader that is cut off has an old state: it might
-// send to a device that has ended. It asks again before the last answer is too old.
+// stillLeads says that a majority has lately taken this replica for the leader. A leader that is cut off has an old
+// state: it might send to a device that has ended. It asks again before the last answer is too old.
 func (n *Notifier) stillLeads(h Host) bool {
 	if !n.confirming && h.Now()+n.holdCalls >= n.leadsUntil {
 		n.confirming = true
@@ -224,10 +229,13 @@ func (n *Notifier) LeadConfirmed(askedAt time.Duration) {
 // LeadUnconfirmed notes that Host.ConfirmLead has failed. The next round asks again.
 func (n *Notifier) LeadUnconfirmed() { n.confirming = false }
 
-func (n *Notifier) startNotification(h Host, uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []Tester) uint64 {
+func (n *Notifier) startNotification(
+	h Host, uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []Tester,
+) uint64 {
 	n.lastID++
 	n.service(sub.Service.Name).out++
-	n.requests = append(n.requests, request{n.lastID, sub.Service.Name, uid, sub.ID, content.Conversation, content.Index, short, testers})
+	n.requests = append(n.requests,
+		request{n.lastID, sub.Service.Name, uid, sub.ID, content.Conversation, content.Index, short, testers})
 	content.Badge = h.Chat().Badge(uid)
 	h.Send(Notification{
 		ID: n.lastID, Account: uid, Device: sub.Device, Service: sub.Service.Name, Trusted: sub.Service.Added,
@@ -239,7 +247,9 @@ func (n *Notifier) startNotification(h Host, uid chat.UID, sub *chat.Subscriptio
 
 // Done handles the result of a Notification. If that was a test, Done returns the calls that are waiting for it.
 func (n *Notifier) Done(h Host, in NotificationDone) []Tester {
-	i, found := slices.BinarySearchFunc(n.requests, in.ID, func(r request, id uint64) int { return cmp.Compare(r.id, id) })
+	i, found := slices.BinarySearchFunc(n.requests, in.ID, func(r request, id uint64) int {
+		return cmp.Compare(r.id, id)
+	})
 	if !found {
 		panic(fmt.Sprintf("replica: notification %d is not out", in.ID))
 	}
@@ -249,7 +259,8 @@ func (n *Notifier) Done(h Host, in NotificationDone) []Tester {
 		in.Outcome = Failed
 	}
 	n.service(r.service).count(r.account, &in, h.Now())
-	if i, found := slices.BinarySearchFunc(n.targets, r.subscription, compareTarget); found && n.targets[i].request == r.id {
+	if i, found := slices.BinarySearchFunc(n.targets, r.subscription, compareTarget); found &&
+		n.targets[i].request == r.id {
 		n.targets[i].take(&r, &in, h.Now())
 	}
 	n.soon(nextRound(h))
@@ -289,7 +300,8 @@ func (n *Notifier) commitNotified(h Host) {
 		alerts := h.Chat().Alerts(t.account)
 		i := slices.IndexFunc(list, func(sub chat.Subscription) bool { return sub.ID == t.subscription })
 		if i >= 0 && (t.gone || t.through > list[i].Through) {
-			items = append(items, chat.NotifiedItem{Account: t.account, Subscription: t.subscription, Through: t.through, Gone: t.gone})
+			items = append(items,
+				chat.NotifiedItem{Account: t.account, Subscription: t.subscription, Through: t.through, Gone: t.gone})
 			return false
 		}
 		caughtUp := len(alerts) == 0 || alerts[len(alerts)-1].Message <= t.through

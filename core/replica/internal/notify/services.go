@@ -21,12 +21,15 @@ type service struct {
 	account           chat.UID // whose they all were; 0: of several accounts
 }
 
-// failureEnds is the time without a failure after which a service no longer counts as failing. A service that does fail is tried sooner.
+// failureEnds is the time without a failure after which a service no longer counts as failing. A service that does fail
+// is tried sooner.
 const failureEnds = 2 * longestRetry
 
 // service finds or makes one.
 func (n *Notifier) service(name string) *service {
-	i, found := slices.BinarySearchFunc(n.services, name, func(s service, name string) int { return cmp.Compare(s.name, name) })
+	i, found := slices.BinarySearchFunc(n.services, name, func(s service, name string) int {
+		return cmp.Compare(s.name, name)
+	})
 	if !found {
 		n.services = slices.Insert(n.services, i, service{name: name})
 	}
@@ -70,7 +73,9 @@ func (n *Notifier) Status(h Host) WebPushStatus {
 		if status.Services == nil {
 			status.Services = make([]ServiceStatus, 0, 4) // about as many as there are makers of browsers
 		}
-		i, _ := slices.BinarySearchFunc(status.Services, name, func(s ServiceStatus, name string) int { return cmp.Compare(s.Name, name) })
+		i, _ := slices.BinarySearchFunc(status.Services, name, func(s ServiceStatus, name string) int {
+			return cmp.Compare(s.Name, name)
+		})
 		status.Services = slices.Insert(status.Services, i, ServiceStatus{Name: name})
 		return &status.Services[i]
 	}
@@ -89,7 +94,8 @@ func (n *Notifier) Status(h Host) WebPushStatus {
 			l := line(sub.Service.Name)
 			l.Subscriptions++
 			onlyAnother := func(s service) bool { return s.name == l.Name && s.account != 0 && s.account != uid }
-			if l.FailingFor > 0 && slices.ContainsFunc(n.services, onlyAnother) { // one person's bad endpoint is no outage
+			// one person's bad endpoint is no outage
+			if l.FailingFor > 0 && slices.ContainsFunc(n.services, onlyAnother) {
 				l.FailingFor = 0
 			}
 		}

@@ -112,7 +112,8 @@ type clockAnswer struct {
 }
 
 const (
-	// clockGoodFor is how long the leader goes without a new reading. Within that time it notices summer time, and clocks that were set.
+	// clockGoodFor is how long the leader goes without a new reading. Within that time it notices summer time, and
+	// clocks that were set.
 	clockGoodFor = 10 * time.Second
 
 	roundWait   = 100 * time.Millisecond // for the last voters, whose clocks may be the right ones
@@ -248,7 +249,9 @@ func (c *Clock) Hear(h Host, from raft.ID, msg *ClockMessage) {
 	r := &c.round
 	switch {
 	case !msg.Answer:
-		others := slices.DeleteFunc(slices.Clone(c.wanted.askers), func(a asker) bool { return a.leader == from && a.round <= msg.Round })
+		others := slices.DeleteFunc(slices.Clone(c.wanted.askers), func(a asker) bool {
+			return a.leader == from && a.round <= msg.Round
+		})
 		if !slices.ContainsFunc(others, func(a asker) bool { return a.leader == from }) {
 			c.wanted.askers = append(others, asker{from, msg.Round})
 		}
@@ -283,7 +286,9 @@ func (r *clockRound) agreed(members *raft.Members) (date int64) {
 }
 
 func (r *clockRound) isComplete(members *raft.Members) bool {
-	return !slices.ContainsFunc(members.Servers, func(s raft.Server) bool { return members.Votes(s.ID) && !r.hasAnswered(s.ID) })
+	return !slices.ContainsFunc(members.Servers, func(s raft.Server) bool {
+		return members.Votes(s.ID) && !r.hasAnswered(s.ID)
+	})
 }
 
 // MajorityDate returns the date of the last round, or 0 if no quorum has responded. usableIn is how long the leader

@@ -46,7 +46,9 @@ func (d *Device) read(r *http.Request, body []byte) (push Push, err error) {
 	if err := checkHeaders(r, len(body)); err != nil {
 		return push, err
 	}
-	if push.Subject, err = CheckToken(r.Header.Get("Authorization"), d.serverKey, d.service.Origin, time.Now()); err != nil || d.relay != nil {
+	if push.Subject, err = CheckToken(
+		r.Header.Get("Authorization"), d.serverKey, d.service.Origin, time.Now(),
+	); err != nil || d.relay != nil {
 		return push, err
 	}
 	plain, err := Decrypt(body, d.private, []byte(d.Auth))
@@ -103,7 +105,8 @@ func CheckToken(authorization, serverKey, origin string, now time.Time) (string,
 	}
 	digest := sha256.Sum256([]byte(m[1]))
 	signature := decode(m[4])
-	if len(signature) != 64 || !ecdsa.Verify(key, digest[:], new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:])) {
+	if len(signature) != 64 ||
+		!ecdsa.Verify(key, digest[:], new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:])) {
 		return "", errors.New("the token's signature is wrong")
 	}
 	var token struct {
@@ -151,7 +154,8 @@ func Decrypt(body []byte, private *ecdh.PrivateKey, auth []byte) ([]byte, error)
 		h.Write([]byte(text))
 		return h.Sum(nil)
 	}
-	ikm := mac(mac(auth, string(shared)), "WebPush: info\x00"+string(private.PublicKey().Bytes())+string(senderKey)+"\x01")
+	ikm := mac(mac(auth, string(shared)),
+		"WebPush: info\x00"+string(private.PublicKey().Bytes())+string(senderKey)+"\x01")
 	prk := mac(salt, string(ikm))
 	block, _ := aes.NewCipher(mac(prk, "Content-Encoding: aes128gcm\x00\x01")[:16]) // the sizes are right
 	gcm, _ := cipher.NewGCM(block)

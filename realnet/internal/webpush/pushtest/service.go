@@ -94,10 +94,12 @@ func (s *Service) NewDevice(serverKey string) *Device {
 	}
 	auth := make([]byte, 16)
 	rand.Read(auth)
-	return s.add(&Device{PublicKey: string(private.PublicKey().Bytes()), Auth: string(auth), serverKey: serverKey, private: private})
+	return s.add(&Device{PublicKey: string(private.PublicKey().Bytes()), Auth: string(auth),
+		serverKey: serverKey, private: private})
 }
 
-// NewRelay subscribes for a real browser, which keeps its keys to itself. The body of each accepted request goes to relay.
+// NewRelay subscribes for a real browser, which keeps its keys to itself. The body of each accepted
+// request goes to relay.
 func (s *Service) NewRelay(serverKey string, relay func(body []byte)) *Device {
 	return s.add(&Device{serverKey: serverKey, relay: relay})
 }

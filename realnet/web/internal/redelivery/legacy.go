@@ -6,8 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// With legacy-retries, an envelope is retried until it is acknowledged, as in release 0.5. It is only given up when more
-// than keptOpen are open.
+// With legacy-retries, an envelope is retried until it is acknowledged, as in release 0.5. It is only given up when
+// more than keptOpen are open.
 //
 // Without notes, the cursor cannot wait that long. A bot that ignores some events would fill its feed, and would get
 // acknowledged commands again after every reconnect. Such an envelope is detached instead: the cursor passes it, and it

@@ -31,13 +31,14 @@ const (
 	// Never is the Deadline of a machine that has nothing to note.
 	Never time.Duration = math.MaxInt64
 
-	// So many envelopes go out without any answer. Beyond them, at most unreadStep may be unread. That is fewer, because a
-	// library with a full queue reads one for each that the bot has handled, and drops a socket after 30 seconds without a ping.
+	// So many envelopes go out without any answer. Beyond them, at most unreadStep may be unread. That is fewer,
+	// because a library with a full queue reads one for each that the bot has handled, and drops a socket after 30
+	// seconds without a ping.
 	sendWindow = 32
 	unreadStep = 8
 
-	// Beyond keptOpen envelopes, the oldest that the bot has skipped are given up after crowdedWait. In a flood, the oldest of
-	// all are given up after floodWait.
+	// Beyond keptOpen envelopes, the oldest that the bot has skipped are given up after crowdedWait. In a flood, the
+	// oldest of all are given up after floodWait.
 	keptOpen    = chat.MaxOpenEnvelopes / 2
 	crowdedWait = 10 * time.Second
 	floodWait   = time.Second
@@ -70,7 +71,8 @@ type (
 		ID       string
 		ToBot    bool // it is a direct message or a mention, which the bot will probably answer
 	}
-	// Gone says that an envelope which is due cannot be sent: its message is erased, or the bot may not have it any more.
+	// Gone says that an envelope which is due cannot be sent: its message is erased, or the bot may not
+	// have it any more.
 	Gone struct{ Place chat.EnvelopePlace }
 	// Passed says that all envelopes of the feed up to an event have been offered.
 	Passed struct{ Event uint64 }
@@ -126,11 +128,13 @@ type Machine struct {
 
 	through chat.EnvelopePlace // each envelope up to here is in open or in givenUp, or is done
 	open    []envelope         // by place
-	givenUp []chat.Envelope    // of which the cluster does not know yet, by place. With open, at most chat.MaxOpenEnvelopes
-	unread  []sending          // that neither a pong nor an acknowledgement shows to be read, as they were sent. At most sendWindow
+	// of which the cluster does not know yet, by place. With open, at most chat.MaxOpenEnvelopes
+	givenUp []chat.Envelope
+	// that neither a pong nor an acknowledgement shows to be read, as they were sent. At most sendWindow
+	unread []sending
 
-	// flooded says that the bot has acknowledged nothing for AckWithin, while open envelopes held up new ones. It ends when
-	// few are open, or when the bot shows that it works through them.
+	// flooded says that the bot has acknowledged nothing for AckWithin, while open envelopes held up new ones. It ends
+	// when few are open, or when the bot shows that it works through them.
 	flooded bool
 
 	lastAcked chat.EnvelopePlace // the highest that the bot has acknowledged
@@ -245,7 +249,9 @@ func later(a, b chat.EnvelopePlace) chat.EnvelopePlace {
 }
 
 func (m *Machine) find(place chat.EnvelopePlace) (int, bool) {
-	return slices.BinarySearchFunc(m.open, place, func(e envelope, p chat.EnvelopePlace) int { return e.Place.Compare(p) })
+	return slices.BinarySearchFunc(m.open, place, func(e envelope, p chat.EnvelopePlace) int {
+		return e.Place.Compare(p)
+	})
 }
 
 func (m *Machine) isFull() bool { return len(m.open)+len(m.givenUp) >= chat.MaxOpenEnvelopes }
@@ -267,7 +273,8 @@ func (m *Machine) learn(now time.Duration, in Stored) {
 		_, isOpen := in.Delivery.Find(e.Place)
 		return !isOpen && !m.isUnnoted(e.Place)
 	})
-	if m.note == noteUnderWay { // notes share one queue with operators' commands, so a socket uses it half of the time at most
+	// notes share one queue with operators' commands, so a socket uses it half of the time at most
+	if m.note == noteUnderWay {
 		m.note = noNote
 		m.restedAt = now + min(now-m.noteAt, noteAfter)
 	}
@@ -290,7 +297,8 @@ func (m *Machine) offer(now time.Duration, in Offer, out *Output) {
 		m.through = in.Envelope.Place
 		m.open = append(m.open, envelope{Envelope: in.Envelope})
 	}
-	m.open[i] = envelope{Envelope: m.open[i].Envelope, id: in.ID, toBot: in.ToBot, since: now, detached: m.open[i].detached}
+	m.open[i] = envelope{Envelope: m.open[i].Envelope, id: in.ID, toBot: in.ToBot, since: now,
+		detached: m.open[i].detached}
 	m.unread = append(m.unread, sending{in.ID, now})
 	out.Verdict = Send
 	out.Attempt = m.open[i].Timeouts
@@ -355,7 +363,9 @@ func (m *Machine) shed(pinged time.Duration) {
 		return
 	}
 	holdsUpOthers := m.isFull() || (!m.stored.TakesNotes && m.holdsFeed())
-	isSilent := slices.ContainsFunc(m.open[m.firstUnskipped():], func(e envelope) bool { return e.hasWaited(AckWithin, pinged) })
+	isSilent := slices.ContainsFunc(m.open[m.firstUnskipped():], func(e envelope) bool {
+		return e.hasWaited(AckWithin, pinged)
+	})
 	m.flooded = m.flooded || (holdsUpOthers && isSilent)
 	mayGo := func(e envelope) bool {
 		if m.flooded {
@@ -406,7 +416,9 @@ func (m *Machine) safeCursor() uint64 {
 	if i < len(m.open) {
 		cursor = min(cursor, m.open[i].Place.After)
 	}
-	if i := sort.Search(len(m.givenUp), func(i int) bool { return m.isUnnoted(m.givenUp[i].Place) }); i < len(m.givenUp) {
+	if i := sort.Search(
+		len(m.givenUp), func(i int) bool { return m.isUnnoted(m.givenUp[i].Place) },
+	); i < len(m.givenUp) {
 		cursor = min(cursor, m.givenUp[i].Place.After)
 	}
 	return cursor

@@ -72,7 +72,9 @@ func (w *world) step(in Input) (out Output) {
 }
 
 func (w *world) fateAt(place chat.EnvelopePlace) *fate {
-	i, _ := slices.BinarySearchFunc(w.fates, place, func(f *fate, p chat.EnvelopePlace) int { return f.Place.Compare(p) })
+	i, _ := slices.BinarySearchFunc(w.fates, place, func(f *fate, p chat.EnvelopePlace) int {
+		return f.Place.Compare(p)
+	})
 	return w.fates[i]
 }
 
@@ -150,7 +152,8 @@ func (w *world) offer(f *fate) Verdict {
 		w.t.Fatalf("%v comes as attempt %d", f.Place, out.Attempt)
 	default:
 		wasDone := f.wasDone || f.acked || f.givenUp
-		*f = fate{Envelope: f.Envelope, toBot: f.toBot, wasDone: wasDone, socket: w.socket, sentAt: w.now, attempt: out.Attempt}
+		*f = fate{Envelope: f.Envelope, toBot: f.toBot, wasDone: wasDone, socket: w.socket, sentAt: w.now,
+			attempt: out.Attempt}
 	}
 	return out.Verdict
 }
@@ -158,7 +161,9 @@ func (w *world) offer(f *fate) Verdict {
 func (w *world) limitsRetries() bool { return !w.stored.RetryForever && !w.stored.LegacyRetries }
 
 func (w *world) waiting() []*fate {
-	return slices.DeleteFunc(slices.Clone(w.fates), func(f *fate) bool { return f.socket != w.socket || f.acked || f.givenUp })
+	return slices.DeleteFunc(slices.Clone(w.fates), func(f *fate) bool {
+		return f.socket != w.socket || f.acked || f.givenUp
+	})
 }
 
 func (w *world) ack(f *fate) {
@@ -321,7 +326,8 @@ func TestAnyBotGetsEachEnvelopeOnce(t *testing.T) {
 	})
 }
 
-// A command behind a flood of unanswered envelopes comes in little more than a minute, and the mention before it is not given up.
+// A command behind a flood of unanswered envelopes comes in little more than a minute, and the mention
+// before it is not given up.
 func TestFloodDelaysNoCommand(t *testing.T) {
 	w := newWorld(t, Stored{TakesNotes: true})
 	w.say(1, true)
@@ -432,8 +438,8 @@ func TestSlowFirstCommandLosesNoBacklog(t *testing.T) {
 	}
 }
 
-// A bot that reads and handles in one loop never has more than 32 envelopes before a ping. It gets all, even if it answers
-// no ping and acknowledges only some.
+// A bot that reads and handles in one loop never has more than 32 envelopes before a ping. It gets all, even if it
+// answers no ping and acknowledges only some.
 func TestPingWaitsBehindFewEnvelopes(t *testing.T) {
 	for _, acksEvery := range []int{1, 5} {
 		w := newWorld(t, Stored{TakesNotes: true})
@@ -441,7 +447,8 @@ func TestPingWaitsBehindFewEnvelopes(t *testing.T) {
 		w.say(300, false)
 		for i, f := range w.fates {
 			if f.socket == 0 || (i+32 < len(w.fates) && w.fates[i+32].socket != 0) {
-				t.Fatalf("the bot acknowledges one in %d and has read %d envelopes, and %d are sent", acksEvery, i, w.next)
+				t.Fatalf("the bot acknowledges one in %d and has read %d envelopes, and %d are sent",
+					acksEvery, i, w.next)
 			}
 			w.now += 200 * time.Millisecond
 			if i%acksEvery == 0 {

@@ -272,7 +272,9 @@ func (c *apiCall) catchUp() error {
 func (c *apiCall) look(read func(botView)) error { return c.lookAt(false, read) }
 
 func (c *apiCall) lookAt(current bool, read func(botView)) error {
-	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.hash, current, func(m *replica.Machine, bot chat.UID) {
+	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.hash, current, func(
+		m *replica.Machine, bot chat.UID,
+	) {
 		c.bot = bot
 		c.botName = m.Chat().ShownName(bot)
 		c.maxBody = m.Settings().MaxBody

@@ -22,7 +22,8 @@ const (
 	maxNesting   = 64
 )
 
-// readArguments reads a query string, and a body with a JSON object or a form. As for a webhook, the body decides which it is.
+// readArguments reads a query string, and a body with a JSON object or a form. As for a webhook, the body
+// decides which it is.
 func readArguments(query, contentType string, body []byte) (apiArguments, error) {
 	args := apiArguments{}
 	if query != "" {
@@ -123,10 +124,12 @@ func (args apiArguments) content() (slack.Content, error) {
 		}
 		mayBeListOrNull := list[0] == '[' || list[0] == 'n'
 		if !mayBeListOrNull || nestsTooDeeply(list) || !json.Valid(list) {
-			return slack.Content{}, refusedAs("invalid_"+name, fmt.Sprintf("want a JSON list that is nested at most %d deep", maxNesting))
+			return slack.Content{},
+				refusedAs("invalid_"+name, fmt.Sprintf("want a JSON list that is nested at most %d deep", maxNesting))
 		}
 	}
-	content := slack.Content{Body: slack.String(args["text"]), Blocks: []byte(args["blocks"]), Attachments: []byte(args["attachments"])}
+	content := slack.Content{Body: slack.String(args["text"]), Blocks: []byte(args["blocks"]),
+		Attachments: []byte(args["attachments"])}
 	if markdown := args["markdown_text"]; markdown != "" {
 		content.Blocks, _ = json.Marshal([]object{{"type": "markdown", "text": markdown}}) // texts cannot fail
 	}

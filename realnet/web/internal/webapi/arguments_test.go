@@ -20,13 +20,15 @@ var sameArguments = [][3]string{
 	{"", "", "\ufefftext=%E9&limit=2"},
 	{"", "application/x-www-form-urlencoded", "\ufeff{\"text\": \"é\",\r\n\"limit\": 2}\r\n"},
 	{"limit=2", "application/json", "\xff\xfe{\x00\"\x00t\x00e\x00x\x00t\x00\"\x00:\x00\"\x00\xe9\x00\"\x00}\x00"},
-	{"limit=2", "multipart/form-data; boundary=B", "--B\r\nContent-Disposition: form-data; name=text\r\n\r\né\r\n--B--\r\n"},
+	{"limit=2", "multipart/form-data; boundary=B",
+		"--B\r\nContent-Disposition: form-data; name=text\r\n\r\né\r\n--B--\r\n"},
 }
 
 // Each way to send arguments gives the same ones.
 func TestAPIArguments(t *testing.T) {
 	for _, c := range sameArguments {
-		if args, err := readArguments(c[0], c[1], []byte(c[2])); err != nil || args["text"] != "é" || args["limit"] != "2" {
+		if args, err := readArguments(c[0], c[1], []byte(c[2])); err != nil || args["text"] != "é" ||
+			args["limit"] != "2" {
 			t.Errorf("%q: %q, %v", c, args, err)
 		}
 	}
@@ -34,7 +36,9 @@ func TestAPIArguments(t *testing.T) {
 
 // Any request is read, or gets a final refusal.
 func FuzzAPIRequest(f *testing.F) {
-	for _, c := range append(sameArguments, [3]string{"cursor=bDph", "", `{"blocks": [{"type": "divider"}], "files": [{"id": "F1"}], "markdown_text": null}`}) {
+	for _, c := range append(sameArguments, [3]string{
+		"cursor=bDph", "", `{"blocks": [{"type": "divider"}], "files": [{"id": "F1"}], "markdown_text": null}`,
+	}) {
 		f.Add(c[0], c[1], []byte(c[2]))
 	}
 	f.Fuzz(func(t *testing.T, query, contentType string, body []byte) {
@@ -47,7 +51,8 @@ func FuzzAPIRequest(f *testing.F) {
 				t.Errorf("no word of Slack for %v", err)
 			}
 		}
-		if !utf8.ValidString(content.Post(slack.Names{}).Text) || (badPage == nil && (page.limit < 1 || page.limit > 1000)) {
+		if !utf8.ValidString(content.Post(slack.Names{}).Text) ||
+			(badPage == nil && (page.limit < 1 || page.limit > 1000)) {
 			t.Errorf("read as %q and %+v", content, page)
 		}
 		r := httptest.NewRequest("POST", uploadPath, bytes.NewReader(body))
@@ -60,11 +65,13 @@ func FuzzAPIRequest(f *testing.F) {
 	})
 }
 
-// A ts survives being read. No text is a ticket, or names a conversation in a cluster that has none, but that of the bot with itself.
+// A ts survives being read. No text is a ticket, or names a conversation in a cluster that has none, but that of the
+// bot with itself.
 func FuzzAPINames(f *testing.F) {
 	v := botView{state: chat.New(chat.Settings{}), api: &API{ids: "A", exportIDs: "B"}, bot: 2}
 	key := make([]byte, 32)
-	for i, cmd := range []chat.Command{chat.Raise{Level: chat.NewestLevel}, chat.ByOperator{Seq: 1, Command: chat.CreateBot{Name: "echo", Hash: chat.InviteHash{1}}}} {
+	for i, cmd := range []chat.Command{chat.Raise{Level: chat.NewestLevel},
+		chat.ByOperator{Seq: 1, Command: chat.CreateBot{Name: "echo", Hash: chat.InviteHash{1}}}} {
 		v.state.ApplyInternal(chat.Stamp{Index: uint64(i + 1), Level: chat.NewestLevel}, cmd, &chat.Outcome{})
 	}
 	for _, text := range []string{"1767225600.000012", "1.5", "UA2", "GA01213", "CB9", "echo,ada", "@", "#é"} {

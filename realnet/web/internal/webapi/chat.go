@@ -14,13 +14,14 @@ import (
 	"parley/realnet/slack"
 )
 
-// callersKey is the same in the caller's repeats of a request, or empty. Few of Slack's libraries can set a header for one call.
+// callersKey is the same in the caller's repeats of a request, or empty. Few of Slack's libraries can set
+// a header for one call.
 func (c *apiCall) callersKey() string {
 	return cmp.Or(strings.Trim(c.r.Header.Get("Idempotency-Key"), `"`), c.args["client_msg_id"])
 }
 
-// give applies a command once for each key. If the caller has found a refusal, give returns that, unless a call with this key has
-// succeeded. That call may have caused the refusal: a repeated reactions.add finds its own reaction.
+// give applies a command once for each key. If the caller has found a refusal, give returns that, unless a call with
+// this key has succeeded. That call may have caused the refusal: a repeated reactions.add finds its own reaction.
 func (c *apiCall) give(key string, cmd chat.Command, refusal error) (replica.Reply, error) {
 	return c.givePost(key, replica.Post{Command: cmd}, refusal)
 }
@@ -133,7 +134,8 @@ func (c *apiCall) postMessage() (object, error) {
 	}
 	ts := tsOf(r.Result.Date, r.Result.Seq)
 	id := c.userID(c.bot)
-	message := apiMessage{Type: "message", TS: ts, User: id, BotID: id, Team: c.teamID(), Text: chat.CutText(c.args["text"], c.maxBody)}
+	message := apiMessage{Type: "message", TS: ts, User: id, BotID: id, Team: c.teamID(),
+		Text: chat.CutText(c.args["text"], c.maxBody)}
 	if d.root.Seq != 0 {
 		message.ThreadTS = tsOf(d.root.Date, d.root.Seq)
 	}
@@ -190,7 +192,9 @@ func (c *apiCall) storedMessage(stored chat.Result) (object, error) {
 	return object{"channel": c.channelID(in), "ts": shown.TS, "message": shown}, err
 }
 
-func (c *apiCall) showStored(id chat.ConversationID, seq uint64) (in apiChannel, m chat.Message, _ apiMessage, err error) {
+func (c *apiCall) showStored(
+	id chat.ConversationID, seq uint64,
+) (in apiChannel, m chat.Message, _ apiMessage, err error) {
 	if in, err = c.channelByID(id); err == nil {
 		m, err = c.messageAt(in, seq)
 	}
@@ -260,8 +264,10 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 		return none, err
 	}
 	body = parts.text()
-	if most := c.roomBeside(m.Files.Names()); len(body) > most && len(parts.own) < most && !c.args.hasList("attachments") {
-		body, err = c.fit(withLiteralLines(slack.Post{Text: parts.own}, parts.attachments), in, most) // only what is kept is cut
+	if most := c.roomBeside(m.Files.Names()); len(body) > most && len(parts.own) < most &&
+		!c.args.hasList("attachments") {
+		// only what is kept is cut
+		body, err = c.fit(withLiteralLines(slack.Post{Text: parts.own}, parts.attachments), in, most)
 	}
 	edit := chat.Edit{In: in.where(), Seq: m.Seq, Body: chat.WithFiles(body, m.Files.Names()...)}
 	if err == nil && len(edit.Body) > c.maxBody {
@@ -303,7 +309,8 @@ func (c *apiCall) react(remove bool) (object, error) {
 	case !has && remove:
 		err = refusedAs("no_reaction", "")
 	}
-	_, err = c.give(c.callersKey(), chat.React{In: in.where(), Seq: m.Seq, Emoji: emoji, Remove: remove}, unlessArchived(in, err))
+	_, err = c.give(c.callersKey(), chat.React{In: in.where(), Seq: m.Seq, Emoji: emoji, Remove: remove},
+		unlessArchived(in, err))
 	return object{}, err
 }
 

@@ -99,7 +99,8 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 		err = c.inTurn(c.converting, size, convert)
 	}
 	if id := ids.unreached(); id != "" {
-		c.warn(noSuchSubteam, fmt.Sprintf("no user group has the id %.40s, so only a label beside it can mention one", id))
+		c.warn(noSuchSubteam,
+			fmt.Sprintf("no user group has the id %.40s, so only a label beside it can mention one", id))
 	}
 	return text, err
 }
@@ -182,7 +183,8 @@ func (c *apiCall) keepUnnamedParts(m chat.Message, parts textParts) (textParts, 
 	case r.Result.Code == chat.Retry:
 		return parts, errOvertaken
 	case r.Result.Seq == 0:
-		c.warn("whole_text_replaced", "the text was scheduled, or is from a device or from before feature level 9, so no part of it is kept")
+		c.warn("whole_text_replaced",
+			"the text was scheduled, or is from a device or from before feature level 9, so no part of it is kept")
 	case namesOwn:
 		parts.attachments = old.attachments
 	default:

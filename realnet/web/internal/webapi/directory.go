@@ -12,7 +12,8 @@ import (
 )
 
 func (c *apiCall) showChannel(in apiChannel) object {
-	shown := object{"id": c.channelID(in), "is_channel": chat.IsRoom(in.Name), "is_im": in.Partner != 0, "is_mpim": in.Group,
+	shown := object{"id": c.channelID(in), "is_channel": chat.IsRoom(in.Name), "is_im": in.Partner != 0,
+		"is_mpim":    in.Group,
 		"is_private": in.Private || in.Partner != 0, "is_archived": in.Archived, "is_member": in.Member,
 		"is_group": false, "created": 0, "is_shared": false, "is_org_shared": false, "is_ext_shared": false}
 	if in.Partner != 0 {
@@ -45,7 +46,8 @@ func (c *apiCall) openConversation() (object, error) {
 	var in apiChannel
 	var refusal error
 	err := c.look(func(v botView) { in, refusal = v.among(v.numbers(users...)) })
-	return object{"channel": c.showChannel(in), "already_open": in.ID != 0}, cmp.Or(err, reword(refusal, "channel_not_found", "user_not_found"))
+	return object{"channel": c.showChannel(in), "already_open": in.ID != 0},
+		cmp.Or(err, reword(refusal, "channel_not_found", "user_not_found"))
 }
 
 // listArgument reads words with commas between them, or a JSON list of such words.
@@ -202,7 +204,9 @@ func (c *apiCall) members() (object, error) {
 		}
 	}
 	slices.Sort(ids)
-	if ids = slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id <= page.after }); len(ids) > page.limit {
+	if ids = slices.DeleteFunc(
+		slices.Compact(ids), func(id string) bool { return id <= page.after },
+	); len(ids) > page.limit {
 		return page.answer("members", ids[:page.limit], ids[page.limit-1]), nil
 	}
 	return page.answer("members", ids, ""), nil

@@ -9,8 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// apiError is the only type of error that a method returns. A final one has the status 200, because Slack's client for Node repeats
-// any other for half an hour.
+// apiError is the only type of error that a method returns. A final one has the status 200, because Slack's client for
+// Node repeats any other for half an hour.
 type apiError struct {
 	status  int
 	word    string // Slack's
@@ -88,7 +88,8 @@ func errorOfReply(r replica.Reply) error {
 	case replica.Code(chat.NoSuchHook), replica.BadPassword:
 		return refusedAs("invalid_auth", "no bot has this token; parley bot token NAME makes a new one")
 	case replica.OlderServer:
-		return refusedAs("access_denied", r.Code+": the Web API needs feature level 8; an operator runs parleyd upgrade")
+		return refusedAs("access_denied",
+			r.Code+": the Web API needs feature level 8; an operator runs parleyd upgrade")
 	case replica.Rate, replica.Guesses:
 		return &apiError{http.StatusTooManyRequests, "ratelimited", cmp.Or(r.Why, describePassing(r)), r.AfterMs}
 	case replica.Unavailable, replica.NotLeader, replica.Busy, replica.NoSpace, replica.Differ:

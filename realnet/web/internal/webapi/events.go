@@ -19,7 +19,8 @@ const mentionEvent = "app_mention"
 
 func (e apiEvent) isMention() bool { return e.kind == mentionEvent }
 
-// subscriptionFor returns the event that a bot must have chosen, in order to hear of a mention, or else of a message or its edit.
+// subscriptionFor returns the event that a bot must have chosen, in order to hear of a mention, or else
+// of a message or its edit.
 func subscriptionFor(in apiChannel, mention bool) chat.EventSet {
 	switch {
 	case mention:
@@ -110,7 +111,8 @@ func (c *apiCall) editEvent(in apiChannel, m apiMessage, deleted bool, position 
 	_, channelType := in.kind()
 	e := object{"type": "message", "hidden": true, "channel": c.channelID(in), "channel_type": channelType,
 		"ts": tsOf(now, position), "event_ts": tsOf(now, position),
-		"previous_message": apiMessage{Type: m.Type, TS: m.TS, User: m.User, BotID: m.BotID, Team: m.Team, ThreadTS: m.ThreadTS}}
+		"previous_message": apiMessage{Type: m.Type, TS: m.TS, User: m.User, BotID: m.BotID, Team: m.Team,
+			ThreadTS: m.ThreadTS}}
 	if deleted {
 		e["subtype"] = "message_deleted"
 		e["deleted_ts"] = m.TS

@@ -35,7 +35,8 @@ func (c *apiCall) showFile(f chat.File, owner chat.UID, title string) object {
 	mediaType, fileType := typesOf(f)
 	return object{"id": c.ids.ID('F', uint64(f.ID)), "name": f.Name, "title": cmp.Or(title, f.Name), "size": f.Size,
 		"mimetype": mediaType, "filetype": fileType, "user": c.userID(owner), "mode": "hosted", "is_external": false,
-		"url_private": url, "url_private_download": url + "?download", "permalink": c.pageURL() + "api/files/" + f.Key().String()}
+		"url_private": url, "url_private_download": url + "?download",
+		"permalink": c.pageURL() + "api/files/" + f.Key().String()}
 }
 
 func (c *apiCall) fileInfo() (object, error) {
@@ -132,7 +133,8 @@ func (args apiArguments) fileReferences() (list []string) {
 	return list
 }
 
-// linkedFiles returns up to most waiting files that a message links to. It warns of links that its readers may not open.
+// linkedFiles returns up to most waiting files that a message links to. It warns of links that its
+// readers may not open.
 func (c *apiCall) linkedFiles(in apiChannel, most int) (files []chat.File, _ error) {
 	references := c.args.fileReferences()
 	if len(references) == 0 {
@@ -146,7 +148,8 @@ func (c *apiCall) linkedFiles(in apiChannel, most int) (files []chat.File, _ err
 				files = append(files, f.File)
 			default:
 				c.warn("file_not_shared", fmt.Sprintf(
-					"a linked file is not attached: only a new message takes files, at most %d that no other has", chat.MaxFiles))
+					"a linked file is not attached: only a new message takes files, at most %d that no other has",
+					chat.MaxFiles))
 			}
 		}
 	})
@@ -177,14 +180,16 @@ var plainExtensions = strings.Fields(`txt text log out err conf cfg ini toml env
 
 // mediaTypes does not come from package mime, whose answers differ from machine to machine.
 var mediaTypes = map[string]string{
-	"csv": "text/csv", "tsv": "text/tab-separated-values", "md": "text/markdown", "html": "text/html", "htm": "text/html",
+	"csv": "text/csv", "tsv": "text/tab-separated-values", "md": "text/markdown", "html": "text/html",
+	"htm": "text/html",
 	"css": "text/css", "js": "text/javascript", "ics": "text/calendar", "vcf": "text/vcard", "eml": "message/rfc822",
 
 	"json": "application/json", "xml": "application/xml", "yaml": "application/yaml", "yml": "application/yaml",
 	"pdf": "application/pdf", "rtf": "application/rtf", "epub": "application/epub+zip",
 
 	"zip": "application/zip", "gz": "application/gzip", "tgz": "application/gzip", "tar": "application/x-tar",
-	"bz2": "application/x-bzip2", "xz": "application/x-xz", "zst": "application/zstd", "7z": "application/x-7z-compressed",
+	"bz2": "application/x-bzip2", "xz": "application/x-xz", "zst": "application/zstd",
+	"7z": "application/x-7z-compressed",
 
 	"svg": "image/svg+xml", "heic": "image/heic", "avif": "image/avif", "bmp": "image/bmp", "tif": "image/tiff",
 	"tiff": "image/tiff", "avi": "video/x-msvideo", "mkv": "video/x-matroska",

@@ -1,6 +1,7 @@
 package webapi
 
-// An upload has three steps, and each may go to another server. The file's id in these steps is the key of its chat.Upload.
+// An upload has three steps, and each may go to another server. The file's id in these steps is the key
+// of its chat.Upload.
 
 import (
 	"cmp"
@@ -48,7 +49,8 @@ func (c *apiCall) beginUpload() (object, error) {
 	}
 	t := apiTicket{Key: rand.Uint64() | 1, Size: size, Name: chat.FileName(c.args["filename"])}
 	err = c.cfg.Gateway.MayUpload(c.ctx, httpbase.ConnOf(c.r), botCaller(c.hash), t.Key, size)
-	return object{"upload_url": c.ticketURL(uploadPath, t, time.Hour), "file_id": c.ids.ID('F', t.Key)}, errorOfTransfer(err)
+	return object{"upload_url": c.ticketURL(uploadPath, t, time.Hour), "file_id": c.ids.ID('F', t.Key)},
+		errorOfTransfer(err)
 }
 
 func errorOfTransfer(err error) error {
@@ -85,7 +87,8 @@ func (a *API) ServeUpload(w http.ResponseWriter, r *http.Request) {
 	httpbase.WriteWhole(w, http.StatusOK, httpbase.PlainText, fmt.Sprint("OK - ", t.Size))
 }
 
-// uploadedBytes finds the file in a multipart form, whose field each library names differently. Any other body is the file itself.
+// uploadedBytes finds the file in a multipart form, whose field each library names differently. Any other
+// body is the file itself.
 func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 	parts, err := r.MultipartReader()
 	if err != nil && r.ContentLength >= 0 && r.ContentLength != size {
@@ -114,8 +117,10 @@ type namedFile struct {
 
 func (args apiArguments) files() (list []namedFile, _ error) {
 	text := args["files"]
-	if len(text) > LargePayload || json.Unmarshal([]byte(text), &list) != nil || len(list) == 0 || len(list) > chat.MaxFiles {
-		return nil, refusedAs("invalid_arguments", fmt.Sprintf(`files must list 1 to %d, as in [{"id": "F…"}]`, chat.MaxFiles))
+	if len(text) > LargePayload || json.Unmarshal([]byte(text), &list) != nil || len(list) == 0 ||
+		len(list) > chat.MaxFiles {
+		return nil, refusedAs("invalid_arguments",
+			fmt.Sprintf(`files must list 1 to %d, as in [{"id": "F…"}]`, chat.MaxFiles))
 	}
 	return list, nil
 }
@@ -126,7 +131,8 @@ func (c *apiCall) completeUpload() (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	if one, list := c.args["channel_id"], c.args["channels"]; one != "" && one != list && !isHarmless("channels", list) {
+	if one, list := c.args["channel_id"], c.args["channels"]; one != "" && one != list &&
+		!isHarmless("channels", list) {
 		c.warn("argument_ignored", "channels is ignored beside channel_id")
 	}
 	files, err := c.uploads(named)
@@ -150,7 +156,8 @@ func (c *apiCall) completeUpload() (object, error) {
 // describesMessage says whether an upload has an argument that only a message can use.
 func (args apiArguments) describesMessage() bool {
 	asks := func(name string) bool { return !isHarmless(name, args[name]) }
-	return args["initial_comment"]+args["markdown_text"] != "" || asks("blocks") || asks("attachments") || asks("thread_ts")
+	return args["initial_comment"]+args["markdown_text"] != "" || asks("blocks") ||
+		asks("attachments") || asks("thread_ts")
 }
 
 // uploads finds all files that a call names, or none.
@@ -210,7 +217,8 @@ func (c *apiCall) channelsOfUpload(text string) (list []apiChannel, _ error) {
 	case len(names) == 0:
 		return nil, errNoChannel
 	case len(names) > maxShares:
-		return nil, refusedAs("channels_limit_exceeded", fmt.Sprintf("an upload goes to at most %d channels", maxShares))
+		return nil, refusedAs("channels_limit_exceeded",
+			fmt.Sprintf("an upload goes to at most %d channels", maxShares))
 	case len(names) > 1 && c.args["thread_ts"] != "":
 		return nil, refusedAs("invalid_arguments", "with thread_ts, give only one channel")
 	}

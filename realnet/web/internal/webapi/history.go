@@ -14,15 +14,17 @@ import (
 	"parley/realnet/wire"
 )
 
-// A ts has the second of a message's date, and then the last six digits of its number. So it never changes, and leads back to the
-// message without an index. The ts of an export would not do, because it may change with later messages. Calls may still give one.
+// A ts has the second of a message's date, and then the last six digits of its number. So it never changes, and leads
+// back to the message without an index. The ts of an export would not do, because it may change with later messages.
+// Calls may still give one.
 const tsNumbers = 1_000_000
 
 func tsOf(dateMs int64, seq uint64) string {
 	return fmt.Sprintf("%010d.%06d", max(dateMs, 0)/1000, seq%tsNumbers)
 }
 
-// parseTS reads a ts or a time in seconds. Zeros at the end may be missing, because some programs keep a ts as a number.
+// parseTS reads a ts or a time in seconds. Zeros at the end may be missing, because some programs keep a
+// ts as a number.
 func parseTS(text string) (seconds, millionths uint64, ok bool) {
 	whole, fraction, _ := strings.Cut(text, ".")
 	seconds, err := strconv.ParseUint(whole, 10, 40)
@@ -73,22 +75,24 @@ func (c *apiCall) message(in apiChannel, ts string) (chat.Message, error) {
 
 func dateOfTS(seconds, millionths uint64) int64 { return int64(seconds*1000 + millionths/1000) }
 
-// numbered reads a ts as this API writes it. The second must fit too, so a ts from before a restore does not name a new message.
+// numbered reads a ts as this API writes it. The second must fit too, so a ts from before a restore does
+// not name a new message.
 func (c *apiCall) numbered(in apiChannel, seconds, millionths uint64) (chat.Message, error) {
 	for millions := int64(in.Last / tsNumbers); millions >= 0 && millionths < tsNumbers; millions-- {
 		seq := uint64(millions)*tsNumbers + millionths
 		if seq < in.First || seq > in.Last {
 			continue
 		}
-		if m, err := c.messageAt(in, seq); err != errNoMessage && (err != nil || uint64(max(m.Date, 0)/1000) == seconds) {
+		if m, err := c.messageAt(in, seq); err != errNoMessage &&
+			(err != nil || uint64(max(m.Date, 0)/1000) == seconds) {
 			return m, err
 		}
 	}
 	return chat.Message{}, errNoMessage
 }
 
-// onlyOneAt returns message seq if it has a date, and no message around it can be meant. An export gives each message a millisecond of
-// its own, so it moves those of a burst to later ones.
+// onlyOneAt returns message seq if it has a date, and no message around it can be meant. An export gives each message a
+// millisecond of its own, so it moves those of a burst to later ones.
 func onlyOneAt(dateMs int64, seq uint64, around []chat.Message) (chat.Message, error) {
 	i := slices.IndexFunc(around, func(m chat.Message) bool { return m.Seq == seq && m.Date == dateMs })
 	mayBeMeant := func(m chat.Message) bool {
@@ -185,7 +189,8 @@ func (c *apiCall) span() (s apiSpan, err error) {
 	return s, err
 }
 
-// history lists the newest first. With only oldest, its pages begin there and go forward, except for a bot with legacy-api.
+// history lists the newest first. With only oldest, its pages begin there and go forward, except for a
+// bot with legacy-api.
 func (c *apiCall) history() (object, error) {
 	s, err := c.span()
 	if err != nil {
@@ -363,7 +368,8 @@ func (c *apiCall) showMessage(m *chat.Message, idOf func(name string) string) ap
 		Channel: func(room string) string { return idOf(wire.NormalRoomName("#" + room)) },
 		Group:   func(handle string) string { return idOf("@" + handle) },
 	}
-	shown := apiMessage{Type: "message", Subtype: subtypeOf(m), TS: tsOf(m.Date, m.Seq), User: c.userID(m.Author), Team: c.teamID(),
+	shown := apiMessage{Type: "message", Subtype: subtypeOf(m), TS: tsOf(m.Date, m.Seq),
+		User: c.userID(m.Author), Team: c.teamID(),
 		Text: ids.Mrkdwn(m.Text())}
 	if m.Program {
 		shown.BotID = shown.User
@@ -387,7 +393,8 @@ func (c *apiCall) showMessage(m *chat.Message, idOf func(name string) string) ap
 				users = append(users, id)
 			}
 		}
-		shown.Reactions = append(shown.Reactions, object{"name": slack.EmojiName(r.Emoji), "count": r.Count, "users": users})
+		shown.Reactions = append(shown.Reactions,
+			object{"name": slack.EmojiName(r.Emoji), "count": r.Count, "users": users})
 	}
 	return shown
 }

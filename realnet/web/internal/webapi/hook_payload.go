@@ -1,6 +1,7 @@
 package webapi
 
-// What senders post to a webhook. The body decides how it is read, because the content type is often wrong: curl -d calls JSON a form.
+// What senders post to a webhook. The body decides how it is read, because the content type is often wrong: curl -d
+// calls JSON a form.
 
 import (
 	"bytes"
@@ -62,8 +63,9 @@ func readPayload(contentType string, body []byte, names slack.Names, sender chat
 	return hookMessage{conversationOf(channel), postOf(p.Content, mentionsOff, names), mentionsOff}, nil
 }
 
-// toUTF8 reads the charset that a content type declares. Without one, what is not UTF-8 is taken for Windows-1252, as PowerShell 5 sends it.
-// Some libraries declare Latin-1 whatever they send, so valid UTF-8 counts before that, and UTF-16's byte-order mark before all.
+// toUTF8 reads the charset that a content type declares. Without one, what is not UTF-8 is taken for Windows-1252, as
+// PowerShell 5 sends it. Some libraries declare Latin-1 whatever they send, so valid UTF-8 counts before that, and
+// UTF-16's byte-order mark before all.
 func toUTF8(contentType string, data []byte) []byte {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	if marked := withoutByteOrderMark(data); !bytes.Equal(marked, data) {
@@ -74,7 +76,8 @@ func toUTF8(contentType string, data []byte) []byte {
 	if err != nil {
 		charset = charmap.Windows1252
 	}
-	hasUTF8 := bytes.ContainsFunc(data, func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError }) // it may be cut within a character
+	// it may be cut within a character
+	hasUTF8 := bytes.ContainsFunc(data, func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError })
 	if charset == charmap.Windows1252 && (utf8.Valid(data) || (err != nil && hasUTF8)) {
 		return data
 	}
@@ -140,10 +143,12 @@ func escapeControls(data []byte) (repaired []byte) {
 
 // decodeForm reads payload=JSON, or else the payload's fields as those of the form.
 func decodeForm(contentType string, body []byte) (payload, bool) {
-	if body = bytes.TrimSpace(withoutByteOrderMark(body)); bytes.HasPrefix(body, []byte("{")) { // broken JSON, whatever its text holds
+	// broken JSON, whatever its text holds
+	if body = bytes.TrimSpace(withoutByteOrderMark(body)); bytes.HasPrefix(body, []byte("{")) {
 		return payload{}, false
 	}
-	if typed, ok := bytes.CutPrefix(body, []byte("payload=")); ok { // curl -d does not encode it, so + and & stand for themselves
+	// curl -d does not encode it, so + and & stand for themselves
+	if typed, ok := bytes.CutPrefix(body, []byte("payload=")); ok {
 		if p, ok := decodeJSON(toUTF8(contentType, typed)); ok && bytes.Contains(typed, []byte(`"`)) {
 			return p, true
 		}
@@ -152,8 +157,10 @@ func decodeForm(contentType string, body []byte) (payload, bool) {
 	if form.Has("payload") {
 		return decodeJSON([]byte(form.Get("payload")))
 	}
-	content := slack.Content{Body: slack.String(form.Get("text")), Attachments: []byte(form.Get("attachments")), Blocks: []byte(form.Get("blocks"))}
-	p := payload{content, slack.String(form.Get("channel")), slack.String(form.Get("link_names")), slack.String(form.Get("parse"))}
+	content := slack.Content{Body: slack.String(form.Get("text")), Attachments: []byte(form.Get("attachments")),
+		Blocks: []byte(form.Get("blocks"))}
+	p := payload{content, slack.String(form.Get("channel")), slack.String(form.Get("link_names")),
+		slack.String(form.Get("parse"))}
 	return p, form.Has("text") || form.Has("attachments") || form.Has("blocks")
 }
 
@@ -194,7 +201,8 @@ func formValues(contentType string, body []byte) url.Values {
 		}
 		var value bytes.Buffer
 		if _, err := value.ReadFrom(part); err == nil && (part.FileName() == "" || part.FormName() == "payload") {
-			values.Add(part.FormName(), string(toUTF8(cmp.Or(part.Header.Get("Content-Type"), contentType), value.Bytes())))
+			values.Add(part.FormName(),
+				string(toUTF8(cmp.Or(part.Header.Get("Content-Type"), contentType), value.Bytes())))
 		}
 	}
 }

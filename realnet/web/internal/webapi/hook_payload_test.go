@@ -22,16 +22,23 @@ var payloads = []struct{ sender, contentType, body, to, text string }{ // text "
 	{"Slack's manual", asJSON, `{"text": "Hello"}`, "", "Hello"},
 	{"curl -d", asForm, `{"text": "C++ & 100% a=b"}`, "", "C++ & 100% a=b"},
 	{"curl -d payload=", asForm, `payload={"text": "C++ & 100%"}`, "", "C++ & 100%"},
-	{"curl -F", "multipart/form-data; boundary=b", "--b\r\nContent-Disposition: form-data; name=payload\r\n\r\n{\"text\": \"a\"}\r\n--b--\r\n", "", "a"},
-	{"GitLab", asForm, "payload=" + url.QueryEscape(`{"username": "", "fallback": "x", "text": "a+b; <https://g.example|c>", "attachments": []}`), "", "a+b; [c](https://g.example)"},
+	{"curl -F", "multipart/form-data; boundary=b",
+		"--b\r\nContent-Disposition: form-data; name=payload\r\n\r\n{\"text\": \"a\"}\r\n--b--\r\n", "", "a"},
+	{"GitLab", asForm, "payload=" + url.QueryEscape(
+		`{"username": "", "fallback": "x", "text": "a+b; <https://g.example|c>", "attachments": []}`,
+	), "", "a+b; [c](https://g.example)"},
 	{"a form with more", "", "a=%zz&payload=%7B%22text%22:%22a;b%22%7D&b=1", "", "a;b"},
 	{"curl -d text=", asForm, "text=93% full,%0A7%f or 7%", "", "93% full,\n7%f or 7%"},
 	{"a form of fields", asForm, "text=a+b&channel=%23ops", "#ops", "a b"},
-	{"Gitea", asJSON, `{"channel": "#dev", "text": "[<https://g.example/r|ada/r>] 1 new commit", "unfurl_links": 0, "link_names": 0, "attachments": null}`,
+	{"Gitea", asJSON,
+		`{"channel": "#dev", "text": "[<https://g.example/r|ada/r>] 1 new commit", "unfurl_links": 0, "link_names": 0, "attachments": null}`,
 		"#dev", "[[ada/r](https://g.example/r)] 1 new commit"},
-	{"Uptime Kuma", asJSON, `{"text": "Down", "attachments": [{"color": "#e01e5a", "blocks": [{"type": "header", "text": {"type": "plain_text", "text": "Alert"}}]}]}`,
+	{"Uptime Kuma", asJSON,
+		`{"text": "Down", "attachments": [{"color": "#e01e5a", "blocks": [{"type": "header", "text": {"type": "plain_text", "text": "Alert"}}]}]}`,
 		"", "Down\n🔴 *Alert*"},
-	{"apprise", asJSON, `{"text": "Title\r\nbody", "icon_url": null, "username": "Apprise", "channel": "STO\u0308RUNG"}`, "#STöRUNG", "Title\nbody"},
+	{"apprise", asJSON,
+		`{"text": "Title\r\nbody", "icon_url": null, "username": "Apprise", "channel": "STO\u0308RUNG"}`,
+		"#STöRUNG", "Title\nbody"},
 	{"a bot", "", `{"text": "a", "channel": " @ada "}`, "ada", "a"},
 	{"a byte-order mark", asJSON, "\ufeff{\r\n\"text\": \"ä\"\r\n}\r\n", "", "ä"},
 	{"PowerShell", asJSON, "\xff\xfe" + strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "", "a"},
@@ -42,13 +49,20 @@ var payloads = []struct{ sender, contentType, body, to, text string }{ // text "
 	{"UTF-8 that is called Latin-1", "text/plain; charset=ISO-8859-1", `{"text": "Tür"}`, "", "Tür"},
 	{"Shift JIS", asJSON + "; charset=shift_jis", "{\"text\": \"\x95\x5c\"}", "", "表"},
 	{"a form in Cyrillic", asForm + "; charset=windows-1251", "text=%E4%E0", "", "да"},
-	{"imported ids", asJSON, `{"channel": "C1", "text": "<@U1> <@U1|old> <@U2> <#C1> <@C1>"}`, "#ops", "@ada @ada @U2 #ops @C1"},
-	{"colours", asJSON, `{"attachments": [{"color": "#36a64f", "text": "a"}, {"color": "F00", "text": "b"}, {"color": "#ECB22E"}, {"color": "#439FE0", "text": "c"}]}`,
+	{"imported ids", asJSON, `{"channel": "C1", "text": "<@U1> <@U1|old> <@U2> <#C1> <@C1>"}`, "#ops",
+		"@ada @ada @U2 #ops @C1"},
+	{"colours", asJSON,
+		`{"attachments": [{"color": "#36a64f", "text": "a"}, {"color": "F00", "text": "b"}, {"color": "#ECB22E"}, {"color": "#439FE0", "text": "c"}]}`,
 		"", "🟢 a\n🔴 b\n🟡\nc"},
-	{"plain text", asJSON, `{"blocks": [{"type": "plain_text", "text": "@channel a@b.example https://x.example/@c"}]}`, "", "＠channel a@b.example https://x.example/@c"},
-	{"verbatim text", asJSON, `{"blocks": [{"type": "mrkdwn", "verbatim": true, "text": "@here <@U1> <!here|@here>"}]}`, "", "＠here @ada @here"},
-	{"rich text", asJSON, `{"blocks": [{"type": "rich_text", "elements": [{"elements": [{"type": "text", "text": "@here "}, {"type": "user", "user_id": "U1"}]}]}]}`, "", "＠here @ada"},
-	{"link_names off", asJSON, `{"link_names": 0, "text": "@here <!here> <@U1> a@b.example"}`, "", "＠here @here @ada a@b.example"},
+	{"plain text", asJSON, `{"blocks": [{"type": "plain_text", "text": "@channel a@b.example https://x.example/@c"}]}`,
+		"", "＠channel a@b.example https://x.example/@c"},
+	{"verbatim text", asJSON, `{"blocks": [{"type": "mrkdwn", "verbatim": true, "text": "@here <@U1> <!here|@here>"}]}`,
+		"", "＠here @ada @here"},
+	{"rich text", asJSON,
+		`{"blocks": [{"type": "rich_text", "elements": [{"elements": [{"type": "text", "text": "@here "}, {"type": "user", "user_id": "U1"}]}]}]}`,
+		"", "＠here @ada"},
+	{"link_names off", asJSON, `{"link_names": 0, "text": "@here <!here> <@U1> a@b.example"}`, "",
+		"＠here @here @ada a@b.example"},
 	{"link_names of Python", asForm, "text=@here&link_names=False", "", "＠here"},
 	{"parse none", asForm, `payload={"parse": "none", "text": "@here"}`, "", "＠here"},
 	{"parse none in a form", asForm, "text=@here&parse=none", "", "＠here"},
@@ -121,11 +135,13 @@ func TestPostKeys(t *testing.T) {
 		return postKey(header, text)
 	}
 	for _, name := range append([]string{"X-Gitlab-Event-UUID"}, deliveryHeaders...) {
-		if first := key(name, "1", "a"); first == (chat.PostKey{}) || first != key(name, "1", "a") || first == key(name, "2", "a") {
+		if first := key(name, "1", "a"); first == (chat.PostKey{}) || first != key(name, "1", "a") ||
+			first == key(name, "2", "a") {
 			t.Errorf("%s does not tell requests apart", name)
 		}
 	}
-	if key("X-Gitlab-Event-UUID", "1", "a") == key("X-Gitlab-Event-UUID", "1", "b") || key("X-Request-Id", "1", "a") != (chat.PostKey{}) {
+	if key("X-Gitlab-Event-UUID", "1", "a") == key("X-Gitlab-Event-UUID", "1", "b") ||
+		key("X-Request-Id", "1", "a") != (chat.PostKey{}) {
 		t.Error("different posts have one key")
 	}
 }

@@ -1,7 +1,7 @@
 package webapi
 
-// Incoming webhooks, as Slack and Mattermost take them. The token in the path is the only credential, so no cookie and no origin
-// counts, and the path must reach no log and no answer. docs/programming/webhooks.md is the manual.
+// Incoming webhooks, as Slack and Mattermost take them. The token in the path is the only credential, so no cookie and
+// no origin counts, and the path must reach no log and no answer. docs/programming/webhooks.md is the manual.
 
 import (
 	"cmp"
@@ -28,11 +28,12 @@ const (
 
 	// MaxPayload is how many bytes the body of a post or a call may have.
 	MaxPayload = 2 << 20
-	// LargePayload is the size above which payloads are converted one at a time: decoded JSON takes many times its bytes.
+	// LargePayload is the size above which payloads are converted one at a time: decoded JSON takes many
+	// times its bytes.
 	LargePayload = 64 << 10
 
-	// postWithin is how long a post waits for a leader, or for its turn under send-rate. The server repeats it with one key, so it
-	// is stored once. A sender's own repeat may have no key. Many senders give up after ten seconds.
+	// postWithin is how long a post waits for a leader, or for its turn under send-rate. The server repeats it with one
+	// key, so it is stored once. A sender's own repeat may have no key. Many senders give up after ten seconds.
 	postWithin = 8 * time.Second
 )
 
@@ -73,7 +74,8 @@ func (a hookAnswer) write(w http.ResponseWriter, r *http.Request, bodyRead bool)
 	}
 }
 
-// ExplainHook answers somebody who has opened a webhook's URL in a browser. It does not tell whether the webhook exists.
+// ExplainHook answers somebody who has opened a webhook's URL in a browser. It does not tell whether the
+// webhook exists.
 func ExplainHook(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Allow", http.MethodPost)
 	httpbase.WriteWhole(w, http.StatusMethodNotAllowed, httpbase.PlainText,
@@ -88,7 +90,8 @@ func (a *API) ServeHook(w http.ResponseWriter, r *http.Request) {
 	case !fits:
 		a.noted(r, tooLarge).write(w, r, false)
 	case err != nil:
-		tryAgain(fmt.Sprintf("the request has not arrived whole within %v", httpbase.RequestWithin), 0).write(w, r, false)
+		tryAgain(fmt.Sprintf("the request has not arrived whole within %v", httpbase.RequestWithin), 0).write(w,
+			r, false)
 	default:
 		a.noted(r, a.post(r, data)).write(w, r, true)
 	}
@@ -254,9 +257,11 @@ func answerOf(r replica.Reply, to string) hookAnswer {
 }
 
 // deliveryHeaders name a request, and are the same in its repeats. The first that a request has counts.
-var deliveryHeaders = []string{"Idempotency-Key", "X-Gitea-Delivery", "X-GitHub-Delivery", "X-Gogs-Delivery", "Webhook-Id"}
+var deliveryHeaders = []string{"Idempotency-Key", "X-Gitea-Delivery", "X-GitHub-Delivery",
+	"X-Gogs-Delivery", "Webhook-Id"}
 
-// postKey is zero if the sender has given no id. Equal texts may then be two true alerts, unless a bot is set otherwise.
+// postKey is zero if the sender has given no id. Equal texts may then be two true alerts, unless a bot is
+// set otherwise.
 func postKey(header http.Header, text string) chat.PostKey {
 	id := ""
 	for _, name := range deliveryHeaders {

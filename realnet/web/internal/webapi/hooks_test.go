@@ -19,7 +19,8 @@ func TestPassingRefusalsAre503(t *testing.T) {
 			Result: chat.Result{Label: "daily-bytes=1MiB"}}, ""),
 		"60 E_QUEUE_FULL": answerOf(replica.Reply{Code: string(chat.QueueFull)}, "ada"),
 		"1 E_UNAVAILABLE": undecided(replica.Reply{Code: string(replica.Unavailable)}),
-		"10 E_RATE: this sender is above the setting send-rate": undecided(replica.Reply{Code: string(replica.Rate), AfterMs: 9001}),
+		"10 E_RATE: this sender is above the setting send-rate": undecided(replica.Reply{Code: string(replica.Rate),
+			AfterMs: 9001}),
 	} {
 		w := httptest.NewRecorder()
 		answer.write(w, nil, true)

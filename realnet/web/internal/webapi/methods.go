@@ -41,15 +41,18 @@ var apiMethods = map[string]apiMethod{
 
 	"chat.scheduleMessage": {fromLevel(chat.Everyday, (*apiCall).scheduleMessage),
 		"channel post_at thread_ts reply_broadcast" + ofContent + ofParsing},
-	"chat.deleteScheduledMessage": {fromLevel(chat.Everyday, (*apiCall).deleteScheduledMessage), "channel scheduled_message_id"},
+	"chat.deleteScheduledMessage": {fromLevel(chat.Everyday, (*apiCall).deleteScheduledMessage),
+		"channel scheduled_message_id"},
 	"chat.scheduledMessages.list": {(*apiCall).listScheduledMessages, "channel oldest latest" + ofPages},
 
 	"reactions.add":    {func(c *apiCall) (object, error) { return c.react(false) }, "channel timestamp name"},
 	"reactions.remove": {func(c *apiCall) (object, error) { return c.react(true) }, "channel timestamp name"},
 	"reactions.get":    {(*apiCall).reactionsOf, "channel timestamp full"},
 	"pins.list":        {(*apiCall).listPins, "channel"},
-	"pins.add":         {fromLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(false) }), "channel timestamp"},
-	"pins.remove":      {fromLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(true) }), "channel timestamp"},
+	"pins.add": {fromLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(false) }),
+		"channel timestamp"},
+	"pins.remove": {fromLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(true) }),
+		"channel timestamp"},
 
 	"conversations.list":     {(*apiCall).listConversations, "types exclude_archived" + ofPages},
 	"conversations.info":     {(*apiCall).conversationInfo, "channel"},
@@ -78,13 +81,15 @@ var apiMethods = map[string]apiMethod{
 	"files.info":                 {(*apiCall).fileInfo, "file"},
 	"files.getUploadURLExternal": {(*apiCall).beginUpload, "filename length"},
 	"files.completeUploadExternal": {(*apiCall).completeUpload,
-		"files channel_id channels thread_ts reply_broadcast initial_comment markdown_text blocks attachments" + ofParsing},
+		"files channel_id channels thread_ts reply_broadcast initial_comment markdown_text blocks attachments" +
+			ofParsing},
 }
 
 // MethodNames lists the methods of the Web API.
 var MethodNames = slices.Sorted(maps.Keys(apiMethods))
 
-// scopes are those that Slack would demand for the main methods and events. Parley checks none, but frameworks read them.
+// scopes are those that Slack would demand for the main methods and events. Parley checks none, but
+// frameworks read them.
 const scopes = "app_mentions:read,channels:history,channels:join,channels:manage,channels:read,chat:write," +
 	"files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write," +
 	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read"
@@ -93,7 +98,8 @@ const scopes = "app_mentions:read,channels:history,channels:join,channels:manage
 func fromLevel(level uint8, run handler) handler {
 	return func(c *apiCall) (object, error) {
 		if c.level < level {
-			return nil, refusedAs("access_denied", fmt.Sprintf("this method needs feature level %d; an operator runs parleyd upgrade", level))
+			return nil, refusedAs("access_denied",
+				fmt.Sprintf("this method needs feature level %d; an operator runs parleyd upgrade", level))
 		}
 		return run(c)
 	}

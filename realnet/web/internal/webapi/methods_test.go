@@ -112,8 +112,10 @@ func TestEveryArgumentOfSlack(t *testing.T) {
 			c.addWarnings(answer)
 			warned := answer["warning"] != nil
 			ignored := !warned && !slices.Contains(strings.Fields(method.takes), argument)
-			if warned != (marked[0] == '!') || ignored != (marked[0] == '?') || (ignored && whyHarmless[argument] == "") {
-				t.Errorf("%s, %s: warned %t, ignored %t because %q", name, marked, warned, ignored, whyHarmless[argument])
+			if warned != (marked[0] == '!') || ignored != (marked[0] == '?') ||
+				(ignored && whyHarmless[argument] == "") {
+				t.Errorf("%s, %s: warned %t, ignored %t because %q",
+					name, marked, warned, ignored, whyHarmless[argument])
 			}
 		}
 	}

@@ -62,7 +62,8 @@ type botView struct {
 	options  chat.BotOptions
 }
 
-// numbers reads ids: the cluster's own, and imported ones. Accounts and conversations never share a number. An unknown id has 0.
+// numbers reads ids: the cluster's own, and imported ones. Accounts and conversations never share a
+// number. An unknown id has 0.
 func (v botView) numbers(ids ...string) []uint64 {
 	numbers := make([]uint64, len(ids))
 	foreign := map[string]bool{}
@@ -155,7 +156,8 @@ func (v botView) among(people []uint64) (apiChannel, error) {
 	if in, err := v.find(chat.Where{Name: name}); err == nil {
 		return in, nil
 	}
-	return apiChannel{Summary: chat.Summary{Name: name, Group: true, Private: true, Member: true, Members: len(names), First: 1}, others: people}, nil
+	return apiChannel{Summary: chat.Summary{Name: name, Group: true, Private: true, Member: true, Members: len(names),
+		First: 1}, others: people}, nil
 }
 
 // isMember says whether somebody is in a conversation that the bot sees.

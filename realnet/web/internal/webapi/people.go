@@ -34,8 +34,10 @@ func (c *apiCall) teamInfo() (object, error) {
 // showProfile and showUser have constants for the fields that libraries demand, and Parley does not keep.
 func (c *apiCall) showProfile(p chat.Person) object {
 	name := cmp.Or(p.DisplayName, p.Name)
-	profile := object{"real_name": name, "real_name_normalized": name, "display_name": p.Name, "display_name_normalized": p.Name,
-		"title": p.Title, "status_text": p.Status, "status_emoji": "", "status_expiration": 0, "avatar_hash": "", "team": c.teamID()}
+	profile := object{"real_name": name, "real_name_normalized": name, "display_name": p.Name,
+		"display_name_normalized": p.Name,
+		"title":                   p.Title, "status_text": p.Status, "status_emoji": "", "status_expiration": 0,
+		"avatar_hash": "", "team": c.teamID()}
 	if p.Bot {
 		profile["bot_id"] = c.userID(p.UID)
 	}
@@ -43,8 +45,10 @@ func (c *apiCall) showProfile(p chat.Person) object {
 }
 
 func (c *apiCall) showUser(p chat.Person) object {
-	return object{"id": c.userID(p.UID), "team_id": c.teamID(), "name": p.Name, "real_name": cmp.Or(p.DisplayName, p.Name),
-		"profile": c.showProfile(p), "deleted": p.Suspended, "is_admin": p.Admin, "is_restricted": p.Guest, "is_bot": p.Bot,
+	return object{"id": c.userID(p.UID), "team_id": c.teamID(), "name": p.Name,
+		"real_name": cmp.Or(p.DisplayName, p.Name),
+		"profile":   c.showProfile(p), "deleted": p.Suspended, "is_admin": p.Admin,
+		"is_restricted": p.Guest, "is_bot": p.Bot,
 		"is_owner": false, "is_primary_owner": false, "is_ultra_restricted": false, "is_app_user": false, "updated": 0}
 }
 

@@ -13,7 +13,8 @@ import (
 // optionalMethods are the beginnings of the names of methods that Parley lacks, and that programs only try: without
 // them, a program sends an ordinary message, or shows less. A method whose failure loses a message is not among them.
 var optionalMethods = []string{
-	"chat.startStream", "chat.appendStream", "chat.stopStream", "assistant.", "agents.", // an answer that is being written
+	// an answer that is being written
+	"chat.startStream", "chat.appendStream", "chat.stopStream", "assistant.", "agents.",
 	"chat.unfurl", "views.publish", "conversations.mark", "conversations.setPurpose", "bookmarks.", // decorations
 	"users.setPresence", "users.setActive", "users.getPresence", "users.profile.set", "dnd.", // presence and status
 	"team.profile.get", "team.preferences.list", // lists to cache

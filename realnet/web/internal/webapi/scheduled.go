@@ -31,8 +31,9 @@ func (c *apiCall) scheduleMessage() (object, error) {
 		err = refusedAs("invalid_time", "post_at takes seconds since 1970")
 	}
 	send := d.send
-	r, err := c.give(c.callersKey(), chat.Schedule{Kind: chat.ScheduledMessage, Due: due, To: send.To, ToUID: send.ToUID,
-		Body: send.Body, ReplyTo: send.ReplyTo, Placement: send.Placement, Files: send.Files}, err)
+	r, err := c.give(c.callersKey(),
+		chat.Schedule{Kind: chat.ScheduledMessage, Due: due, To: send.To, ToUID: send.ToUID,
+			Body: send.Body, ReplyTo: send.ReplyTo, Placement: send.Placement, Files: send.Files}, err)
 	if r.Result.Label != "past" {
 		err = reword(err, "time_in_past", "time_too_far")
 	}
@@ -117,7 +118,9 @@ func (c *apiCall) listScheduledMessages() (object, error) {
 }
 
 // findScheduled reads in small steps until it has enough, so that it never holds up the server's loop for long.
-func (c *apiCall) findScheduled(filter scheduledFilter, after chat.ScheduledID, enough int) (list []listedMessage, err error) {
+func (c *apiCall) findScheduled(
+	filter scheduledFilter, after chat.ScheduledID, enough int,
+) (list []listedMessage, err error) {
 	const step = 200
 	for more := true; more && len(list) < enough && err == nil; {
 		err = c.look(func(v botView) {

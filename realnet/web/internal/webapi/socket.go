@@ -1,7 +1,7 @@
 package webapi
 
-// Socket Mode. Only a device has a place in a feed, so all sockets of a token share one, which every server derives from the token.
-// Package redelivery decides when that place moves, and what comes again.
+// Socket Mode. Only a device has a place in a feed, so all sockets of a token share one, which every server derives
+// from the token. Package redelivery decides when that place moves, and what comes again.
 
 import (
 	"cmp"
@@ -50,8 +50,8 @@ func (c *apiCall) openConnection() (object, error) {
 	return object{"url": "ws" + strings.TrimPrefix(url, "http")}, err
 }
 
-// socketSignIn returns the device for sockets, with the command that it needs in order to hold a lease, if any. Two servers that ask
-// at once get the same command under the same number, so it runs once.
+// socketSignIn returns the device for sockets, with the command that it needs in order to hold a lease, if any. Two
+// servers that ask at once get the same command under the same number, so it runs once.
 func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) {
 	name, devices, _ := v.state.Devices(nil, v.state.ShownName(v.bot), 0)
 	for _, d := range devices {
@@ -63,8 +63,11 @@ func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) 
 			}
 			return call, nil
 		}
-		if d.Online && !v.state.Settings().MultiLogin { // the log would say the same, and keep a tombstone for each attempt
-			return call, refusedAs("restricted_action", fmt.Sprintf("%s: the bot is in use on the device %q, and login-policy is exclusive", chat.LoggedInElsewhere, d.Label))
+		// the log would say the same, and keep a tombstone for each attempt
+		if d.Online && !v.state.Settings().MultiLogin {
+			return call, refusedAs("restricted_action",
+				fmt.Sprintf("%s: the bot is in use on the device %q, and login-policy is exclusive",
+					chat.LoggedInElsewhere, d.Label))
 		}
 	}
 	for n, used := 0, true; used; n++ {
@@ -236,12 +239,13 @@ func (s *botSocket) follow() error {
 	return cmp.Or(err, errNoFeed)
 }
 
-// subscribe returns when its subscription ends: without an error if another may succeed. It begins behind what is acknowledged, and
-// not behind what is sent, because the cluster takes the beginning for acknowledged.
+// subscribe returns when its subscription ends: without an error if another may succeed. It begins behind what is
+// acknowledged, and not behind what is sent, because the cluster takes the beginning for acknowledged.
 func (s *botSocket) subscribe() (attached bool, err error) {
 	s.mu.Lock()
 	s.sub++
-	attach := replica.Attach{Sub: s.sub, Device: s.device, After: s.acked, FromCursor: !s.attached, Rooms: true, Level: chat.NewestLevel}
+	attach := replica.Attach{Sub: s.sub, Device: s.device, After: s.acked, FromCursor: !s.attached, Rooms: true,
+		Level: chat.NewestLevel}
 	err = s.session.Send(&wire.ClientFrame{Attaches: []*wire.Attach{wire.EncodeAttach(&attach, s.secret)}})
 	s.mu.Unlock()
 	for err == nil {
@@ -251,7 +255,9 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 			attached = true
 			err = s.beginAt(a)
 		}
-		if slices.ContainsFunc(f.GetClosings(), func(c *wire.Closing) bool { return c.GetWhy() != wire.Why_WHY_RESUME }) {
+		if slices.ContainsFunc(f.GetClosings(), func(c *wire.Closing) bool {
+			return c.GetWhy() != wire.Why_WHY_RESUME
+		}) {
 			return attached, errSignedOut
 		}
 		for i := 0; err == nil && i < len(f.GetPushes()); i++ {
@@ -270,8 +276,8 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 // beginAt takes the beginning of a subscription. With the first one, the envelopes that earlier sockets have left open
 // come again. Their note is read only now, so it is at least as new as the cursor.
 //
-// A later one begins beyond what this socket has taken if another socket has moved the cursor. This socket then ends, because
-// its next note would say that the envelopes in between are done.
+// A later one begins beyond what this socket has taken if another socket has moved the cursor. This socket then ends,
+// because its next note would say that the envelopes in between are done.
 func (s *botSocket) beginAt(a *wire.Attached) error {
 	if s.attached && a.GetAfter() > s.taken {
 		return errFellBehind

@@ -166,7 +166,8 @@ func (s *botSocket) eventsOf(m chat.Message, edit uint64) (events []apiEvent, er
 // offer writes an envelope if the machine wants it. It waits while too many are open or unread.
 func (s *botSocket) offer(envelope chat.Envelope, m chat.Message, e apiEvent) error {
 	// After a restore, an index has another time.
-	id := fmt.Sprintf("Ev%.12X", sha256.Sum256(fmt.Appendln(nil, s.botID, e.kind, cmp.Or(envelope.Edit, m.Index), m.Time)))
+	id := fmt.Sprintf("Ev%.12X",
+		sha256.Sum256(fmt.Appendln(nil, s.botID, e.kind, cmp.Or(envelope.Edit, m.Index), m.Time)))
 	out := s.stepWhenReady(redelivery.Offer{Envelope: envelope, ID: id, ToBot: e.toBot})
 	if out.Verdict != redelivery.Send {
 		return s.r.Context().Err()
@@ -177,7 +178,8 @@ func (s *botSocket) offer(envelope chat.Envelope, m chat.Message, e apiEvent) er
 	}
 	team := s.api.teamID()
 	return s.write(s.r.Context(), object{
-		"type": "events_api", "envelope_id": id, "accepts_response_payload": false, "retry_attempt": out.Attempt, "retry_reason": reason,
+		"type": "events_api", "envelope_id": id, "accepts_response_payload": false, "retry_attempt": out.Attempt,
+		"retry_reason": reason,
 		"payload": object{
 			"type": "event_callback", "team_id": team, "api_app_id": s.api.appID(),
 			"event": e.body, "event_id": id, "event_time": e.dateMs / 1000,
@@ -189,7 +191,8 @@ func (s *botSocket) offer(envelope chat.Envelope, m chat.Message, e apiEvent) er
 // readMessages returns the next few messages of a conversation, or none if the bot may not read it.
 func (s *botSocket) readMessages(in chat.ConversationID, after uint64) (messages []chat.Message, _ error) {
 	err := s.call(func(c *apiCall) error {
-		page, err := c.read(apiChannel{Summary: chat.Summary{ID: in}}, replica.History{After: after, Limit: messagesPerRead})
+		page, err := c.read(apiChannel{Summary: chat.Summary{ID: in}},
+			replica.History{After: after, Limit: messagesPerRead})
 		if err == nil {
 			messages = page.Messages
 		}
@@ -269,7 +272,8 @@ func (s *botSocket) readAcks() error {
 func (s *botSocket) readStored(ctx context.Context) error {
 	var stored redelivery.Stored
 	err := s.lookWithin(ctx, func(v botView) {
-		attachment, _ := v.state.Attach(chat.DeviceID(s.device)) // zero if the device has ended, and then the feed ends too
+		// zero if the device has ended, and then the feed ends too
+		attachment, _ := v.state.Attach(chat.DeviceID(s.device))
 		stored = redelivery.Stored{
 			Delivery: v.state.BotDelivery(v.bot), Cursor: attachment.Cursor,
 			TakesNotes:   v.state.Level() >= chat.Everyday,
@@ -288,8 +292,8 @@ func (s *botSocket) lookWithin(ctx context.Context, read func(botView)) error {
 	return c.look(read)
 }
 
-// keepNotes writes the machine's notes. Between them it looks for those of the bot's other sockets, for changed settings,
-// and for the end of the token, of which follow does not hear while the program lags.
+// keepNotes writes the machine's notes. Between them it looks for those of the bot's other sockets, for changed
+// settings, and for the end of the token, of which follow does not hear while the program lags.
 func (s *botSocket) keepNotes() error {
 	ctx := s.r.Context()
 	for readAt := s.now(); ctx.Err() == nil; {

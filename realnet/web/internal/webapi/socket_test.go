@@ -26,7 +26,8 @@ func TestEachEventOfAMentionIsToTheBot(t *testing.T) {
 	}
 }
 
-// A socket that subscribes again passes no event that it has not seen: another socket may have noted its envelope as open.
+// A socket that subscribes again passes no event that it has not seen: another socket may have noted its
+// envelope as open.
 func TestOvertakenSocketEnds(t *testing.T) {
 	for after, want := range map[uint64]error{4: nil, 5: nil, 6: errFellBehind} {
 		s := &botSocket{attached: true, taken: 5}

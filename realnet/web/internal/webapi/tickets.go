@@ -10,8 +10,8 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-// apiTicket is the credential in the URL of an upload or a socket, because libraries send no token there. It is sealed for one path
-// with a key of the cluster, so every server takes it. It is worth nothing once its token is revoked.
+// apiTicket is the credential in the URL of an upload or a socket, because libraries send no token there. It is sealed
+// for one path with a key of the cluster, so every server takes it. It is worth nothing once its token is revoked.
 type apiTicket struct {
 	Hash  []byte // of the token
 	Until int64  // Unix seconds
@@ -33,7 +33,8 @@ func (t apiTicket) seal(key []byte) string {
 func openAPITicket(key []byte, text string, now time.Time) (t apiTicket, ok bool) {
 	sealed, _ := base64.RawURLEncoding.DecodeString(text) // Open refuses what is left of a bad text
 	plain, err := httpbase.Sealer(key).Open(nil, nil, sealed, nil)
-	ok = err == nil && json.Unmarshal(plain, &t) == nil && len(t.Hash) == len(chat.InviteHash{}) && now.Unix() <= t.Until
+	ok = err == nil && json.Unmarshal(plain, &t) == nil && len(t.Hash) == len(chat.InviteHash{}) &&
+		now.Unix() <= t.Until
 	return t, ok
 }
 

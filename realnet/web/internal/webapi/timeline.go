@@ -237,7 +237,9 @@ func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 			if hidden := m.Placement == chat.InThread || leavesNothing(&m); !w.has(m) || (hidden && !w.withHidden) {
 				continue
 			}
-			i, _ := slices.BinarySearchFunc(list, m, func(a, b chat.Message) int { return w.order(momentOf(a), momentOf(b)) })
+			i, _ := slices.BinarySearchFunc(list, m, func(a, b chat.Message) int {
+				return w.order(momentOf(a), momentOf(b))
+			})
 			list = slices.Insert(list, i, m)[:min(len(list)+1, n)]
 		}
 	}

@@ -71,8 +71,10 @@ func (c *apiCall) memberIDs(g chat.UserGroup) []string {
 
 func (c *apiCall) showUserGroup(g chat.UserGroup, withUsers bool) object {
 	shown := object{"id": c.userGroupID(g.ID), "team_id": c.teamID(), "name": g.Name, "handle": g.Name,
-		"description": g.Description, "user_count": len(g.Members), "date_create": g.Created / 1000, "date_update": g.Updated / 1000,
-		"is_usergroup": true, "is_subteam": true, "is_external": false, "date_delete": 0, "created_by": "", "updated_by": "",
+		"description": g.Description, "user_count": len(g.Members), "date_create": g.Created / 1000,
+		"date_update":  g.Updated / 1000,
+		"is_usergroup": true, "is_subteam": true, "is_external": false, "date_delete": 0,
+		"created_by": "", "updated_by": "",
 		"prefs": object{"channels": []string{}, "groups": []string{}}}
 	if withUsers {
 		shown["users"] = c.memberIDs(g)
@@ -121,7 +123,8 @@ func (c *apiCall) setUserGroupMembers() (object, error) {
 	return object{"usergroup": c.showUserGroup(g, true)}, err
 }
 
-// namesOfUsers reads a list of ids. It refuses an empty one, as Slack does: a broken schedule must not leave nobody on call.
+// namesOfUsers reads a list of ids. It refuses an empty one, as Slack does: a broken schedule must not
+// leave nobody on call.
 func (c *apiCall) namesOfUsers(list string) (names []string, refusal error) {
 	ids := strings.FieldsFunc(list, isListSeparator)
 	switch {
