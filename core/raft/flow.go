@@ -25,7 +25,8 @@ import "time"
 type flow struct {
 	rate     uint64        // bytes per second; 0: not measured
 	ratedAt  time.Duration // when rate was last measured
-	fastest  time.Duration // the round trip, estimated from the latency of receipts
+	fastest  time.Duration // the lowest latency of a receipt, which approximates the round trip
+	grown    time.Duration // the round trip, if receipts suggest that it has grown since then
 	received Index         // entries up to here have left the link
 	receipts [receiptsPerWindow]receipt
 	awaited  int // the receipts in use, oldest first
@@ -73,7 +74,13 @@ func (f *flow) receiptThreshold(now time.Duration) uint64 {
 }
 
 // window exceeds one round trip of data, so that a higher rate can be discovered.
-func (f *flow) window() uint64 { return f.bytesIn(f.fastest*3/2 + queueTime) }
+//
+// A link that is thinner than lowestRate also looks as if its round trip had grown. The grown round trip is therefore
+// multiplied by the measured rate, which keeps the queue on such a link short.
+func (f *flow) window() uint64 {
+	distant := f.rate * uint64(f.grown*3/2+queueTime) / uint64(time.Second)
+	return max(f.bytesIn(f.fastest*3/2+queueTime), distant)
+}
 
 // appendSize is the size limit of the next append to p.
 func (m *Machine) appendSize(p *peer) int {
@@ -117,10 +124,10 @@ func (f *flow) noteEcho(now time.Duration, round uint64) {
 		if f.fastest == 0 || took < f.fastest {
 			f.fastest = min(took, longestRoundTrip)
 		}
-		if r.rate <= lowestRate {
-			// A delay that even the thinnest link doesn't explain means that the round trip has grown.
+		f.grown = min(f.grown, took)
+		if r.rate <= lowestRate { // attribute to distance whatever the lowest rate doesn't explain
 			sending := time.Duration(r.bytes) * time.Second / lowestRate
-			f.fastest = max(f.fastest, min(took-sending, longestRoundTrip))
+			f.grown = max(f.grown, min(took-sending, longestRoundTrip))
 		}
 		f.received = r.last
 		f.ratedAt = now
@@ -129,7 +136,7 @@ func (f *flow) noteEcho(now time.Duration, round uint64) {
 }
 
 func (f *flow) hash(h *hasher) {
-	h.add(f.rate, uint64(f.ratedAt), uint64(f.fastest), uint64(f.received))
+	h.add(f.rate, uint64(f.ratedAt), uint64(f.fastest), uint64(f.grown), uint64(f.received))
 	for _, r := range f.receipts[:f.awaited] {
 		h.add(r.round, uint64(r.last), uint64(r.sentAt), r.bytes, r.rate)
 	}

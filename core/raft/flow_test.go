@@ -58,3 +58,23 @@ func TestWindowFollowsAGrowingRoundTrip(t *testing.T) {
 		}
 	}
 }
+
+// The leader doesn't mistake its own queue for distance when four followers share 1 Mbit/s.
+func TestWindowStaysSmallOnAThinLink(t *testing.T) {
+	const rate = 30 << 10
+	var f flow
+	for now := time.Duration(0); now < 5*time.Minute; {
+		bytes := f.window()
+		if now == 0 {
+			bytes = f.bytesIn(messageTime)
+		}
+		took := time.Duration(bytes) * time.Second / rate
+		if took > 2500*time.Millisecond {
+			t.Fatalf("after %v, a full window delays a heartbeat by %v", now, took)
+		}
+		f.receipts[0] = receipt{sentAt: now, bytes: bytes, rate: f.bytesIn(time.Second)}
+		f.awaited = 1
+		now += took
+		f.noteEcho(now, 0)
+	}
+}

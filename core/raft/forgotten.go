@@ -6,7 +6,7 @@ package raft
 //
 // A term has one leader, whose log only grows. An acknowledgement beyond the end of that log therefore proves that the
 // leader has forgotten entries. The leader steps down and asks that follower to campaign. Both actions are always safe,
-// because the follower still has to win an ordinary election.
+// because the follower still needs a majority of the votes.
 //
 // This only helps if the proof arrives before the leader has committed anything else or lost its quorum.
 
