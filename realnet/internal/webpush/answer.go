@@ -41,8 +41,7 @@ func readAnswer(host string, resp *http.Response, now time.Time) replica.Notific
 	case status == http.StatusRequestEntityTooLarge:
 		done.Outcome = replica.TooLong
 	case status == http.StatusTooManyRequests, status == http.StatusServiceUnavailable,
-		status == http.StatusNotAcceptable:
-		// Microsoft's 429
+		status == http.StatusNotAcceptable: // Microsoft's 429
 		done.RetryAfter = retryAfter(resp.Header.Get("Retry-After"), now)
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		done.Why += "; check the server's clock, or turn notifications off and on again on the device"

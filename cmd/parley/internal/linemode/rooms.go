@@ -72,10 +72,9 @@ func (d *Dialogue) roomFound(in roomFound) []Action {
 			return d.plain(text)
 		}
 		return append(d.hint("%s: %s", safe.Text(d.to), render.RoomLine(in.room)), d.recall(in.past)...)
-	// who should get it is not known
 	case in.err != nil && !problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"),
 		in.err != nil && d.rooms[strings.ToLower(format.NormalRoom(room))]:
-		// one was removed, or it was archived: the text is not for others
+		// The recipient is unknown, the user was removed, or the room was archived. The text must not go to others.
 		d.to = ""
 		d.toUID = 0
 		return append(d.failure(in.err, ""), d.unsaid(room, text)...)

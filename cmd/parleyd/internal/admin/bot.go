@@ -40,13 +40,13 @@ require feature level 7 (see parleyd upgrade).`,
 	cli.DataFlag(bot.PersistentFlags(), &f.data, cli.RunningServer)
 	cli.JSONFlag(bot.PersistentFlags(), &f.json)
 	add := func(use, exampleArgs, short string, run func(ctx context.Context, name string) error) *cobra.Command {
-		cmd := &cobra.Command{Use: use +
-			" --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
+		cmd := &cobra.Command{Use: use + " --data DIR", Short: short}
+		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || f.data == "" {
 				return cli.Usage("it is parleyd bot %s", cmd.Use)
 			}
 			return run(cmd.Context(), strings.ToValidUTF8(strings.Join(args, ""), "?"))
-		}}
+		}
 		cmd.Example = example("bot", cmd, exampleArgs)
 		bot.AddCommand(cmd)
 		return cmd

@@ -59,8 +59,8 @@ require level 7 (see parleyd upgrade).`,
 	}
 	cli.DataFlag(user.PersistentFlags(), &f.data, cli.RunningServer)
 	add := func(use, exampleArgs, short string, run func(context.Context, []string) error) *cobra.Command {
-		cmd := &cobra.Command{Use: use +
-			" --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
+		cmd := &cobra.Command{Use: use + " --data DIR", Short: short}
+		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			if most := strings.Count(use, " "); len(args) > most ||
 				len(args) < most-strings.Count(use, "[") || f.data == "" {
 				return cli.Usage("it is parleyd user %s", cmd.Use)
@@ -71,7 +71,7 @@ require level 7 (see parleyd upgrade).`,
 				}
 			}
 			return run(cmd.Context(), args)
-		}}
+		}
 		cmd.Example = example("user", cmd, exampleArgs)
 		if recordedAs[cmd.Name()] != "" {
 			cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
