@@ -19,6 +19,9 @@ linters:
       checks: [all, -QF*, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -ST1023]
   exclusions:
     presets: [std-error-handling]
+    rules:
+      - linters: [errcheck] # these statements have no way to receive a result
+        source: '^\s*(go|defer) '
     # The source files of release 0.1, which get no renaming, comment or lint passes. This is the only list of them,
     # and .ci/new-files reads it for the other checks. Update an entry when its file moves, but don't add files.
     paths:

@@ -28,7 +28,7 @@ func TestReadFilesAsPeopleHaveThem(t *testing.T) {
 	}
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
-	z.Write([]byte(clean))
+	_, _ = z.Write([]byte(clean))
 	z.Close()
 	const answer = 9 // line of the read's answer
 	for _, test := range []struct {

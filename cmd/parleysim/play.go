@@ -117,14 +117,14 @@ func newPlayHandler(page []byte, noCheckers []string, runner *challengeRunner) h
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		if r.Header.Get("Sec-Fetch-Site") == "cross-site" { // start.js then asks before it runs the plan in the URL
-			w.Write(bytes.Replace(page, []byte("<body>"), []byte("<body data-cross-site>"), 1))
+			_, _ = w.Write(bytes.Replace(page, []byte("<body>"), []byte("<body data-cross-site>"), 1))
 			return
 		}
-		w.Write(page)
+		_, _ = w.Write(page)
 	})
 	mux.HandleFunc("GET /"+manifestName, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		json.NewEncoder(w).Encode(manifest{Challenges: runner.challenges})
+		_ = json.NewEncoder(w).Encode(manifest{Challenges: runner.challenges})
 	})
 	mux.HandleFunc("POST /build", runner.serveBuild)
 	play := func(r *http.Request, request []byte) ([]byte, error) {
@@ -157,7 +157,7 @@ func answerPlay(w http.ResponseWriter, picture []byte, err error) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	w.Write(picture)
+	_, _ = w.Write(picture)
 }
 
 // onlyOwnPage keeps other sites from using the port through the visitor's browser: by a request, in a frame, or under

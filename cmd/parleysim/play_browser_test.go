@@ -281,7 +281,7 @@ func TestLessonsEndInTheCardsOfPlantedBugs(t *testing.T) {
 			if err := play.Start(); err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { play.Wait() })
+			t.Cleanup(func() { _ = play.Wait() })
 			p := openTab(t, printedAddress(t, output), 1280)
 			p.openLesson(c.lesson)
 			p.shows("#card", c.card)

@@ -127,7 +127,7 @@ func (c checkout) wasmRuntime(ctx context.Context) ([]byte, error) {
 func gzipped(data []byte) []byte {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	w.Write(data) // a buffer does not fail
+	_, _ = w.Write(data) // a buffer does not fail
 	w.Close()
 	return packed.Bytes()
 }

@@ -67,7 +67,7 @@ func (p tab) makeClick(click challenge.Click) {
 func addressOf(plan string) string {
 	var packed bytes.Buffer
 	w := zlib.NewWriter(&packed)
-	w.Write([]byte(plan))
+	_, _ = w.Write([]byte(plan))
 	w.Close()
 	return "#plan=" + base64.RawURLEncoding.EncodeToString(packed.Bytes())
 }
@@ -161,10 +161,10 @@ func loadFromOddHosts(t *testing.T, dir string) {
 	goOn := make(chan struct{})
 	p := openTab(t, hostFolder(t, dir, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Encoding", "gzip")
-		w.Write(packed[:len(packed)/2])
+		_, _ = w.Write(packed[:len(packed)/2])
 		select {
 		case <-goOn:
-			w.Write(packed[len(packed)/2:])
+			_, _ = w.Write(packed[len(packed)/2:])
 		case <-r.Context().Done():
 		}
 	}), 1280)

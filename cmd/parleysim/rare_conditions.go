@@ -141,7 +141,7 @@ func (c *rareConditions) list() {
 			continue
 		}
 		if c.json {
-			json.NewEncoder(c.stdio.out).Encode(p)
+			_ = json.NewEncoder(c.stdio.out).Encode(p)
 		} else {
 			fmt.Fprintf(c.stdio.out, "%s:%d: %s: %.100s\n", p.File, p.Line, p.verdict(), p.Text)
 		}

@@ -62,7 +62,7 @@ func (w *staff) renew(n int) {
 		n = -1
 		for t := range w.s.RefreshTokens {
 			if t.Due <= w.at.Time && t.DoubtSince == 0 && n < 0 {
-				fmt.Sscanf(t.Name, "p%d", &n)
+				_, _ = fmt.Sscanf(t.Name, "p%d", &n)
 			}
 		}
 	}

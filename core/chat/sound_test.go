@@ -20,7 +20,7 @@ func TestSoundRowsStand(t *testing.T) { rapid.Check(t, soundRowsStand(false)) }
 // The same holds with rooms, read marks and edits. The cases are always the same, unless -rapid.seed names others.
 func TestSoundRoomsStand(t *testing.T) {
 	if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" {
-		seed.Set("1")
+		_ = seed.Set("1")
 		defer seed.Set("0")
 	}
 	rapid.Check(t, soundRowsStand(true))

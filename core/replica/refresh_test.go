@@ -64,7 +64,7 @@ func (c *company) run(d time.Duration) {
 		c.provider.refreshes = nil
 		for _, r := range asked {
 			var n int
-			fmt.Sscan(r.Token, &n)
+			_, _ = fmt.Sscan(r.Token, &n)
 			c.asked++
 			var next chat.Claims
 			if c.rotates {

@@ -172,7 +172,7 @@ func (p *Provider) LogoutToken(name string, changes Claims) string {
 
 // Hang never answers.
 func Hang(_ http.ResponseWriter, r *http.Request) {
-	io.Copy(io.Discard, r.Body) // only then does the server notice that the client has left
+	_, _ = io.Copy(io.Discard, r.Body) // only then does the server notice that the client has left
 	<-r.Context().Done()
 }
 
@@ -195,7 +195,7 @@ func Refuse(status int, code, description string) http.HandlerFunc {
 func reply(w http.ResponseWriter, status int, body Claims) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	json.NewEncoder(w).Encode(body)
+	_ = json.NewEncoder(w).Encode(body)
 }
 
 func (p *Provider) replacement(path string) http.HandlerFunc {
@@ -217,7 +217,7 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 
 // Answer is the usual answer to a request. A handler in Behavior.Instead may call it.
 func (p *Provider) Answer(w http.ResponseWriter, r *http.Request) {
-	r.ParseForm()
+	_ = r.ParseForm()
 	defer p.lock()()
 	switch r.URL.Path {
 	case DiscoveryPath:
@@ -262,7 +262,7 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, r.Form.Get("redirect_uri")+"?"+answer.Encode(), http.StatusSeeOther)
 		return
 	}
-	io.WriteString(w,
+	_, _ = io.WriteString(w,
 		`<!doctype html><html lang="en"><title>Test provider</title><link rel="icon" href="data:,"><h1>Who are you?</h1>`)
 	for _, name := range slices.Sorted(maps.Keys(p.people)) {
 		fmt.Fprintf(w, `<p><a id="as-%s" href="%s">%[1]s</a>`,

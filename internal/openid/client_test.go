@@ -511,7 +511,7 @@ func FuzzAnswers(f *testing.F) {
 			w := httptest.NewRecorder()
 			w.Header().Set("Content-Type", "application/json")
 			if r.URL.Path == paths[int(which)%len(paths)] {
-				w.WriteString(strings.ReplaceAll(body, oidctest.SecretPrefix, " "))
+				_, _ = w.WriteString(strings.ReplaceAll(body, oidctest.SecretPrefix, " "))
 			} else {
 				x.mock.Answer(w, r)
 			}
@@ -536,7 +536,7 @@ func FuzzTexts(f *testing.F) {
 		_, asProof := x.Exchange(t.Context(), oidctest.ClientSecret, text)
 		_, asLogout := x.VerifyLogout(t.Context(), text)
 		var all claimSet
-		json.Unmarshal([]byte(text), &all)
+		_ = json.Unmarshal([]byte(text), &all)
 		p := x.personOf(all)
 		hasUnverifiedAddress := p.Address+p.Domain != "" && !all.isTrue("email_verified")
 		if asProof == nil || asLogout == nil || p.IssuedAt < 0 || hasUnverifiedAddress {

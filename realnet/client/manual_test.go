@@ -59,7 +59,7 @@ func TestManualClient(t *testing.T) {
 	if err := echo.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() { cancel(); echo.Wait() }()
+	defer func() { cancel(); _ = echo.Wait() }()
 
 	feed := realnettest.NewFeed(ada)
 	var want []string

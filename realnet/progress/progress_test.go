@@ -44,7 +44,7 @@ func TestLineOnTerminal(t *testing.T) {
 		tick := func() { <-time.After(redrawEvery); synctest.Wait() }
 		l.Start("short", 1, Items)()
 		end := l.Start("outer", 4, Items)
-		io.Copy(io.Discard, l.Reader(strings.NewReader("x")))
+		_, _ = io.Copy(io.Discard, l.Reader(strings.NewReader("x")))
 		tick()
 		fmt.Fprintln(l.Above(&screen), "news")
 		endInner := l.Poll("inner", 2, Share, func() int64 { return 1 })

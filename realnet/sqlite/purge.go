@@ -142,7 +142,7 @@ func (c *conn) vacuum(most int64) (n int64, err error) {
 		n, err = c.number("PRAGMA freelist_count")
 	}
 	if err != nil {
-		c.exec("ROLLBACK") // as in save
+		_ = c.exec("ROLLBACK") // as in save
 		return 0, err
 	}
 	return free - n, c.run("COMMIT")

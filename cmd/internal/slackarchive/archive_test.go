@@ -36,11 +36,11 @@ func zipped(all files, raw ...zip.FileHeader) []byte {
 	z := zip.NewWriter(&b)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		w, _ := z.CreateHeader(&zip.FileHeader{Name: name, NonUTF8: true})
-		io.WriteString(w, all[name])
+		_, _ = io.WriteString(w, all[name])
 	}
 	for _, h := range raw {
 		w, _ := z.CreateRaw(&h)
-		w.Write(bytes.Repeat([]byte(" "), int(h.CompressedSize64)))
+		_, _ = w.Write(bytes.Repeat([]byte(" "), int(h.CompressedSize64)))
 	}
 	z.Close()
 	return b.Bytes()

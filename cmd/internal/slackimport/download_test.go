@@ -46,11 +46,11 @@ func TestDownloads(t *testing.T) {
 				w.Header().Set("Retry-After", "0")
 				w.WriteHeader(http.StatusTooManyRequests)
 			}
-			io.WriteString(w, "later")
+			_, _ = io.WriteString(w, "later")
 		case "/login":
-			io.WriteString(w, "<html>Sign in")
+			_, _ = io.WriteString(w, "<html>Sign in")
 		case "/large":
-			io.WriteString(w, strings.Repeat("x", 101))
+			_, _ = io.WriteString(w, strings.Repeat("x", 101))
 		case "/good":
 			fmt.Fprint(w, "good:", r.FormValue("t") == "secret")
 		default:

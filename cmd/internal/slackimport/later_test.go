@@ -108,13 +108,13 @@ func TestErasedStaysErased(t *testing.T) {
 	later := team(append(trial, record(3, "U2", "reply", `"thread_ts":"1.0"`))...)
 	afterTrial(t, team(trial...), asAda, func(t *testing.T, c *cluster) {
 		id := c.s.ImportSite().Conversations[0].ID
-		c.Operate(t.Context(), chat.SetRetention{Room: id, Seconds: 1})
+		_, _ = c.Operate(t.Context(), chat.SetRetention{Room: id, Seconds: 1})
 		c.apply(0, chat.ExpireMessages{Items: []chat.Expiry{{Conversation: id, Through: 1, Time: -2e9}}})
 		for range 2 {
 			wantAll(t, c.imports(later, asAda).shown()+c.shown(), "3 = 2 + 1", `4 bob at 3000: "reply", to 3`)
 			wantNone(t, c.shown(), "old", "  5 ")
 		}
-		c.Operate(t.Context(), chat.DeleteRoom{Room: id, Name: "#ops"})
+		_, _ = c.Operate(t.Context(), chat.DeleteRoom{Room: id, Name: "#ops"})
 		wantAll(t, c.imports(later, asAda).shown(), "3 = 0 + 3", "was deleted in Parley")
 		wantAll(t, c.runs((*Export).Verify, later, asAda).Verdict(), "apart from 3 messages")
 		wantAll(t, c.imports(later, Options{WithDeletedRooms: true}).shown(), "3 = 3 + 0")
@@ -150,7 +150,7 @@ func TestAccessFollowsTheLaterExport(t *testing.T) {
 			t.Errorf("%+v\n%s", r.Changes, c.shown())
 		}
 		c.does(1, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "cy"})
-		c.Operate(t.Context(), chat.Resume{Name: "bob"})
+		_, _ = c.Operate(t.Context(), chat.Resume{Name: "bob"})
 		wantAll(t, c.imports(later, Options{}).shown()+c.shown(), "cy is a member in Slack, and stays out",
 			"bob: member\n", "#board [ada eve]")
 	})
@@ -170,7 +170,7 @@ func TestOlderExportInvitesNobodyAfterAKill(t *testing.T) {
 			!strings.Contains(c.shown(), "dan: member, suspended") {
 			t.Errorf("killed after %d steps: %+v\n%s", steps, r.Accounts[3], c.shown())
 		}
-		c.Operate(t.Context(), chat.Resume{Name: "dan"})
+		_, _ = c.Operate(t.Context(), chat.Resume{Name: "dan"})
 		c.imports(older, Options{})
 		wantNone(t, c.shown(), "suspended")
 	}
@@ -312,7 +312,7 @@ func TestOddZips(t *testing.T) {
 		for name, text := range (export{"users.json": "[]"}).with("channels.json", `{"id":"C1","name":"öfen"}`).
 			with(file, record(1, "U1", "a")) {
 			to, _ := w.Create(name)
-			io.WriteString(to, text)
+			_, _ = io.WriteString(to, text)
 		}
 		w.Close()
 		var x *Export

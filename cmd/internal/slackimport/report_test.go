@@ -30,7 +30,7 @@ func TestLateRootIsNamed(t *testing.T) {
 			wantAll(t, c.runs(run, older, asAda).shown(), "1 thread whose replies were imported before",
 				"--with-deleted-rooms", "1 message of other exports")
 		}
-		c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.ImportSite().Conversations[0].ID, Name: "#ops"})
+		_, _ = c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.ImportSite().Conversations[0].ID, Name: "#ops"})
 		c.imports(older, Options{WithDeletedRooms: true})
 		c.imports(later, Options{WithDeletedRooms: true})
 		wantAll(t, c.shown(), `1 ada at 1000: "root", replies: 1`)
@@ -42,7 +42,7 @@ func TestLateMatchNamesTheOldAuthor(t *testing.T) {
 	x := team(record(1, "U1", "a"))
 	afterTrial(t, x, Options{}, func(t *testing.T, c *cluster) {
 		wantAll(t, c.imports(x, asAda).shown()+c.shown(), `keep the author "ada-2 (deleted)"`, "1 ada-2 (deleted) at")
-		c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.ImportSite().Conversations[0].ID, Name: "#ops"})
+		_, _ = c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.ImportSite().Conversations[0].ID, Name: "#ops"})
 		c.imports(x, Options{WithDeletedRooms: true})
 		wantAll(t, c.shown(), "1 ada at")
 	})
@@ -95,7 +95,7 @@ func TestExpiredMessagesStayOutOfACopy(t *testing.T) {
 	c.imports(team(record(2, "U1", "kept")), Options{})
 	site := c.s.ImportSite()
 	for _, note := range NotesOfCopy(site, site.Conversations[0].ID, site.Conversations[0].ID, nil, 1) {
-		c.Operate(t.Context(), note)
+		_, _ = c.Operate(t.Context(), note)
 	}
 	c.imports(team(record(1, "U1", "expired"), record(2, "U1", "kept"), record(3, "U1", "later")), Options{})
 	wantAll(t, c.shown(), `2 ada at 3000: "later"`)

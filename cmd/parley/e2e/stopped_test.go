@@ -87,7 +87,7 @@ func TestStoppedBySignal(t *testing.T) {
 			t.Fatal(err)
 		}
 		rest, _ := io.ReadAll(lines)
-		cmd.Wait()
+		_ = cmd.Wait()
 		return cmd.ProcessState.ExitCode(), first + string(rest)
 	}
 	stderr := (*exec.Cmd).StderrPipe

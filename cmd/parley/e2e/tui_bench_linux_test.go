@@ -51,7 +51,7 @@ func BenchmarkTUI(b *testing.B) {
 		}
 		peakMB = max(peakMB, peakMemoryMB(b, s.cmd.Process.Pid))
 		s.press("\x15\x11")
-		s.cmd.Wait()
+		_ = s.cmd.Wait()
 	}
 	for name, times := range map[string][]float64{"start": starts, "visit": visits, "key": keys} {
 		slices.Sort(times)

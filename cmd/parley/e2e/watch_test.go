@@ -72,8 +72,8 @@ func TestWatchOwnMessages(t *testing.T) {
 		if !slices.Equal(got, c.want) {
 			t.Errorf("watch %s: %q, want %q", c.flags, got, c.want)
 		}
-		cmd.Process.Signal(os.Interrupt)
-		cmd.Wait()
+		_ = cmd.Process.Signal(os.Interrupt)
+		_ = cmd.Wait()
 		as("bob", "read", "ada")
 		as("bob", "read")
 	}

@@ -293,16 +293,16 @@ func (c *company) trialWith(remove func(), name string, code int, wants ...strin
 	}
 	out := bufio.NewReader(pipe)
 	address, _ := out.ReadString('\n')
-	io.WriteString(in, c.provider.Return(strings.TrimSpace(address), name).String()+"\r\n")
+	_, _ = io.WriteString(in, c.provider.Return(strings.TrimSpace(address), name).String()+"\r\n")
 	if remove != nil {
 		realnettest.Until(c.t, "the request to remove", func() bool {
 			return strings.Contains(stderr.String(), "press Enter")
 		})
 		remove()
-		io.WriteString(in, "\n")
+		_, _ = io.WriteString(in, "\n")
 	}
 	rest, _ := io.ReadAll(out)
-	cmd.Wait()
+	_ = cmd.Wait()
 	said := string(rest) + stderr.String()
 	lacks := func(want string) bool { return !strings.Contains(said, want) }
 	if cmd.ProcessState.ExitCode() != code || slices.ContainsFunc(wants, lacks) || !lacks(oidctest.SecretPrefix) ||
@@ -358,7 +358,7 @@ func TestSSOCommands(t *testing.T) {
 		c.provider.Add("bob", nil)
 	})
 	c.trial("bob", cli.ExitNo, "other claims when it renews")
-	os.WriteFile(filepath.Join(o.dir, openid.SecretFile), []byte("another"), 0o600)
+	_ = os.WriteFile(filepath.Join(o.dir, openid.SecretFile), []byte("another"), 0o600)
 	c.awaitWarning(0, "not the one that was set last")
 
 	o.sees("user reset ada", cli.ExitNo, "parleyd user rescue")

@@ -24,7 +24,7 @@ func (c *company) refuseWith(status int, code, description string) {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		usual.Body.WriteTo(w)
+		_, _ = usual.Body.WriteTo(w)
 	})
 }
 

@@ -20,7 +20,7 @@ func TestSystemdReadiness(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer socket.Close()
-	socket.SetDeadline(time.Now().Add(2 * time.Minute))
+	_ = socket.SetDeadline(time.Now().Add(2 * time.Minute))
 	expect := func(want string) {
 		t.Helper()
 		b := make([]byte, 256)

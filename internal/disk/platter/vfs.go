@@ -174,7 +174,7 @@ func (f *vfsFile) result(tls *libc.TLS, err error, word int32) int32 {
 	if err == nil {
 		return lib.SQLITE_OK
 	}
-	f.failed(tls, err)
+	_ = f.failed(tls, err)
 	return word
 }
 

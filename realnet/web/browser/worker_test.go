@@ -282,7 +282,7 @@ func TestWorkerChangesAfterTheLastTab(t *testing.T) {
 	}
 
 	var changed atomic.Bool
-	chromedp.Listen(p.ctx, func(event any) {
+	_ = chromedp.Listen(p.ctx, func(event any) {
 		if e, ok := event.(*serviceworker.EventWorkerVersionUpdated); ok {
 			for _, v := range e.Versions {
 				if v.Status == "redundant" && v.RunningStatus == "stopped" {

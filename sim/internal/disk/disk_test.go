@@ -165,7 +165,7 @@ func TestDamageOutlastsAPowerCut(t *testing.T) {
 		if err := d.Begin(&replica.Save{Seq: 1, Hard: &raft.Hard{Term: 1}, Append: []raft.Entry{e}}); err != nil {
 			t.Fatal(err)
 		}
-		d.FailSync(true)
+		_ = d.FailSync(true)
 		if !harm(d, plan.Dice(7).Roll(0, 1)) {
 			t.Fatal("there is nothing to damage")
 		}

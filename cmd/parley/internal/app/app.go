@@ -103,7 +103,7 @@ func (a *App) end(ctx context.Context, err error) int {
 		p.Hint = strings.TrimSuffix(a.PasswordFlaw+". Otherwise: "+p.Hint, ". Otherwise: ")
 	}
 	if a.Settings.JSON && !p.Quiet {
-		render.PrintJSON(a.Stdout, render.ProblemObject(p))
+		_ = render.PrintJSON(a.Stdout, render.ProblemObject(p))
 	}
 	return problem.Report(a.Stderr, p)
 }

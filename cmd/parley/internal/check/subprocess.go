@@ -56,7 +56,7 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 			Text: "there is not enough memory to judge " + safe.Text(strings.Join(files, ", ")),
 			Hint: "it needs about the size of the file; close other programs, raise the limit (ulimit -v), or take another machine"}
 	}
-	real.Write(crash.Bytes())
+	_, _ = real.Write(crash.Bytes())
 	return true, &problem.Error{Exit: exit.ExitCode(), Quiet: true}
 }
 

@@ -57,7 +57,7 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 				default:
 					leave()
 					signal.Reset(s)
-					syscall.Kill(os.Getpid(), s.(syscall.Signal))
+					_ = syscall.Kill(os.Getpid(), s.(syscall.Signal))
 				}
 			}
 		}
@@ -72,11 +72,11 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 
 // suspendAll is what the terminal itself would do at Ctrl+Z: everything that runs in the foreground is
 // asked to stop, and so are we.
-func suspendAll() { syscall.Kill(0, syscall.SIGTSTP) }
+func suspendAll() { _ = syscall.Kill(0, syscall.SIGTSTP) }
 
 // stopSelf stands in for SIGTSTP, which does nothing in a Go program that has listened to it once. SIGTTOU stops
 // the process in the same way: not where no shell could wake it again.
-func stopSelf() { syscall.Kill(os.Getpid(), syscall.SIGTTOU) }
+func stopSelf() { _ = syscall.Kill(os.Getpid(), syscall.SIGTTOU) }
 
 // keepers counts the calls of keepTerminal that have not been stopped.
 var keepers atomic.Int32

@@ -19,10 +19,10 @@ func ReadPassword(
 		return "", fmt.Errorf("open the terminal: %w", err)
 	}
 	enter := func() {
-		term.MakeRaw(int(in.Fd()))
+		_, _ = term.MakeRaw(int(in.Fd()))
 		fmt.Fprint(out, "\r"+prompt)
 	}
-	leave := func() { term.Restore(int(in.Fd()), before) }
+	leave := func() { _ = term.Restore(int(in.Fd()), before) }
 	stop := keepTerminal(enter, leave, func() {})
 	defer func() {
 		stop()

@@ -35,7 +35,7 @@ func Open(in, out *os.File, history *History) (*Editor, error) {
 	*c.display.charset = *newCharset(os.Getenv)
 	c.display.height = height
 	c.suspend = suspendAll
-	c.display.send(modesOn)
+	_ = c.display.send(modesOn)
 	c.stopSignals = keepTerminal(c.enter, c.leave, c.resized)
 	c.giveBack = c.leave
 	return c.Editor, nil
@@ -55,16 +55,16 @@ func (c *terminal) resized() {
 	width, height := c.size()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.display.resize(width, height, !fixed)
+	_ = c.display.resize(width, height, !fixed)
 }
 
 // leave gives the terminal to others, with the cursor at the beginning of a line.
 func (c *terminal) leave() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.display.leave()
-	c.display.send(modesOff)
-	term.Restore(int(c.in.Fd()), c.state)
+	_ = c.display.leave()
+	_ = c.display.send(modesOff)
+	_ = term.Restore(int(c.in.Fd()), c.state)
 }
 
 // enter takes it back. Whoever had it may have changed everything.
@@ -72,7 +72,7 @@ func (c *terminal) enter() {
 	width, height := c.size()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	term.MakeRaw(int(c.in.Fd()))
-	c.display.send(modesOn)
-	c.display.enter(width, height)
+	_, _ = term.MakeRaw(int(c.in.Fd()))
+	_ = c.display.send(modesOn)
+	_ = c.display.enter(width, height)
 }

@@ -39,8 +39,8 @@ func (c *terminalConsole) lines() <-chan editor.Answer { return c.editor.Answers
 func (c *terminalConsole) bell()                       { c.editor.Bell() }
 func (c *terminalConsole) notify(title, text string)   { c.editor.Notify(title, text) }
 func (c *terminalConsole) say(text string) error       { return c.editor.Say(text) }
-func (c *terminalConsole) note(text string)            { c.editor.Say("-- " + text) }
-func (c *terminalConsole) status(text string)          { c.editor.SetStatus(text) }
+func (c *terminalConsole) note(text string)            { _ = c.editor.Say("-- " + text) }
+func (c *terminalConsole) status(text string)          { _ = c.editor.SetStatus(text) }
 func (c *terminalConsole) close()                      { c.editor.Close() }
 
 func (c *terminalConsole) redo() bool {

@@ -63,7 +63,7 @@ func loggedIn(t *testing.T, a *app.App) *shell {
 
 // press types keys, and returns all that the screen has got when the editor has done them. It needs a synctest bubble.
 func (d *desk) press(keys string) string {
-	io.WriteString(d.keys, keys)
+	_, _ = io.WriteString(d.keys, keys)
 	synctest.Wait()
 	return d.screen.String()
 }

@@ -108,7 +108,7 @@ func (m *shell) heard(n client.Note) {
 	case !m.dialogue.terminal && !m.Settings.JSON && text != "":
 		m.App.Note("%s", text) // a dialogue in a pipe has no lines of its own to stand on
 	case m.Settings.JSON && object != nil:
-		render.PrintJSON(m.Stdout, object)
+		_ = render.PrintJSON(m.Stdout, object)
 	case !m.Settings.JSON && text != "" && m.dialogue.me != "":
 		say, wait := m.outage.heard(n, text)
 		m.tell(say...)

@@ -127,7 +127,7 @@ func (m *shell) who(ctx context.Context, name string, recall bool) met {
 	case err != nil:
 		if p := problem.From(err); p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(name) {
 			var others []string
-			m.Names(ctx, replica.List{Prefix: name[:1]}, cluster.NamesPage, func(other string) error {
+			_ = m.Names(ctx, replica.List{Prefix: name[:1]}, cluster.NamesPage, func(other string) error {
 				others = append(others, other)
 				return nil
 			})

@@ -32,7 +32,7 @@ func (w *team) runEditor(at profile.SavedPlace, text string, done func(profile.E
 }
 
 func (w *team) openLink(uri string) error {
-	w.note("open", uri)
+	_ = w.note("open", uri)
 	return w.openErr
 }
 

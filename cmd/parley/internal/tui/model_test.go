@@ -68,7 +68,7 @@ func TestGoldenScreens(t *testing.T) {
 	}
 	const path = "testdata/screens.golden"
 	if *rewrite {
-		os.WriteFile(path, []byte(got.String()), 0o644)
+		_ = os.WriteFile(path, []byte(got.String()), 0o644)
 	}
 	if want, _ := os.ReadFile(path); got.String() != string(want) {
 		t.Errorf("the screens differ from %s; run with -rewrite, and read the diff:\n%s", path, &got)
@@ -119,7 +119,7 @@ func TestKeysGiveCommands(t *testing.T) {
 		w.room(general).Members = 50
 		w.start(80, 24).press(keys)
 		for _, c := range w.sent {
-			w.note(c.To, c.ReplyTo, uint8(c.Placement), c.Body)
+			_ = w.note(c.To, c.ReplyTo, uint8(c.Placement), c.Body)
 		}
 		if got := strings.Join(w.did, "; "); got != want {
 			t.Errorf("%s: got %q, want %q", keys, got, want)

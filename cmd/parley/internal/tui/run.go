@@ -81,9 +81,9 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	}
 	t := newTerminal(m, ended, tea.WithInput(s.Stdin), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
 	context.AfterFunc(ctx, t.quit) // the shell may be waiting for a server
-	io.WriteString(s.Stdout, saveTitle)
+	_, _ = io.WriteString(s.Stdout, saveTitle)
 	err = screen.Run(t)
-	io.WriteString(s.Stdout, restoreTitle)
+	_, _ = io.WriteString(s.Stdout, restoreTitle)
 	s.Warn("the last changes to drafts are lost", notSaved)
 	s.Warn("the copies of opened files stay", file.profile.DropOpened())
 	if errors.Is(t.err, tea.ErrProgramPanic) {

@@ -211,13 +211,13 @@ func (w *team) note(words ...any) error {
 
 func (w *team) Do(c linemode.Command) {
 	if c.ReplyTo != 0 {
-		w.note("quote", c.ReplyTo)
+		_ = w.note("quote", c.ReplyTo)
 	}
-	w.note(c.Name, c.Root, c.Line)
+	_ = w.note(c.Name, c.Root, c.Line)
 }
 
-func (w *team) Answer(text string)          { w.note("answer", text) }
-func (w *team) Interrupt()                  { w.note("interrupt") }
+func (w *team) Answer(text string)          { _ = w.note("answer", text) }
+func (w *team) Interrupt()                  { _ = w.note("interrupt") }
 func (w *team) typing(replica.Typing) error { return nil }
 
 func (w *team) IsMultiline(verb string) bool { return verb == "send" || verb == "remind" }
