@@ -104,7 +104,7 @@ var searchMutants = []mutant{
 	{"every item that waits is searched", "deliveries.go",
 		`earlier := in.unseen[f]`, `earlier := in.unseen[f][:0]`},
 	{"the hash of an item forgets its text", "scheduled.go",
-		`.with(uint64(it.text)<<8 | flags)`, `.with(flags)`},
+		`with(uint64(it.text)<<8 | flags)`, `with(flags)`},
 }
 
 // The text that a mutant replaces stands in its file once.

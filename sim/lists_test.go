@@ -132,7 +132,7 @@ func TestEveryWayInHasIntents(t *testing.T) {
 		}
 		for _, query := range declaration.FindAllSubmatch(text, -1) {
 			found++
-			if !regexp.MustCompile(`case .*replica\.` + string(query[1]) + `[,:]`).Match(checker) {
+			if !regexp.MustCompile(`case [^:]*replica\.` + string(query[1]) + `[,:]`).Match(checker) {
 				t.Errorf("intentsOf has no case for replica.%s", query[1])
 			}
 		}

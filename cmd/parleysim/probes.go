@@ -72,6 +72,8 @@ func buildProbed(ctx context.Context, program, prefix string) (probes []probe, e
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
 	module, root, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
 	names, _ := filepath.Glob(filepath.Join(root, "core", "*", "*.go"))
+	parts, _ := filepath.Glob(filepath.Join(root, "core", "*", "internal", "*", "*.go"))
+	names = append(names, parts...)
 	if err != nil || len(names) == 0 {
 		return nil, usage("conditions needs Go and Parley's source: run it in a clone")
 	}
