@@ -3,4 +3,5 @@ package planted
 
 import "strings"
 
-func same(a, b string) bool { return strings.ToLower(a) == strings.ToLower(b) }
+// Same should use strings.EqualFold.
+func Same(a, b string) bool { return strings.ToLower(a) == strings.ToLower(b) }
