@@ -153,6 +153,22 @@ func (m *Machine) timeQuorum() {
 		silence := m.now - m.quorumHeard()
 		m.delays.quorum.note(m.now, min(silence, m.quorumPatience()))
 		m.ignoreOutage(silence)
+		isFirstWait := m.quorumHeard() == m.leading.clockAt
+		if isFirstWait && silence > longestRoundTrip && !m.election.transfer {
+			m.leading.remote = true
+		}
+	}
+}
+
+// handOverIfRemote offers leadership to another voter if this leader is very far from its quorum. Such a server can win
+// because it has the longest log, and adaptive timeouts would then keep it in office.
+//
+// The wait for the first responses measures only the network, because the voters have already saved the term. A leader
+// that was chosen by a transfer stays, so a cluster in which all links are slow pays for just one extra election.
+func (m *Machine) handOverIfRemote(out *Output) {
+	if l := &m.leading; l.remote && m.hard.Commit >= l.first && l.transfer.to == 0 {
+		l.remote = false
+		m.transfer(0, out)
 	}
 }
 
@@ -307,7 +323,7 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.add(uint64(d.lag.term), uint64(d.lag.commit), uint64(d.lag.since))
 	h.add(uint64(d.stalls.count))
 	h.times(d.stalls.took, d.stalls.at, d.stalls.steadyAt)
-	h.bools(m.leading.transfer.declined)
+	h.bools(m.leading.transfer.declined, m.leading.remote)
 	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {
 		m.leading.peers[i].latency.hash(h)

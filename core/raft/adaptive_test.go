@@ -264,3 +264,37 @@ func TestUnheardFollowerIsStuck(t *testing.T) {
 		}
 	}
 }
+
+// A server that wins although it is very far from the others hands over, unless all of them are that far apart.
+func TestRemoteWinnerHandsOver(t *testing.T) {
+	const oneWay = 1200 * time.Millisecond
+	w := production(3, allAdaptive)
+	w.nodes[0].far = oneWay
+	w.cut[[2]ID{2, 3}] = true // so that only n1 can win
+	w.cut[[2]ID{3, 2}] = true
+	w.crash(w.nodes[1])
+	w.crash(w.nodes[2])
+	w.work(3 * time.Second)
+	w.propose(w.nodes[0], 1)
+	w.start(w.nodes[1])
+	w.start(w.nodes[2])
+	for w.leader() == nil && w.now < time.Minute {
+		w.run(w.now + 10*time.Millisecond)
+	}
+	if w.leader() != w.nodes[0] {
+		t.Fatalf("n1 has not won: %s", w.roles())
+	}
+	clear(w.cut)
+	w.work(20 * time.Second)
+	if w.leader() == nil || w.leader() == w.nodes[0] || w.fail != nil {
+		t.Errorf("a nearby server should lead: %s; %v", w.roles(), w.fail)
+	}
+
+	w.nodes[0].far = 0
+	w.distance = oneWay
+	w.crash(w.leader())
+	w.work(time.Minute)
+	if committed, elections := w.work(time.Minute); committed < 50 || elections > 0 || w.fail != nil {
+		t.Errorf("with all links slow: %d commits and %d elections in a minute; %v", committed, elections, w.fail)
+	}
+}

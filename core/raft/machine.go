@@ -286,6 +286,7 @@ func (m *Machine) settle(out *Output) {
 		m.advanceCommit()
 		m.leaveJoint(out)
 		m.prefer(out)
+		m.handOverIfRemote(out)
 		m.advanceTransfer(out)
 		m.startRound()
 		m.replicate(out)

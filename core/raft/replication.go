@@ -26,6 +26,7 @@ type leading struct {
 	transfer transfer
 	timing   timing
 	gray     bool          // the disk hangs, and leadership was offered away
+	remote   bool          // the quorum's first responses were slow, and the handover is still to come
 	leaveAt  time.Duration // a leader that is to go does not try again to hand over before
 }
 

@@ -65,6 +65,7 @@ type node struct {
 	saves   int
 	worn    bool          // its disk takes very long
 	sync    time.Duration // added to each save
+	far     time.Duration // added to the delay of its messages, in both directions
 	store   store
 	applied Index
 	saving  *Save
@@ -358,7 +359,7 @@ func (w *world) send(n *node, msg Message) {
 		msg := msg
 		to := w.nodes[msg.To-1]
 		from := n
-		w.at(late+w.distance, event{do: func() {
+		w.at(late+w.distance+from.far+to.far, event{do: func() {
 			if !w.cut[[2]ID{from.id, to.id}] {
 				w.deliver(to, Received{&msg})
 			}
