@@ -49,7 +49,9 @@ type alone struct {
 	useReserve bool // as in Config
 
 	stallAfter time.Duration // as in Config
-	restores   uint64        // how often the cluster was restored from a backup
+	adaptive   bool
+	slowDisk   bool   // like slowRows, for every save
+	restores   uint64 // how often the cluster was restored from a backup
 
 	slowRows bool          // a save with rows is not done for now …
 	unsaved  *replica.Save // … but kept
@@ -92,6 +94,7 @@ func (a *alone) open() {
 		BroadcastBytes: a.broadcast, CheckResetLinks: true, UseReserve: a.useReserve, TakeBursts: a.takeBursts, CompareRenewals: a.compares,
 		GuardBallast: true,
 		StallAfter:   a.stallAfter}
+	cfg.Raft.Adaptive = a.adaptive
 	if a.m, err = replica.New(cfg, rec, a.now); err != nil {
 		a.t.Fatal(err)
 	}
@@ -132,7 +135,7 @@ func (a *alone) perform(out *replica.Output) (answers []replica.Input) {
 	a.closed = append(a.closed, out.Closings...)
 	a.cuts = append(a.cuts, out.Cuts...)
 	answers = append(a.push.do(a.now, out), a.provider.do(out)...)
-	if out.Save != nil && a.slowRows && len(out.Save.Effects) > 0 {
+	if out.Save != nil && (a.slowDisk || (a.slowRows && len(out.Save.Effects) > 0)) {
 		a.unsaved = out.Save
 	} else if out.Save != nil {
 		a.saves++

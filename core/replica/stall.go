@@ -27,7 +27,11 @@ type diskWatch struct {
 	waited   time.Duration
 	lookedAt time.Duration
 	stalled  bool
+	grace    time.Duration // for the next Save, because the previous one was slow
 }
+
+// mostSyncsPerSave exceeds the six syncs of a Save that coincides with a checkpoint. An ordinary Save needs one or two.
+const mostSyncsPerSave = 7
 
 // looksPerLimit is how often the replica asks for a Step within Config.StallAfter, while a Save is out.
 const looksPerLimit = 20
@@ -39,7 +43,7 @@ func (m *Machine) isStalled() bool { return m.watch.stalled }
 // watchSave begins to measure a Save that has just left. One that installs a snapshot may take longer.
 func (m *Machine) watchSave(now time.Duration, save *Save) {
 	if m.cfg.StallAfter != 0 {
-		m.watch = diskWatch{limit: m.cfg.StallAfter + LimitOf(save) - SaveLimit, lookedAt: now}
+		m.watch = diskWatch{limit: m.cfg.StallAfter + LimitOf(save) - SaveLimit + m.watch.grace, lookedAt: now}
 	}
 }
 
@@ -55,10 +59,18 @@ func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
 	switch _, answered := in.(Stored); {
 	case answered:
 		m.endStall(now, out)
-		m.watch = diskWatch{}
+		m.watch = diskWatch{grace: m.graceAfterSave()}
 	case w.waited >= w.limit && !w.stalled:
 		m.beginStall(now, out)
 	}
+}
+
+// graceAfterSave extends the next limit if the disk is so slow that a checkpoint would look like a stall.
+func (m *Machine) graceAfterSave() time.Duration {
+	if !m.cfg.Raft.Adaptive || m.isStalled() {
+		return 0
+	}
+	return min(max(0, mostSyncsPerSave*m.watch.waited-SaveLimit), SaveLimit)
 }
 
 func (m *Machine) beginStall(now time.Duration, out *Output) {

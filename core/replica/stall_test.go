@@ -84,3 +84,25 @@ func TestPauseIsNoStall(t *testing.T) {
 	a.wait(replica.SaveLimit / 2)
 	a.wantStalled(true)
 }
+
+// A checkpoint on a disk whose syncs take five seconds is not a stall, but a longer wait still is.
+func TestSlowDiskGetsLongerToSave(t *testing.T) {
+	a := start(t, nil)
+	a.stallAfter = replica.SaveLimit
+	a.adaptive = true
+	a.restart()
+	a.slowDisk = true
+	signup := replica.Call{Conn: 1, ID: 1, Device: [16]byte{9}, DSeq: 1, Command: chat.Signup{Name: "ann"}, Date: 1}
+	a.step(replica.Calls{List: []replica.Call{signup}})
+	a.wait(5 * time.Second)
+	saved, err := a.store.Save(*a.unsaved)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.step(replica.Stored{Saved: saved})
+
+	a.wait(31 * time.Second) // for the save of the account's rows
+	a.wantStalled(false)
+	a.wait(10 * time.Second)
+	a.wantStalled(true)
+}

@@ -35,20 +35,35 @@ type saveWait struct {
 	pauses     int           // since then
 	steppedAt  time.Duration
 	wasStalled bool
+
+	leastGrace, mostGrace time.Duration // what the previous save adds to the limit; pauses make that a range
+}
+
+// graceAfter extends the limit on a slow disk: a save may take seven times as long as the last, up to 40 s.
+func graceAfter(took time.Duration) time.Duration {
+	return min(max(7*took, 20*time.Second), 40*time.Second) - 20*time.Second
 }
 
 func (v *saveWait) check(k *Checks, step view.Step) {
 	s := step.Server
 	slack := s.StallAfter / 10 // a longer time between two steps is a pause, of which so much may count
 	v.advance(k.w.LocalTime(s), step.In, slack)
+	if _, answered := step.In.(replica.Stored); answered {
+		v.leastGrace = 0
+		v.mostGrace = 0
+		if s.Adaptive && !v.wasStalled {
+			v.leastGrace = graceAfter(v.ran)
+			v.mostGrace = graceAfter(v.ran + time.Duration(v.pauses)*slack)
+		}
+	}
 	stalled := s.Status.Stalled != 0
 	switch {
 	case stalled && v.limit == 0:
 		k.fail(ofStalledDisk, "n%d is out of service for its disk, which has answered", s.ID)
-	case stalled && v.ran+time.Duration(v.pauses)*slack < v.limit:
+	case stalled && v.ran+time.Duration(v.pauses)*slack < v.limit+v.leastGrace:
 		k.fail(ofStalledDisk, "n%d is out of service for its disk, which it has waited for only %v, and %d pauses",
 			s.ID, v.ran, v.pauses)
-	case !stalled && v.limit != 0 && v.ran >= v.limit:
+	case !stalled && v.limit != 0 && v.ran >= v.limit+v.mostGrace:
 		k.fail(ofStalledDisk, "n%d is still in service, though it has waited %v for its disk", s.ID, v.ran)
 	case stalled:
 		k.Looked(ofStalledDisk)
