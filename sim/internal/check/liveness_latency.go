@@ -122,6 +122,9 @@ func (k *Checks) timeQuorum(step view.Step) {
 			}
 		}
 	}
+	if s.Adaptive && was.Kind == raft.Leader && l.quorumAt <= l.wonAt && now-l.wonAt > 2*time.Second {
+		l.remote = true
+	}
 	if was.Kind == raft.Leader || was.Kind == raft.Candidate {
 		l.quorum.note(now, min(now-l.quorumAt, timing.LongestQuorumWait))
 	}

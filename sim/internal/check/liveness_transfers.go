@@ -21,6 +21,7 @@ type leaderFacts struct {
 	term     raft.Term // that it leads, or led last
 	first    raft.Index
 	wonAt    time.Duration
+	remote   bool                                // its first quorum took over two seconds, so it may hand over once
 	answers  [plan.MaxMachines + 1]lastAnswer    // by peer, in that term
 	ready    [plan.MaxMachines + 1]time.Duration // by learner: when it said so, if that was its last word
 	transfer raft.ID                             // under way after the last step
@@ -75,6 +76,7 @@ func (k *Checks) hears(step view.Step) {
 		l.term = t
 		l.first = k.facts[s.ID].last + 1
 		l.wonAt = k.w.LocalTime(s)
+		l.remote = false
 		l.tried = 0
 		clear(l.acks[:])
 		clear(l.answers[:])
@@ -192,6 +194,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 		if to == l.leader {
 			why = "that one has just failed as leader"
 		}
+	case l.remote && l.toldFor != l.term:
+		l.remote = false
 	case leaves:
 		why = "that one is to be removed as well"
 	default:
