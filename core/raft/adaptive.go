@@ -153,18 +153,25 @@ func (m *Machine) timeQuorum() {
 		silence := m.now - m.quorumHeard()
 		m.delays.quorum.note(m.now, min(silence, m.quorumPatience()))
 		m.ignoreOutage(silence)
-		isFirstWait := m.quorumHeard() == m.leading.clockAt
-		if isFirstWait && silence > longestRoundTrip && !m.election.transfer {
-			m.leading.remote = true
-		}
+	}
+}
+
+// timeFirstResponse notes whether a new leader has waited very long for its voters. They have already saved the term,
+// so that wait measures only the network.
+func (m *Machine) timeFirstResponse(from ID) {
+	if !m.cfg.Adaptive || m.election.transfer || !m.votedBy(from) {
+		return
+	}
+	if wonAt := m.leading.clockAt; m.now-wonAt > longestRoundTrip && m.quorumHeard() == wonAt {
+		m.leading.remote = true
 	}
 }
 
 // handOverIfRemote offers leadership to another voter if this leader is very far from its quorum. Such a server can win
 // because it has the longest log, and adaptive timeouts would then keep it in office.
 //
-// The wait for the first responses measures only the network, because the voters have already saved the term. A leader
-// that was chosen by a transfer stays, so a cluster in which all links are slow pays for just one extra election.
+// Heavy packet loss, or links that are all this slow, can cause a needless handover. A leader that was chosen by a
+// transfer stays, so leadership doesn't keep moving.
 func (m *Machine) handOverIfRemote(out *Output) {
 	if l := &m.leading; l.remote && m.hard.Commit >= l.first && l.transfer.to == 0 {
 		l.remote = false

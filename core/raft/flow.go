@@ -50,6 +50,7 @@ const (
 	messageTime      = 100 * time.Millisecond // how long one append may occupy the link
 	queueTime        = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
 	longestRoundTrip = 2 * time.Second        // a slower receipt was held up by something other than distance
+	longestGrowth    = time.Second            // the longest supported round trip
 	rateLifetime     = 5 * time.Second
 )
 
@@ -127,7 +128,7 @@ func (f *flow) noteEcho(now time.Duration, round uint64) {
 		f.grown = min(f.grown, took)
 		if r.rate <= lowestRate { // attribute to distance whatever the lowest rate doesn't explain
 			sending := time.Duration(r.bytes) * time.Second / lowestRate
-			f.grown = max(f.grown, min(took-sending, longestRoundTrip))
+			f.grown = max(f.grown, min(took-sending, longestGrowth))
 		}
 		f.received = r.last
 		f.ratedAt = now

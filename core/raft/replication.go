@@ -237,6 +237,7 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 	p.flow.noteEcho(m.now, msg.Round)
 	m.leading.transfer.noteResponse(msg)
 	m.timeAck(p, msg)
+	m.timeFirstResponse(msg.From)
 	m.timeQuorum()
 	m.noteSilence(m.now - m.quorumHeard())
 	p.heard = m.now

@@ -15,7 +15,7 @@ import (
 // Once a Save has been pending for Config.StallAfter, the replica closes its feeds and turns calls away, so that
 // clients move to another server. It also steps down and drops messages from peers (core/raft/stall.go). Only time
 // during which the process was running counts towards the limit, so pausing a virtual machine does not look like a
-// stall.
+// stall. If the previous Save was slow, the limit is up to twice as long.
 //
 // The stall ends when the Stored input for that Save arrives, and the replica then catches up as it would after a
 // partition. Nothing is treated as durable before then, so a stall cannot break a promise to a peer or client. A Save
