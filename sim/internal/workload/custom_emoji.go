@@ -41,7 +41,7 @@ func drawEmojiName(m *chatmodel.Model, r *plan.Roll) string {
 		return f.At(chatmodel.Now).Name == name
 	})
 	if isTaken && r.UpTo(8) > 0 {
-		return fmt.Sprint("e", r.UpTo(1000))
+		return fmt.Sprint("j", r.UpTo(1000))
 	}
 	return name
 }
