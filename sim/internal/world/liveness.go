@@ -213,6 +213,9 @@ func (w *World) wrong() string {
 func (w *World) unsettled() string {
 	l := w.living
 	l.leader = 0
+	if w.awaitsExile() { // the leader hears nothing from a server that is still waiting after its start
+		l.late = w.now
+	}
 	lead := w.leader()
 	switch {
 	case lead == nil:
