@@ -419,7 +419,9 @@ func (p *person) readEverything() {
 			return
 		}
 		for _, c := range r.Listing.Conversations {
-			ids[c.ID] = true
+			if c.Name != chat.WarningRoom { // the servers' own messages are not in the recorded history
+				ids[c.ID] = true
+			}
 			list.After = c.ID
 		}
 		if !r.Listing.More {
