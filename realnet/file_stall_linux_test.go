@@ -3,6 +3,7 @@ package realnet_test
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
@@ -66,8 +67,13 @@ func TestFilesDiskHangsOnRead(t *testing.T) {
 	wantRefusal(t, err, "E_DISK", "does not respond")
 	c.awaitStallReport(0, true)
 
-	writer, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err := errors.Join(err, os.Remove(path), writer.Close()); err != nil {
+	// Move the FIFO away before releasing its reader, or the server may remove it first as a corrupt copy.
+	moved := filepath.Join(t.TempDir(), "fifo")
+	if err := os.Rename(path, moved); err != nil {
+		t.Fatal(err)
+	}
+	writer, err := os.OpenFile(moved, os.O_RDWR, 0)
+	if err := errors.Join(err, writer.Close()); err != nil {
 		t.Fatal(err)
 	}
 	c.awaitStallReport(0, false)
