@@ -4,6 +4,10 @@ import (
 	"errors"
 	"runtime"
 	"time"
+	"unsafe"
+
+	"modernc.org/libc"
+	lib "modernc.org/sqlite/lib"
 
 	"parley/core/replica"
 	"parley/core/row"
@@ -26,6 +30,26 @@ func (s *Store) KeepGaps() {
 		w.methods.FxWrite = w.write
 	}
 }
+
+// SkipSyncs makes the writer skip its syncs of the WAL, and optionally of the database. PRAGMA synchronous can't do
+// that, because a walBuffer relies on the call to xSync.
+func (s *Store) SkipSyncs(ofDatabase bool) error {
+	c := s.w
+	if err := c.fault(lib.Xsqlite3_file_control(c.tls, c.db, 0, lib.SQLITE_FCNTL_JOURNAL_POINTER, c.out)); err != nil {
+		return err
+	}
+	wal := at[lib.Tsqlite3_file](*at[uintptr](c.out))
+	methods := libc.Xcalloc(c.tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_io_methods{})))
+	*at[lib.Tsqlite3_io_methods](methods) = *at[lib.Tsqlite3_io_methods](wal.FpMethods)
+	wal.FpMethods = methods
+	*typed[syncMethod](&at[lib.Tsqlite3_io_methods](methods).FxSync) = skipSync
+	if ofDatabase {
+		*typed[syncMethod](&at[gapWiper](c.wiper).methods.FxSync) = skipSync
+	}
+	return nil
+}
+
+func skipSync(*libc.TLS, uintptr, int32) int32 { return lib.SQLITE_OK }
 
 // Age makes s write as the released versions do: without a pointer map, and without zeros.
 func (s *Store) Age() error {

@@ -354,12 +354,12 @@ func TestPowerLoss(t *testing.T) {
 
 // Without its syncs a store loses what it acknowledged, and the sweep sees that: it is not blind.
 func TestPowerLossIsSeen(t *testing.T) {
-	for _, level := range []string{"NORMAL", "OFF"} {
-		t.Run(level, func(t *testing.T) {
+	for name, ofDatabase := range map[string]bool{"WAL": false, "WAL and database": true} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			tr := someTruth(t)
 			r := recorded(t, tr, func(s *sqlite.Store) {
-				if err := s.Exec("PRAGMA synchronous = " + level); err != nil {
+				if err := s.SkipSyncs(ofDatabase); err != nil {
 					t.Fatal(err)
 				}
 			})
