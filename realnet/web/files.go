@@ -25,6 +25,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/evanw/esbuild/pkg/api"
+
 	"parley/realnet/emoji"
 )
 
@@ -86,30 +88,21 @@ func pageSources() map[string]string {
 	return sources
 }
 
-var thePage = sync.OnceValue(func() pageVersion {
+var thePage = sync.OnceValue(func() pageVersion { return linkPage(bundlePage(api.SourceMapNone)) })
+
+// bundlePage panics if the embedded sources don't compile, which any test that starts a web server would notice.
+func bundlePage(sourceMap api.SourceMap) map[string]string {
 	sources := pageSources()
-	for name, text := range sources {
-		if relations[path.Ext(name)] != "" {
-			sources[name] = withoutComments(text)
-		}
-	}
 	sources["index.html"] = indentation.ReplaceAllString(sources["index.html"], "\n")
-	return linkPage(sources)
-})
+	bundled, err := bundle(sources, sourceMap)
+	if err != nil {
+		panic(fmt.Sprintf("bundle the web app: %v", err))
+	}
+	return bundled
+}
 
 // linkPage gives each file its path, and writes these into index.html. sources are by their path below page.
 func linkPage(sources map[string]string) pageVersion {
-	sources = maps.Clone(sources)
-	joined := joinModules(sources)
-	joinParts(sources)
-	for name, text := range sources {
-		switch path.Ext(name) {
-		case ".js":
-			sources[name] = withoutSpaces(text)
-		case ".css":
-			sources[name] = withoutBreaks(text)
-		}
-	}
 	all, _ := json.Marshal(sources) // sorted by name
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
 	texts := map[string]string{}
@@ -137,10 +130,12 @@ func linkPage(sources map[string]string) pageVersion {
 			onDemand += tag
 		}
 	}
-	for _, name := range joined {
-		imports["/"+name] = versionsPath + version + "/" + sharedModule
+	for name := range pageSources() {
+		if isShared(name) {
+			imports["/"+name] = versionsPath + version + "/" + sharedModule
+		}
 	}
-	// so /PATH and a relative import are the same module
+	// lets the browser's console and tests import a shared module by its source path
 	importMap, _ := json.Marshal(map[string]any{"imports": imports})
 	texts["/index.html"] = strings.NewReplacer(
 		"{{version}}", version,
@@ -166,12 +161,13 @@ var files = sync.OnceValue(func() map[string]*file {
 	maps.Copy(texts, iconFiles())
 	texts[emojiPath] = emoji.JSON()
 	texts["/emoji-keywords.txt"] = emojiKeywords
+	w := gzip.NewWriter(nil) // higher levels make these files no smaller
 	for at, text := range texts {
 		f := newFile(kinds[path.Ext(at)], []byte(text))
 		byPath[at] = f
 		if f.isText() {
 			var gzipped bytes.Buffer
-			w, _ := gzip.NewWriterLevel(&gzipped, gzip.BestCompression) // only a wrong level fails
+			w.Reset(&gzipped)
 			_, _ = w.Write(f.plain)
 			_ = w.Close()
 			f.gzipped = gzipped.Bytes()
@@ -194,15 +190,33 @@ func serveFile(w http.ResponseWriter, r *http.Request) {
 	if slices.Contains(pagePaths, at) {
 		at = "/index.html"
 	}
+	script, isMap := strings.CutSuffix(at, ".map")
 	switch f := files()[at]; {
+	case isMap && files()[script] != nil && strings.HasPrefix(at, versionsPath):
+		serveSourceMap(w, r)
 	case f == nil:
 		http.NotFound(w, r)
 	case strings.HasPrefix(at, versionsPath):
+		if path.Ext(at) == ".js" {
+			w.Header().Set("SourceMap", path.Base(at)+".map")
+		}
 		f.serve(w, r, "max-age=31536000, immutable")
 	case strings.HasPrefix(at, iconsPath):
 		f.serve(w, r, "max-age=604800")
 	default:
 		f.serve(w, r, "no-cache")
+	}
+}
+
+// sourceMaps are built when a browser's developer tools first request one.
+var sourceMaps = sync.OnceValue(func() map[string]string { return bundlePage(api.SourceMapExternal) })
+
+func serveSourceMap(w http.ResponseWriter, r *http.Request) {
+	_, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, versionsPath), "/")
+	if text, exists := sourceMaps()[name]; exists {
+		newFile(kinds[".json"], []byte(text)).serve(w, r, "no-cache")
+	} else {
+		http.NotFound(w, r)
 	}
 }
 

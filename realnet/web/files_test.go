@@ -73,8 +73,8 @@ func TestEmojiTableIsServed(t *testing.T) {
 
 // A change to any file gives all files new paths.
 func TestAnyChangeIsANewVersion(t *testing.T) {
-	for _, changed := range []string{"index.html", "start.js", "lib/dom.js", "page.css"} {
-		sources := map[string]string{"index.html": "", "start.js": "", "lib/dom.js": "", "page.css": ""}
+	for _, changed := range []string{"index.html", "start.js", "shared.js", "page.css"} {
+		sources := map[string]string{"index.html": "", "start.js": "", "shared.js": "", "page.css": ""}
 		before := linkPage(sources).texts
 		sources[changed] = " "
 		for at := range linkPage(sources).texts {

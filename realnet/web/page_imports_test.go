@@ -12,17 +12,15 @@ import (
 	"parley/internal/tier"
 )
 
-// layers are the folders of the first visit, lowest first. Each part, and the page's root with main.js,
-// stands above them all.
-var layers = []string{"lib", "net", "chat"}
-
 var (
 	staticImport = regexp.MustCompile(
 		`(?m)(?:^|;)\s*(?:import|(?:import|export)\b[\w\s{},*$]*\bfrom)\s*['"]([^'"]+)['"]`,
 	)
+	comment    = regexp.MustCompile(`(?ms)^ *//.*?$|/\*\*.*?\*/`)
 	partLoader = regexp.MustCompile(`\bloader\('(\w+)', [^'\n]*import\('([^']+)'\)`)
 )
 
+// Each part, and the root with main.js, is above all layers.
 func mayImport(folder, other string) bool {
 	from, to := slices.Index(layers, folder), slices.Index(layers, other)
 	return folder == other || (to >= 0 && (from < 0 || to < from))
@@ -34,9 +32,12 @@ func importFaults(sources map[string]string) (faults []string) {
 	imports := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		folder := path.Dir(name)
-		code := withoutComments(sources[name])
+		code := comment.ReplaceAllString(sources[name], "")
 		if folder != "." && !slices.Contains(layers, folder) && path.Dir(folder)+"/" != partsFolder {
 			report("%s is in no layer and no part", name)
+		}
+		if isShared(name) && strings.Contains(code, "export let ") {
+			report("%s exports a variable, but other bundles would see only its first value", name)
 		}
 		for _, m := range staticImport.FindAllStringSubmatch(code, -1) {
 			target := path.Join(folder, m[1])
@@ -110,6 +111,7 @@ func TestPageImportsFindPlantedFaults(t *testing.T) {
 		{"chat/row.js", `import './dom.js';`, "not the relative path of a file"},
 		{"chat/row.js", `await import('../parts/find/find.js');`, "outside the loader"},
 		{"chat/row.js", `loader('files', () => import('../parts/find/find.js'));`, "outside the loader"},
+		{"lib/state.js", `export let late = 0;`, "exports a variable"},
 		{"extra/new.js", ``, "in no layer"},
 	} {
 		sources := pageSources()

@@ -8,10 +8,6 @@ export default [
   { ...js.configs.recommended, ignores: ['**/*.css'] },
   { ignores: ['**/*.css'], languageOptions: { globals: globals.browser } },
   { files: ['realnet/web/page/**/*.js'], plugins: { safari }, languageOptions: { ecmaVersion: 2023 }, rules: { 'safari/scripts': 'error' } },
-  { // The server removes comments line by line: realnet/web/files_minify.go.
-    files: ['realnet/web/page/**/*.js'],
-    rules: { 'no-multi-str': 'error', 'no-restricted-syntax': ['error', { selector: 'TemplateElement[value.raw=/\\n/]', message: 'A string must not span lines.' }] },
-  },
   { files: ['realnet/web/page/**/*.css'], plugins: { css, safari }, language: 'css/css', rules: { 'safari/styles': 'error' } },
   { files: ['realnet/web/page/start.js'], languageOptions: { sourceType: 'script', ecmaVersion: 2017 }, rules: { 'no-unused-vars': ['error', { caughtErrorsIgnorePattern: '^_' }] } },
   { files: ['realnet/web/page/chat/update.js'], languageOptions: { globals: { Start: 'readonly' } } },

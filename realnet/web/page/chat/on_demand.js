@@ -33,7 +33,6 @@ const linksOf = (part) =>
   [.../** @type {HTMLTemplateElement} */ ($('on-demand')).content.querySelectorAll('link')].filter((link) =>
     link.getAttribute('href')?.includes(`/parts/${part}/`),
   );
-const sharedLinks = linksOf('shared'); // files_shared.go makes this part, from which all others import
 
 /**
  * loader has all files whole before the browser sees a link to any, because a browser never tries a
@@ -45,7 +44,7 @@ const sharedLinks = linksOf('shared'); // files_shared.go makes this part, from 
 export function loader(part, start) {
   /** @type {Promise<T> | null} */
   let loading = null;
-  const links = [...sharedLinks, ...linksOf(part)];
+  const links = linksOf(part);
   return () =>
     (loading ??= Promise.all(links.map(fetchFile))
       .then(() => Promise.all(links.map(addLink)))
