@@ -1,14 +1,16 @@
-// Package disk defines the file system interface that the store uses. System is the operating system's implementation.
-// For tests, package platter provides an in-memory disk that can stall, fail and lose unsynced data.
+// Package disk defines the file system interface that a server uses. System is the operating system's implementation.
+// For tests, package platter provides a simulated disk that can stall, fail and lose unsynced data.
 package disk
 
 import (
 	"errors"
 	"io"
+	"io/fs"
+	"math"
 	"os"
 )
 
-// Disk carries all file operations of a store: those of SQLite, and those that the store does beside it.
+// Disk carries the file operations of a server's store, attachments and small files.
 type Disk interface {
 	// VFS names SQLite's virtual file system for this disk. Empty means SQLite's default.
 	VFS() string
@@ -19,11 +21,14 @@ type Disk interface {
 	// Sync makes a file durable, or the names in a directory.
 	Sync(path string) error
 	Size(path string) (int64, error)
+	Stat(path string) (fs.FileInfo, error)
+	Lstat(path string) (fs.FileInfo, error)
 	// Space returns how many bytes may still be written, and the size of the disk. An error means that
 	// they are unknown.
 	Space(dir string) (free, total int64, err error)
 	// Names lists a directory, sorted.
 	Names(dir string) ([]string, error)
+	Mkdir(dir string) error
 	MkdirAll(dir string) error
 	Rename(from, to string) error
 	Remove(path string) error
@@ -38,6 +43,17 @@ type File interface {
 	io.WriterAt
 	io.Closer
 	Sync() error
+	Stat() (fs.FileInfo, error)
+}
+
+// ReadFile is os.ReadFile on d.
+func ReadFile(d Disk, path string) ([]byte, error) {
+	f, err := d.Open(path, os.O_RDONLY)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.NewSectionReader(f, 0, math.MaxInt64))
 }
 
 // System is the operating system's Disk.
@@ -97,6 +113,12 @@ func (System) Size(path string) (int64, error) {
 	return info.Size(), nil
 }
 
+// Stat implements Disk.
+func (System) Stat(path string) (fs.FileInfo, error) { return os.Stat(path) }
+
+// Lstat implements Disk.
+func (System) Lstat(path string) (fs.FileInfo, error) { return os.Lstat(path) }
+
 // Names implements Disk.
 func (System) Names(dir string) (names []string, err error) {
 	entries, err := os.ReadDir(dir)
@@ -105,6 +127,9 @@ func (System) Names(dir string) (names []string, err error) {
 	}
 	return names, err
 }
+
+// Mkdir implements Disk.
+func (System) Mkdir(dir string) error { return os.Mkdir(dir, 0o700) }
 
 // MkdirAll implements Disk.
 func (System) MkdirAll(dir string) error { return os.MkdirAll(dir, 0o700) }

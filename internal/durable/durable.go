@@ -11,6 +11,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"parley/internal/disk"
 )
 
 // Content writes a draft, and leaves it open. If it fails, the file keeps what it had.
@@ -27,19 +29,25 @@ func Bytes(data []byte) Content {
 // Replace makes or replaces a file that has one writer at a time. Its draft is path + ".new", so the next call
 // clears away what a crash has left. If only the directory's sync fails, the file has the new content all the same.
 func Replace(path string, content Content) error {
+	return ReplaceOn(disk.System{}, path, func(draft disk.File, _ string) error { return content(draft.(*os.File)) })
+}
+
+// ReplaceOn is Replace on any disk. content also receives the draft's path.
+func ReplaceOn(d disk.Disk, path string, content func(draft disk.File, name string) error) error {
+	const exclusive = os.O_CREATE | os.O_EXCL | os.O_WRONLY // which follows no link
 	name := path + ".new"
-	draft, err := create(name)
+	draft, err := d.Open(name, exclusive)
 	if errors.Is(err, fs.ErrExist) {
 		// An old draft is never used again: others may be able to read it, or it may be a link to another file.
-		if err := os.Remove(name); err != nil {
+		if err := d.Remove(name); err != nil {
 			return err
 		}
-		draft, err = create(name)
+		draft, err = d.Open(name, exclusive)
 	}
 	if err != nil {
 		return err
 	}
-	return finish(draft, path, content)
+	return finish(d, draft, name, path, content(draft, name))
 }
 
 // ReplaceShared is Replace for a file that several may write at once. The last one to finish wins.
@@ -50,36 +58,24 @@ func ReplaceShared(path, pattern string, content Content) error {
 	if err != nil {
 		return err
 	}
-	return finish(draft, path, content)
+	return finish(disk.System{}, draft, draft.Name(), path, content(draft))
 }
 
 // SyncDir makes the names in a directory durable.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+func SyncDir(dir string) error { return disk.System{}.Sync(dir) }
 
-// create follows no link, because of O_EXCL.
-func create(name string) (*os.File, error) {
-	return os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-}
-
-// finish writes and closes the draft, and renames it to path.
-func finish(draft *os.File, path string, content Content) error {
-	err := content(draft)
+// finish closes the draft. It syncs the draft and renames it to path, unless writing it has failed with err.
+func finish(d disk.Disk, draft disk.File, name, path string, err error) error {
 	if err == nil {
 		err = draft.Sync()
 	}
 	err = errors.Join(err, draft.Close())
 	if err == nil {
-		err = os.Rename(draft.Name(), path)
+		err = d.Rename(name, path)
 	}
 	if err != nil {
-		_ = os.Remove(draft.Name()) // if that fails too, it is left as after a crash
+		_ = d.Remove(name) // if that fails too, it is left as after a crash
 		return err
 	}
-	return SyncDir(filepath.Dir(path))
+	return d.Sync(filepath.Dir(path))
 }

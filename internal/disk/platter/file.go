@@ -4,6 +4,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"time"
 )
 
 // file is an open file. It implements disk.File.
@@ -95,6 +96,11 @@ func (f *file) size() (int64, error) {
 	return int64(len(f.p.state.nodes[f.node].seen)), nil
 }
 
+func (f *file) Stat() (fs.FileInfo, error) {
+	size, err := f.size()
+	return fileInfo{size: size}, err
+}
+
 func (f *file) Close() error {
 	f.p.mu.Lock()
 	defer f.p.mu.Unlock()
@@ -112,4 +118,24 @@ func (f *file) release() {
 	if f.p.state.nodes[f.node].unlinked {
 		f.p.collect()
 	}
+}
+
+// fileInfo implements fs.FileInfo.
+type fileInfo struct {
+	name  string
+	size  int64
+	isDir bool
+}
+
+func (i fileInfo) Name() string       { return i.name }
+func (i fileInfo) Size() int64        { return i.size }
+func (i fileInfo) IsDir() bool        { return i.isDir }
+func (i fileInfo) ModTime() time.Time { return time.Time{} }
+func (i fileInfo) Sys() any           { return nil }
+
+func (i fileInfo) Mode() fs.FileMode {
+	if i.isDir {
+		return fs.ModeDir | 0o700
+	}
+	return 0o600
 }

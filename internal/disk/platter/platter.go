@@ -5,6 +5,8 @@
 // The model is stricter than many real disks: a new or removed directory entry survives a power loss only if the
 // directory was synced.
 //
+// A Mirror extends this to the files of a real directory (mirror.go).
+//
 // Operations are counted, and any of them can be made to fail (failure.go). A Record logs all changes and produces the
 // disk states that a power loss could leave at each point (record.go, crash.go).
 //
@@ -26,6 +28,7 @@ type Platter struct {
 	mu     sync.Mutex // guards the platter, its processes and their files; never held while the hook runs
 	state  *state
 	record *Record // nil: none is kept
+	mirror *Mirror // nil: there is none
 	used   int64   // the lengths of all files that have a name or are open
 	others int64   // bytes that somebody else has filled: see SetFree
 
@@ -65,6 +68,9 @@ func (p *Platter) kill() {
 		proc.vfs.unregister()
 	}
 	p.processes = nil
+	if p.mirror != nil {
+		p.mirror.killedAt = p.state.clock
+	}
 	clear(p.opened)
 	clear(p.locked)
 	clear(p.shared) // the killed connections keep their regions until they close
@@ -84,6 +90,9 @@ func (p *Platter) CutPower(random *rand.Rand) (lost bool) {
 	p.state = before.crash(randomLoss(random), random)
 	p.record = nil
 	p.collect()
+	if p.mirror != nil {
+		p.mirror.showLosses(before)
+	}
 	return !before.looksLike(p.state, root)
 }
 

@@ -165,17 +165,30 @@ func (proc *Process) syncNode(at int) error {
 
 // Size implements disk.Disk.
 func (proc *Process) Size(path string) (int64, error) {
+	info, err := proc.Stat(path)
+	if err != nil {
+		return 0, err
+	}
+	return info.Size(), nil
+}
+
+// Stat implements disk.Disk.
+func (proc *Process) Stat(path string) (fs.FileInfo, error) {
 	proc.p.mu.Lock()
 	defer proc.p.mu.Unlock()
 	if err := proc.attempt(Looking); err != nil {
-		return 0, err
+		return nil, err
 	}
-	_, _, at := proc.find(path)
+	_, name, at := proc.find(path)
 	if at == gone {
-		return 0, notThere("stat", path)
+		return nil, notThere("stat", path)
 	}
-	return int64(len(proc.p.state.nodes[at].seen)), nil
+	n := proc.p.state.nodes[at]
+	return fileInfo{name, int64(len(n.seen)), n.isDir()}, nil
 }
+
+// Lstat implements disk.Disk. A platter has no links.
+func (proc *Process) Lstat(path string) (fs.FileInfo, error) { return proc.Stat(path) }
 
 // Space implements disk.Disk, for any path. It does not call the hook: a local file system answers from memory.
 func (proc *Process) Space(string) (free, total int64, err error) {
@@ -201,8 +214,17 @@ func (proc *Process) Names(dir string) ([]string, error) {
 	return slices.Sorted(maps.Keys(proc.p.state.nodes[at].names)), nil
 }
 
-// MkdirAll implements disk.Disk, but makes only the last directory: a store needs no more. The hook sees a write.
+// MkdirAll implements disk.Disk, but makes only the last directory: a store needs no more.
 func (proc *Process) MkdirAll(dir string) error {
+	err := proc.Mkdir(dir)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return err
+}
+
+// Mkdir implements disk.Disk. The hook sees a write.
+func (proc *Process) Mkdir(dir string) error {
 	proc.p.mu.Lock()
 	defer proc.p.mu.Unlock()
 	if err := proc.callHook(Writing); err != nil {
@@ -211,6 +233,7 @@ func (proc *Process) MkdirAll(dir string) error {
 	parent, name, at := proc.find(dir)
 	switch {
 	case at != gone:
+		return &fs.PathError{Op: "mkdir", Path: dir, Err: syscall.EEXIST}
 	case parent == gone:
 		return notThere("mkdir", dir)
 	default:

@@ -1,0 +1,246 @@
+package platter
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// mirrorName is the entry of the top directory that holds a Mirror's files.
+const mirrorName = "mirror"
+
+// A Mirror puts the files of a real directory on a platter. The directory plays the page cache: processes read from it,
+// and each of their changes goes to both the directory and the platter. The platter tracks what is synced, and a power
+// cut writes its losses back to the directory. Other programs can therefore use the directory at any time.
+//
+// The platter learns of a file when a process first changes it, or from Adopt. Whatever the directory contains at that
+// moment counts as synced. Names are relative to the directory.
+type Mirror struct {
+	p      *Platter
+	dir    string
+	hook   func(kind Kind, name string) error
+	report func(error)
+
+	// The platter's lock guards these.
+	dirty      map[int]string // the names of the nodes that may have unsynced changes
+	failedAt   map[int]int    // by node: the clock when its last sync failed. A successful sync removes the entry
+	incomplete map[int]bool   // the files to which a write has failed
+	killedAt   int            // the clock at the last Kill
+}
+
+// ErrRenamedEarly is reported for a file that gets a new name although a power cut could still change its content.
+var ErrRenamedEarly = errors.New("was renamed before all of it was written and synced")
+
+// Mirror adds the real directory dir to p, which can have only one. For its files, hook replaces the one of SetHook.
+// report receives ErrRenamedEarly as a *fs.PathError, and any error from writing a power cut's losses. It must not call
+// the platter.
+func (p *Platter) Mirror(dir string, hook func(kind Kind, name string) error, report func(error)) *Mirror {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mirror = &Mirror{p: p, dir: filepath.Clean(dir), hook: hook, report: report,
+		dirty: map[int]string{}, failedAt: map[int]int{}, incomplete: map[int]bool{}}
+	return p.mirror
+}
+
+// Adopt takes over what other programs have done to these files or directory trees.
+func (m *Mirror) Adopt(names ...string) {
+	m.p.mu.Lock()
+	defer m.p.mu.Unlock()
+	for _, name := range names {
+		// A missing file is visited too, so the platter forgets it.
+		_ = fs.WalkDir(os.DirFS(m.dir), name, func(name string, _ fs.DirEntry, _ error) error {
+			if dir, _ := m.find(name); !m.matches(name) {
+				m.forget(dir, filepath.Base(name))
+				m.find(name)
+			}
+			return nil
+		})
+	}
+	m.p.collect()
+}
+
+// Matches reports whether the directory and the platter agree on a file, as they do unless someone has bypassed m.
+func (m *Mirror) Matches(name string) bool {
+	m.p.mu.Lock()
+	defer m.p.mu.Unlock()
+	return m.matches(name)
+}
+
+func (m *Mirror) matches(name string) bool {
+	_, at := m.p.state.find(mirrorName + "/" + name)
+	if at != gone && m.p.state.nodes[at].isDir() {
+		return true
+	}
+	content, err := os.ReadFile(filepath.Join(m.dir, name))
+	if at == gone || err != nil {
+		return at == gone && err != nil
+	}
+	return bytes.Equal(content, m.p.state.nodes[at].seen)
+}
+
+// find is state.find for a name. On the way, it adopts each entry that only one of the two sides has.
+func (m *Mirror) find(name string) (dir, at int) {
+	path := m.dir
+	dir = root
+	at = m.child(root, mirrorName, path)
+	for part := range strings.SplitSeq(name, "/") {
+		if at == gone {
+			return gone, gone
+		}
+		if part != "." {
+			path = filepath.Join(path, part)
+			dir = at
+			at = m.child(dir, part, path)
+		}
+	}
+	return dir, at
+}
+
+func (m *Mirror) child(dir int, name, path string) int {
+	s := m.p.state
+	at := lookUp(s.nodes[dir].names, name)
+	info, err := os.Stat(path)
+	if at != gone && (err != nil || info.IsDir() != s.nodes[at].isDir()) {
+		m.forget(dir, name)
+		at = gone
+	}
+	if at != gone || err != nil {
+		return at
+	}
+	m.forget(dir, name) // a pending removal is outdated
+	if info.IsDir() {
+		return s.addSynced(dir, name, newDirectory())
+	}
+	content, _ := os.ReadFile(path) // the operation that follows reports the error
+	m.p.used += int64(len(content))
+	return s.addSynced(dir, name, syncedFile(content))
+}
+
+func lookUp(names map[string]int, name string) int {
+	if at, ok := names[name]; ok {
+		return at
+	}
+	return gone
+}
+
+// forget removes a name from a directory, so that no power cut can bring it back.
+func (m *Mirror) forget(dir int, name string) {
+	n := m.p.state.nodes[dir]
+	delete(n.names, name)
+	delete(n.kept, name)
+	n.pending = slices.DeleteFunc(n.pending, func(c change) bool {
+		delete(c.sets, name)
+		return len(c.sets) == 0
+	})
+}
+
+// Keeps reports whether a file with this content would survive a power cut that loses all unsynced changes.
+func (m *Mirror) Keeps(name string, content []byte) bool {
+	m.p.mu.Lock()
+	defer m.p.mu.Unlock()
+	at := root
+	for part := range strings.SplitSeq(mirrorName+"/"+name, "/") {
+		if at = lookUp(m.p.state.nodes[at].kept, part); at == gone {
+			return false
+		}
+	}
+	return bytes.Equal(m.p.state.nodes[at].safe, content)
+}
+
+// Unsynced is a change that a power cut could undo.
+type Unsynced struct {
+	Name        string
+	Change      Change
+	Interrupted bool // a sync has failed since, or the process was killed
+	clock       int  // distinguishes it from later changes
+}
+
+// Change is what was done to a file.
+type Change string
+
+// The changes. Those of directory entries need a sync of the directory.
+const (
+	Written Change = "content"
+	Named   Change = "directory entry"
+	Removed Change = "removal"
+)
+
+// Unsynced lists the changes that are not synced, in no order. For content, it lists only the oldest.
+func (m *Mirror) Unsynced() (list []Unsynced) {
+	m.p.mu.Lock()
+	defer m.p.mu.Unlock()
+	for at, name := range m.dirty {
+		n := m.p.state.nodes[at]
+		failedAt, hasFailed := m.failedAt[at]
+		add := func(name string, c Change, clock int) {
+			list = append(list, Unsynced{name, c, clock <= max(failedAt, m.killedAt), clock})
+		}
+		switch {
+		case n.unlinked:
+			delete(m.dirty, at)
+		case n.isDir() && len(n.pending) > 0:
+			for _, c := range n.pending {
+				for entry, to := range c.sets {
+					if to == gone {
+						add(filepath.Join(name, entry), Removed, c.n)
+					} else if lookUp(n.names, entry) == to {
+						add(filepath.Join(name, entry), Named, c.n)
+					}
+				}
+			}
+		case len(n.pending) > 0:
+			add(name, Written, n.pending[0].n)
+		case hasFailed && !n.isDir():
+			add(name, Written, failedAt)
+		default:
+			delete(m.dirty, at)
+		}
+	}
+	return list
+}
+
+// showLosses makes the directory follow a power cut. before is the state that the processes saw.
+func (m *Mirror) showLosses(before *state) {
+	clear(m.failedAt)
+	at := lookUp(before.nodes[root].names, mirrorName)
+	if err := m.undo(before, at, at, m.dir); err != nil {
+		m.report(fmt.Errorf("write the losses of a power cut: %w", err))
+	}
+}
+
+// undo changes what is at path from the node was of the state before to the node is of the present state.
+func (m *Mirror) undo(before *state, was, is int, path string) error {
+	if is == gone {
+		if was == gone {
+			return nil
+		}
+		return os.RemoveAll(path)
+	}
+	n := m.p.state.nodes[is]
+	if !n.isDir() {
+		if was == is && bytes.Equal(before.nodes[was].seen, n.seen) {
+			return nil
+		}
+		return errors.Join(os.WriteFile(path+".undo", n.seen, 0o600), os.Rename(path+".undo", path))
+	}
+	var old map[string]int
+	if was == is {
+		old = before.nodes[was].names
+	} else if err := errors.Join(os.RemoveAll(path), os.Mkdir(path, 0o700)); err != nil {
+		return err
+	}
+	all := maps.Clone(n.names)
+	maps.Copy(all, old)
+	for name := range all {
+		if err := m.undo(before, lookUp(old, name), lookUp(n.names, name), filepath.Join(path, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

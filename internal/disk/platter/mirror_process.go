@@ -1,0 +1,300 @@
+package platter
+
+// This file implements disk.Disk on a Mirror.
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"parley/internal/disk"
+)
+
+// Process starts a process that sees the mirrored directory. Its subdirectory store is an exception: the process finds
+// the platter's own directory there, which is only in memory. SQLite can use no other.
+func (m *Mirror) Process(store string) disk.Disk { return mirrored{m.p.Process(store), m} }
+
+// mirrored passes all paths that are not the mirror's to its Process.
+type mirrored struct {
+	*Process
+	m *Mirror
+}
+
+// nameOf returns the name that a path has in the mirror, if it is there.
+func (d mirrored) nameOf(path string) (name string, ok bool) {
+	name, err := filepath.Rel(d.m.dir, path)
+	inStore := strings.HasPrefix(filepath.Clean(path)+"/", d.dir+"/")
+	return name, err == nil && filepath.IsLocal(name) && !inStore
+}
+
+// begin calls the hook. The caller holds the platter's lock, which is released meanwhile.
+func (d mirrored) begin(kind Kind, name string) (err error) {
+	if !d.killed {
+		d.p.unlocked(func() { err = d.m.hook(kind, name) })
+	}
+	if d.killed {
+		err = errKilled
+	}
+	return d.wrap(kind, name, err)
+}
+
+func (d mirrored) wrap(kind Kind, name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &fs.PathError{Op: string(kind), Path: filepath.Join(d.m.dir, name), Err: err}
+}
+
+// beginRead is begin for a caller that does not hold the lock.
+func (d mirrored) beginRead(kind Kind, name string) error {
+	d.p.mu.Lock()
+	defer d.p.mu.Unlock()
+	return d.begin(kind, name)
+}
+
+// look answers from the real directory, or with inStore.
+func look[T any](d mirrored, path string, inDirectory, inStore func(string) (T, error)) (none T, _ error) {
+	name, ok := d.nameOf(path)
+	if !ok {
+		return inStore(path)
+	}
+	if err := d.beginRead(Looking, name); err != nil {
+		return none, err
+	}
+	return inDirectory(path)
+}
+
+func (d mirrored) Size(path string) (int64, error) {
+	return look(d, path, disk.System{}.Size, d.Process.Size)
+}
+
+func (d mirrored) Stat(path string) (fs.FileInfo, error) {
+	return look(d, path, os.Stat, d.Process.Stat)
+}
+
+func (d mirrored) Lstat(path string) (fs.FileInfo, error) {
+	return look(d, path, os.Lstat, d.Process.Lstat)
+}
+
+func (d mirrored) Names(dir string) ([]string, error) {
+	return look(d, dir, disk.System{}.Names, d.Process.Names)
+}
+
+// change carries out an operation on the real directory, and then on the platter. onPlatter receives what find
+// returned before the operation.
+func (d mirrored) change(kind Kind, name string, onDirectory func() error, onPlatter func(dir, at int)) error {
+	d.p.mu.Lock()
+	defer d.p.mu.Unlock()
+	if err := d.begin(kind, name); err != nil {
+		return err
+	}
+	dir, at := d.m.find(name)
+	if err := onDirectory(); err != nil || dir == gone {
+		return err
+	}
+	d.m.dirty[dir] = filepath.Dir(name)
+	onPlatter(dir, at)
+	return nil
+}
+
+func (d mirrored) Mkdir(path string) error {
+	name, ok := d.nameOf(path)
+	if !ok {
+		return d.Process.Mkdir(path)
+	}
+	return d.change(Writing, name, func() error { return disk.System{}.Mkdir(path) },
+		func(dir, _ int) { d.p.create(dir, filepath.Base(name), madeDir) })
+}
+
+func (d mirrored) MkdirAll(path string) error {
+	if _, ok := d.nameOf(path); !ok {
+		return d.Process.MkdirAll(path)
+	}
+	err := d.Mkdir(path)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return err
+}
+
+func (d mirrored) Remove(path string) error { return d.remove(path, os.Remove, d.Process.Remove) }
+func (d mirrored) RemoveAll(path string) error {
+	return d.remove(path, os.RemoveAll, d.Process.RemoveAll)
+}
+
+func (d mirrored) remove(path string, inDirectory, inStore func(string) error) error {
+	name, ok := d.nameOf(path)
+	if !ok {
+		return inStore(path)
+	}
+	return d.change(Removing, name, func() error { return inDirectory(path) }, func(dir, at int) {
+		if at != gone {
+			d.p.do(change{what: named, node: dir, sets: map[string]int{filepath.Base(name): gone}})
+			d.p.collect()
+		}
+	})
+}
+
+// Rename is atomic within a directory. A file that moves to another directory immediately and permanently loses its old
+// name, so a power cut can leave it with none.
+func (d mirrored) Rename(from, to string) error {
+	oldName, _ := d.nameOf(from)
+	newName, ok := d.nameOf(to)
+	if !ok {
+		return d.Process.Rename(from, to)
+	}
+	var oldDir, at int
+	rename := func() error {
+		oldDir, at = d.m.find(oldName)
+		return os.Rename(from, to)
+	}
+	return d.change(Renaming, newName, rename, func(dir, replaced int) {
+		if n := d.p.state.nodes[at]; d.m.incomplete[at] || !bytes.Equal(n.seen, n.safe) {
+			d.m.report(&fs.PathError{Op: "file", Path: newName, Err: ErrRenamedEarly})
+		}
+		sets := map[string]int{filepath.Base(oldName): gone}
+		if oldDir != dir {
+			d.m.forget(oldDir, filepath.Base(oldName))
+			clear(sets)
+		}
+		sets[filepath.Base(newName)] = at
+		d.p.do(change{what: named, node: dir, sets: sets})
+		d.m.dirty[at] = newName
+		if replaced != gone {
+			d.p.collect()
+		}
+	})
+}
+
+func (d mirrored) Sync(path string) error {
+	name, ok := d.nameOf(path)
+	if !ok {
+		return d.Process.Sync(path)
+	}
+	d.p.mu.Lock()
+	defer d.p.mu.Unlock()
+	if d.killed {
+		return errKilled
+	}
+	_, at := d.m.find(name)
+	if at == gone {
+		return notThere("sync", path)
+	}
+	return d.syncMirrored(at, name)
+}
+
+func (d mirrored) syncMirrored(at int, name string) error {
+	kind := Syncing
+	done := synced
+	if d.p.state.nodes[at].isDir() {
+		kind = SyncingDir
+		done = namesSynced
+	}
+	err := d.begin(kind, name)
+	switch {
+	case err == nil:
+		d.p.do(change{what: done, node: at})
+		delete(d.m.failedAt, at)
+	case !d.killed:
+		if kind == Syncing {
+			d.p.do(change{what: forgotten, node: at})
+		}
+		d.m.failedAt[at] = d.p.state.clock
+	}
+	return err
+}
+
+func (d mirrored) Open(path string, flag int) (disk.File, error) {
+	name, ok := d.nameOf(path)
+	if !ok {
+		return d.Process.Open(path, flag)
+	}
+	f := &mirroredFile{d: d, name: name}
+	open := func() (err error) {
+		f.real, err = disk.System{}.Open(path, flag)
+		return err
+	}
+	var err error
+	if flag == os.O_RDONLY {
+		if err = d.beginRead(Opening, name); err == nil {
+			err = open()
+		}
+	} else {
+		err = d.change(Writing, name, open, func(dir, at int) {
+			if at == gone {
+				at = d.p.create(dir, filepath.Base(name), madeFile)
+			} else if flag&os.O_TRUNC != 0 {
+				d.p.do(change{what: truncated, node: at})
+				d.m.dirty[at] = name
+			}
+			d.p.opened[at]++
+			f.onPlatter = &file{p: d.p, proc: d.Process, node: at}
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// mirroredFile is an open file of a Mirror.
+type mirroredFile struct {
+	d         mirrored
+	name      string
+	real      disk.File
+	onPlatter *file // nil: it is open only for reading
+}
+
+func (f *mirroredFile) ReadAt(b []byte, off int64) (int, error) {
+	if err := f.d.beginRead(Reading, f.name); err != nil {
+		return 0, err
+	}
+	return f.real.ReadAt(b, off)
+}
+
+func (f *mirroredFile) Stat() (fs.FileInfo, error) { return f.real.Stat() }
+
+func (f *mirroredFile) WriteAt(b []byte, off int64) (n int, err error) {
+	if f.onPlatter == nil {
+		return f.real.WriteAt(b, off) // which fails
+	}
+	d := f.d
+	at := f.onPlatter.node
+	d.p.mu.Lock()
+	defer d.p.mu.Unlock()
+	if err = d.begin(Writing, f.name); err == nil {
+		err = d.wrap(Writing, f.name, d.p.roomFor(at, off+int64(len(b))))
+	}
+	if err != nil {
+		d.m.incomplete[at] = true
+		return 0, err
+	}
+	if n, err = f.real.WriteAt(b, off); n > 0 {
+		d.p.do(change{what: wrote, node: at, off: off, data: slices.Clone(b[:n])})
+		d.m.dirty[at] = f.name
+	}
+	return n, err
+}
+
+func (f *mirroredFile) Sync() error {
+	if f.onPlatter == nil {
+		return f.d.Sync(filepath.Join(f.d.m.dir, f.name))
+	}
+	f.d.p.mu.Lock()
+	defer f.d.p.mu.Unlock()
+	if f.onPlatter.closed {
+		return fs.ErrClosed
+	}
+	return f.d.syncMirrored(f.onPlatter.node, f.name)
+}
+
+func (f *mirroredFile) Close() error {
+	if f.onPlatter != nil {
+		_ = f.onPlatter.Close() // it cannot fail
+	}
+	return f.real.Close()
+}
