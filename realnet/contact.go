@@ -17,7 +17,7 @@ const defaultStaleFor = 10 * 24 * time.Hour
 
 // recallContact tells the replica for how long it has been cut off already.
 func (s *Server) recallContact(cfg *replica.Config) {
-	r, err := contact.Read(s.cfg.Dir)
+	r, err := contact.Read(s.cfg.disk(), s.cfg.Dir)
 	if err != nil {
 		s.log.Warn("the limit on stale reads counts from this start", "err", err)
 	}
@@ -42,7 +42,7 @@ func (s *Server) watchContact(ctx context.Context) {
 		s.warn("stale reads", why)
 		if ended || s.now() >= writeAt {
 			writeAt = s.now() + s.staleFor()/100
-			if err := contact.Write(s.cfg.Dir, s.cfg.WallDate(), cutOff); err != nil &&
+			if err := contact.Write(s.cfg.disk(), s.cfg.Dir, s.cfg.WallDate(), cutOff); err != nil &&
 				s.refusals.IsNews(contact.Name, s.now()) {
 				s.log.Warn("cannot save when this server last had contact with a majority", "err", err)
 			}

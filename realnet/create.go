@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"parley/internal/disk"
 	"parley/internal/durable"
 	"parley/internal/openid"
 	"parley/realnet/internal/datadir"
@@ -139,7 +140,7 @@ func usePreparedFiles(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(mark.Close(), claimFiles(dir))
+	return errors.Join(mark.Close(), claimFiles(disk.System{}, dir))
 }
 
 // removeDraftsCopies removes the copies of people's files in dir, but only if they came from the draft.

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"io/fs"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"time"
 
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/socket"
 )
@@ -22,7 +22,7 @@ const dnsCacheName = "dns-cache.json"
 
 func (s *Server) loadDNSCache() {
 	var byName map[string][]netip.Addr
-	text, err := os.ReadFile(filepath.Join(s.cfg.Dir, dnsCacheName))
+	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, dnsCacheName))
 	if err == nil {
 		err = json.Unmarshal(text, &byName)
 	}
@@ -36,7 +36,7 @@ func (s *Server) loadDNSCache() {
 // saveDNSCache rewrites the file whenever an address changes, until ctx ends.
 func (s *Server) saveDNSCache(ctx context.Context) {
 	path := filepath.Join(s.cfg.Dir, dnsCacheName)
-	saved, _ := os.ReadFile(path) // loadDNSCache has reported the error
+	saved, _ := disk.ReadFile(s.cfg.disk(), path) // loadDNSCache has reported the error
 	for rest(ctx, lookEvery) {
 		addresses := []string{s.cfg.Listen}
 		for _, m := range s.roster.now().Servers {
@@ -47,7 +47,7 @@ func (s *Server) saveDNSCache(ctx context.Context) {
 		if len(byName) == 0 || bytes.Equal(text, saved) {
 			continue
 		}
-		if err := datadir.ReplaceFile(path, text); err != nil {
+		if err := datadir.ReplaceFileOn(s.cfg.disk(), path, text); err != nil {
 			s.log.Warn("cannot save "+dnsCacheName+", which is needed to restart during a DNS outage", "err", err)
 			rest(ctx, time.Minute)
 			continue

@@ -39,8 +39,8 @@ type files struct {
 	soft   int64 // see space
 	disk   fileDisk
 
-	copied    bool      // the server's directory may be a copy
-	firstCopy sync.Once // which may have made the folder
+	copied  bool        // the server's directory may be a copy
+	hasKept atomic.Bool // a copy has arrived. The first one may have made the folder
 
 	ctx     context.Context // ends with the loop
 	stop    context.CancelFunc
@@ -60,7 +60,7 @@ type files struct {
 }
 
 func openFiles(s *Server) (*files, error) {
-	store, err := blob.Open(datadir.FilesPath(s.cfg.Dir))
+	store, err := blob.OpenOn(s.cfg.disk(), datadir.FilesPath(s.cfg.Dir))
 	if err != nil {
 		return nil, fmt.Errorf("open the directory of files: %w", err)
 	}
@@ -69,7 +69,7 @@ func openFiles(s *Server) (*files, error) {
 	}
 	limits := s.guests.limits
 	f := &files{
-		server: s, store: store, soft: s.space.soft, copied: isCopy(s.cfg.Dir), scanned: make(chan struct{}),
+		server: s, store: store, soft: s.space.soft, copied: isCopy(s.cfg.disk(), s.cfg.Dir), scanned: make(chan struct{}),
 		drafts: map[uint64]*blob.Draft{}, arriving: map[chat.FileID]int{}, sending: map[[32]byte]int{},
 		uploads:   transfer.NewSlots(limits.Uploads, max(1, limits.Uploads/4)),
 		downloads: transfer.NewSlots(limits.Downloads, max(1, limits.Downloads/8)),
@@ -133,8 +133,8 @@ func (f *files) start(job replica.FileJob) {
 			done.Why = plainly(err)
 			f.doubt(err)
 			f.logFailure(&job, done.Failure, err)
-		} else if job.Kind == replica.KeepFile || job.Kind == replica.PullFile {
-			f.firstCopy.Do(f.claim)
+		} else if (job.Kind == replica.KeepFile || job.Kind == replica.PullFile) && !f.hasKept.Swap(true) {
+			f.claim()
 		}
 		if job.Bucket != "" && done.Failure == replica.FileFailed {
 			f.server.bucket.jobFailed()

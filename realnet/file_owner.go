@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"parley/internal/disk"
 	"parley/realnet/internal/contact"
 	"parley/realnet/internal/datadir"
 )
@@ -47,7 +48,7 @@ func MayUseFiles(dir string) error {
 		return nil
 	}
 	record := filepath.Join(folder, fileOwnerName)
-	owner, err := readFileOwner(record)
+	owner, err := readFileOwner(disk.System{}, record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
@@ -61,8 +62,8 @@ func MayUseFiles(dir string) error {
 	return nil
 }
 
-func readFileOwner(record string) (owner fileOwner, err error) {
-	text, err := os.ReadFile(record)
+func readFileOwner(d disk.Disk, record string) (owner fileOwner, err error) {
+	text, err := disk.ReadFile(d, record)
 	if err == nil {
 		err = json.Unmarshal(text, &owner)
 	}
@@ -70,8 +71,8 @@ func readFileOwner(record string) (owner fileOwner, err error) {
 }
 
 // claimFiles records that the folder of files belongs to dir, if there is such a folder yet.
-func claimFiles(dir string) error {
-	if _, err := os.Stat(datadir.FilesPath(dir)); errors.Is(err, fs.ErrNotExist) {
+func claimFiles(d disk.Disk, dir string) error {
+	if _, err := d.Stat(datadir.FilesPath(dir)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	path, err := filepath.Abs(dir)
@@ -80,11 +81,11 @@ func claimFiles(dir string) error {
 	}
 	record := filepath.Join(datadir.FilesPath(dir), fileOwnerName)
 	owner := fileOwner{path, contact.Inode(dir)}
-	if before, _ := readFileOwner(record); err != nil || before == owner { // a damaged record is replaced
+	if before, _ := readFileOwner(d, record); err != nil || before == owner { // a damaged record is replaced
 		return err
 	}
 	text, _ := json.Marshal(owner) // plain data
-	return datadir.ReplaceFile(record, append(text, '\n'))
+	return datadir.ReplaceFileOn(d, record, append(text, '\n'))
 }
 
 // filesAreElsewhere tells whether the folder of files is a link or a mount point.
@@ -108,14 +109,14 @@ func (f *files) claim() {
 	if f.store.Mounted() != nil {
 		return
 	}
-	if err := claimFiles(f.server.cfg.Dir); err != nil {
+	if err := claimFiles(f.server.cfg.disk(), f.server.cfg.Dir); err != nil {
 		f.server.log.Warn("cannot record that the folder of files belongs to this directory", "err", err)
 	}
 }
 
 // isCopy tells whether a server has run with these data in another directory before.
-func isCopy(dir string) bool {
-	last, _ := contact.Read(dir) // without it, nothing is known
+func isCopy(d disk.Disk, dir string) bool {
+	last, _ := contact.Read(d, dir) // without it, nothing is known
 	return last.Copied(dir)
 }
 

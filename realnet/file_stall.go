@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"sync"
 
+	"parley/internal/disk"
 	"parley/realnet/internal/blob"
 )
 
@@ -49,7 +49,7 @@ func (f *files) receiveUnlessStalled(
 }
 
 type detachableReader struct {
-	mu   sync.Mutex
+	mu   disk.Mutex
 	from io.Reader // nil after detach
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/disk"
 	"parley/internal/durable"
 	"parley/internal/host"
 	"parley/realnet/internal/blob"
@@ -134,11 +135,11 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := readKeys(dir, h)
+	keys, err := readKeys(disk.System{}, dir, h)
 	if err != nil {
 		return nil, err
 	}
-	private, err := readPrivateKey(filepath.Join(dir, keyName))
+	private, err := readPrivateKey(disk.System{}, filepath.Join(dir, keyName))
 	if err != nil {
 		return nil, err
 	}

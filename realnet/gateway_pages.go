@@ -19,7 +19,7 @@ import (
 
 // openPages reads what the server knew of the pages when it stopped.
 func openPages(s *Server) *pages.Directory {
-	d, err := pages.Open(s.cfg.Dir, uint64(s.home.ID))
+	d, err := pages.Open(s.cfg.disk(), s.cfg.Dir, uint64(s.home.ID))
 	if err != nil {
 		s.log.Warn("the addresses of the other servers' pages are learnt again", "err", err)
 	}

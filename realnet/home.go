@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -22,6 +21,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/disk"
 	"parley/realnet/internal/pasted"
 )
 
@@ -263,14 +263,16 @@ func ParseNode(name string) (raft.ID, error) {
 const homeName = "node.json"
 
 // LoadHome reads a server's directory.
-func LoadHome(dir string) (*Home, error) {
+func LoadHome(dir string) (*Home, error) { return loadHome(disk.System{}, dir) }
+
+func loadHome(d disk.Disk, dir string) (*Home, error) {
 	path := filepath.Join(dir, homeName)
-	info, err := os.Stat(path)
+	info, err := d.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if halfReplaced(dir) {
 			return nil, fmt.Errorf("the recovery of %s did not finish: run recover again: parleyd recover --data DIR", dir)
 		}
-		if _, err := os.Stat(filepath.Join(dir, draftName)); err == nil {
+		if _, err := d.Stat(filepath.Join(dir, draftName)); err == nil {
 			return nil, fmt.Errorf("%s holds no server: making it did not finish. Run the same parleyd init, join or backup restore again", dir)
 		}
 		return nil, fmt.Errorf("%s holds no server: check --data. parleyd init --data DIR makes the first one of a new cluster", dir)
@@ -282,7 +284,7 @@ func LoadHome(dir string) (*Home, error) {
 	if info.Mode().Perm()&0o077 != 0 {
 		return nil, fmt.Errorf("%s holds a secret and is open to others (mode %o): chmod 600 it", path, info.Mode().Perm())
 	}
-	text, err := os.ReadFile(path)
+	text, err := disk.ReadFile(d, path)
 	if err != nil {
 		return nil, err
 	}
@@ -300,7 +302,7 @@ func LoadHome(dir string) (*Home, error) {
 	if h.Address(h.ID) == "" {
 		return nil, fmt.Errorf("read %s: %s is not among the members %s", path, f.Node, h.memberList())
 	}
-	if h.roster, h.movedListen, err = readRoster(dir); err != nil {
+	if h.roster, h.movedListen, err = readRoster(d, dir); err != nil {
 		return nil, err
 	}
 	return h, nil

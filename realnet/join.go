@@ -21,6 +21,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
 	"parley/internal/host"
 	"parley/realnet/internal/filelock"
 	"parley/realnet/internal/fingerprint"
@@ -188,9 +189,9 @@ func joinKey(dir string) (tls.Certificate, error) {
 		return tls.Certificate{}, err
 	}
 	path := filepath.Join(dir, joinKeyName)
-	private, err := readPrivateKey(path)
+	private, err := readPrivateKey(disk.System{}, path)
 	if errors.Is(err, fs.ErrNotExist) {
-		private, err = makePrivateKey(path)
+		private, err = makePrivateKey(disk.System{}, path)
 	}
 	if err != nil {
 		return tls.Certificate{}, err

@@ -16,11 +16,11 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/trust"
@@ -34,29 +34,30 @@ const (
 
 // serverKeys are a server's own key pair, and the keys of the members.
 type serverKeys struct {
+	disk   disk.Disk
 	dir    string
 	home   *Home
 	cert   tls.Certificate
 	roster func() *raft.Members // has the keys of those who joined
 
-	writing sync.Mutex                           // held as long as the disk takes
+	writing disk.Mutex                           // held as long as the disk takes
 	members atomic.Pointer[map[string]trust.Key] // as on the disk; the map is never changed
 }
 
 // openKeys reads the keys in a server's directory. A server that has never had one gets one.
-func openKeys(dir string, h *Home) (*serverKeys, error) {
-	k, err := readKeys(dir, h)
+func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
+	k, err := readKeys(d, dir, h)
 	if err != nil {
 		return nil, err
 	}
 	path := filepath.Join(dir, keyName)
 	had := k.of(h.ID)
 	if h.joined != nil {
-		_ = os.Rename(filepath.Join(dir, joinKeyName), path) // if it is still there
+		_ = d.Rename(filepath.Join(dir, joinKeyName), path) // if it is still there
 	}
-	private, err := readPrivateKey(path)
+	private, err := readPrivateKey(d, path)
 	if errors.Is(err, fs.ErrNotExist) && !fingerprint.Known(had) {
-		private, err = makePrivateKey(path)
+		private, err = makePrivateKey(d, path)
 	}
 	if err == nil {
 		k.cert, err = certify(private, h)
@@ -73,10 +74,10 @@ func openKeys(dir string, h *Home) (*serverKeys, error) {
 }
 
 // readKeys reads the members' keys only.
-func readKeys(dir string, h *Home) (*serverKeys, error) {
-	k := &serverKeys{dir: dir, home: h, roster: h.Configuration}
+func readKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
+	k := &serverKeys{disk: d, dir: dir, home: h, roster: h.Configuration}
 	members := map[string]trust.Key{}
-	text, err := os.ReadFile(filepath.Join(dir, keysName))
+	text, err := disk.ReadFile(d, filepath.Join(dir, keysName))
 	if err == nil {
 		err = json.Unmarshal(text, &members)
 	}
@@ -87,13 +88,13 @@ func readKeys(dir string, h *Home) (*serverKeys, error) {
 	return k, nil
 }
 
-func readPrivateKey(path string) (ed25519.PrivateKey, error) {
-	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o077 != 0 {
+func readPrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {
+	if info, err := d.Stat(path); err == nil && info.Mode().Perm()&0o077 != 0 {
 		if err := os.Chmod(path, 0o600); err != nil { // a copy of the directory may have lost its modes
 			return nil, err
 		}
 	}
-	text, err := os.ReadFile(path)
+	text, err := disk.ReadFile(d, path)
 	if err != nil {
 		return nil, err
 	}
@@ -106,10 +107,10 @@ func readPrivateKey(path string) (ed25519.PrivateKey, error) {
 	return nil, fmt.Errorf("%s holds no Ed25519 key", path)
 }
 
-func makePrivateKey(path string) (ed25519.PrivateKey, error) {
+func makePrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {
 	_, private, _ := ed25519.GenerateKey(nil)      // never fails
 	der, _ := x509.MarshalPKCS8PrivateKey(private) // knows the type
-	return private, datadir.ReplaceFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
+	return private, datadir.ReplaceFileOn(d, path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 }
 
 // certify wraps a key into the certificate that TLS wants. Nobody checks its dates, and its names serve
@@ -160,7 +161,7 @@ func (k *serverKeys) set(id raft.ID, key trust.Key) error {
 	maps.Copy(members, *k.members.Load())
 	members[NodeName(id)] = key
 	text, _ := json.MarshalIndent(members, "", "  ") // plain data
-	if err := datadir.ReplaceFile(filepath.Join(k.dir, keysName), append(text, '\n')); err != nil {
+	if err := datadir.ReplaceFileOn(k.disk, filepath.Join(k.dir, keysName), append(text, '\n')); err != nil {
 		return fmt.Errorf("save the key of %s: %w", NodeName(id), err)
 	}
 	k.members.Store(&members)
@@ -173,7 +174,7 @@ func MakeKey(dir string) error {
 	if err != nil {
 		return err
 	}
-	_, err = openKeys(dir, h)
+	_, err = openKeys(disk.System{}, dir, h)
 	return errors.Join(err, datadir.GiveToOwner(dir, dir))
 }
 
@@ -183,7 +184,7 @@ func ReadKeys(dir string) (trust.ClusterKeys, error) {
 	if err != nil {
 		return trust.ClusterKeys{}, err
 	}
-	k, err := readKeys(dir, h)
+	k, err := readKeys(disk.System{}, dir, h)
 	if err != nil {
 		return trust.ClusterKeys{}, err
 	}

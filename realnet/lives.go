@@ -14,7 +14,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/durable"
+	"parley/internal/disk"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
@@ -25,6 +25,7 @@ import (
 // The file has a slot for each opening: what was drawn, and a CRC32C of it. Slot 0 holds the first opening
 // that the file knows of, for there are directories from before there was such a file.
 type lives struct {
+	disk  disk.Disk
 	path  string
 	since uint64
 	life  replica.Life // the present one
@@ -39,20 +40,20 @@ const (
 )
 
 // openLives draws the life that begins, and keeps it before anybody can hear of it.
-func openLives(dir string, rec *replica.Recovered) (*lives, error) {
-	l := &lives{path: filepath.Join(dir, livesName), since: rec.Boot, kept: replica.KeptBy(rec)}
+func openLives(d disk.Disk, dir string, rec *replica.Recovered) (*lives, error) {
+	l := &lives{disk: d, path: filepath.Join(dir, livesName), since: rec.Boot, kept: replica.KeptBy(rec)}
 	rand.Read(l.life[:]) // never fails
-	f, err := os.OpenFile(l.path, os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := d.Open(l.path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, err
 	}
 	if err := errors.Join(l.begin(f), f.Close()); err != nil {
 		return nil, err
 	}
-	return l, durable.SyncDir(dir)
+	return l, d.Sync(dir)
 }
 
-func (l *lives) begin(f *os.File) error {
+func (l *lives) begin(f disk.File) error {
 	boot := l.kept.Boot
 	info, err := f.Stat()
 	if err != nil {
@@ -75,14 +76,14 @@ func (l *lives) begin(f *os.File) error {
 	return errors.Join(err, writeLife(f, boot, l.life), f.Sync())
 }
 
-func writeLife(f *os.File, slot uint64, life replica.Life) error {
+func writeLife(f disk.File, slot uint64, life replica.Life) error {
 	b := binary.BigEndian.AppendUint32(bytes.Clone(life[:]), crc32.Checksum(life[:], castagnoli))
 	_, err := f.WriteAt(b, int64(slot)*lifeSlot)
 	return err
 }
 
 // readLife gives what a slot holds: nothing, if it was left out. Not known: it is damaged.
-func readLife(f *os.File, slot uint64) (life replica.Life, known bool, err error) {
+func readLife(f disk.File, slot uint64) (life replica.Life, known bool, err error) {
 	var b [lifeSlot]byte
 	if n, err := f.ReadAt(b[:], int64(slot)*lifeSlot); err != nil && !errors.Is(err, io.EOF) {
 		return life, false, err
@@ -104,7 +105,7 @@ func (l *lives) saved(s *replica.Save) {
 func (l *lives) forgot(by raft.ID, seen *replica.Seen) (string, error) {
 	var then *replica.Life
 	if seen.Boot >= l.since {
-		f, err := os.Open(l.path)
+		f, err := l.disk.Open(l.path, os.O_RDONLY)
 		if err != nil {
 			return "", err
 		}
@@ -136,7 +137,7 @@ func (s *Server) recall(by raft.ID, w *wire.PeerSeen) error {
 	if why == "" {
 		return nil
 	}
-	if err := retire(s.cfg.Dir, why); err != nil {
+	if err := retire(s.cfg.disk(), s.cfg.Dir, why); err != nil {
 		s.log.Error("cannot mark this store as unusable", "err", err)
 	}
 	s.fail("meet the other servers", sqlite.RolledBack(why))
@@ -147,24 +148,26 @@ func (s *Server) recall(by raft.ID, w *wire.PeerSeen) error {
 const restoredName = "RESTORED"
 
 // retire keeps a store from serving ever again.
-func retire(dir, why string) error {
-	f, err := os.OpenFile(filepath.Join(dir, restoredName), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+func retire(d disk.Disk, dir, why string) error {
+	f, err := d.Open(filepath.Join(dir, restoredName), os.O_CREATE|os.O_TRUNC|os.O_WRONLY)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(why + "\n")
-	return errors.Join(err, f.Sync(), f.Close(), durable.SyncDir(dir))
+	_, err = f.WriteAt([]byte(why+"\n"), 0)
+	return errors.Join(err, f.Sync(), f.Close(), d.Sync(dir))
 }
 
 // MayServe refuses a server in dir that must not run any more.
-func MayServe(dir string) error {
-	if h, err := LoadHome(dir); err == nil && h.Configuration().Removed(h.ID) {
+func MayServe(dir string) error { return mayServe(disk.System{}, dir) }
+
+func mayServe(d disk.Disk, dir string) error {
+	if h, err := loadHome(d, dir); err == nil && h.Configuration().Removed(h.ID) {
 		return ErrRemoved
 	}
-	if _, err := superseded(dir); err != nil {
+	if _, err := superseded(d, dir); err != nil {
 		return err
 	}
-	why, err := os.ReadFile(filepath.Join(dir, restoredName))
+	why, err := disk.ReadFile(d, filepath.Join(dir, restoredName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/disk"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/trust"
@@ -29,7 +30,7 @@ type roster struct {
 	dialing bool
 	senders sync.WaitGroup
 
-	writing sync.Mutex
+	writing disk.Mutex
 	written *raft.Members
 }
 
@@ -163,7 +164,7 @@ func (r *roster) write() error {
 	r.writing.Lock()
 	defer r.writing.Unlock()
 	if c := r.now(); c != r.written {
-		if err := writeRoster(r.server.cfg.Dir, c, r.server.home.movedListen); err != nil {
+		if err := writeRoster(r.server.cfg.disk(), r.server.cfg.Dir, c, r.server.home.movedListen); err != nil {
 			return err
 		}
 		r.written = c

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/trust"
@@ -54,16 +54,16 @@ func (f *rosterFile) members() *raft.Members {
 	return c
 }
 
-func writeRoster(dir string, c *raft.Members, listen string) error {
+func writeRoster(d disk.Disk, dir string, c *raft.Members, listen string) error {
 	f := rosterFileOf(c)
 	f.Listen = listen
 	text, _ := json.MarshalIndent(f, "", "  ") // plain data
-	return datadir.ReplaceFile(filepath.Join(dir, rosterName), append(text, '\n'))
+	return datadir.ReplaceFileOn(d, filepath.Join(dir, rosterName), append(text, '\n'))
 }
 
-func readRoster(dir string) (c *raft.Members, listen string, err error) {
+func readRoster(d disk.Disk, dir string) (c *raft.Members, listen string, err error) {
 	path := filepath.Join(dir, rosterName)
-	text, err := os.ReadFile(path)
+	text, err := disk.ReadFile(d, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, "", nil
 	} else if err != nil {

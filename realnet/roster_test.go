@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/disk"
 	"parley/internal/tier"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/testport"
@@ -108,7 +109,7 @@ func TestDamagedRosterFile(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, rosterName), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := readRoster(dir); err == nil || !strings.Contains(err.Error(), "Remove the file") {
+		if _, _, err := readRoster(disk.System{}, dir); err == nil || !strings.Contains(err.Error(), "Remove the file") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

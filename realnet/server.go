@@ -96,7 +96,8 @@ type ServerConfig struct {
 	// the addresses that are configured for the page, and the operator's socket. parleyd's commands do not find that socket there.
 	// Connections to push services, certificate authorities, sign-in providers and buckets never use it.
 	Network client.Network
-	// Disk holds the store, unless OpenStore is set. nil is the operating system's. Only Parley's own tests set it.
+	// Disk holds the attachments, the server's small files and, unless OpenStore is set, the store.
+	// nil is the operating system's. Only Parley's own tests set it.
 	Disk disk.Disk
 
 	// Latencies counts how long sends, saves and deliveries take, for the metrics of parleyd. Other programs leave it nil.
@@ -188,7 +189,7 @@ type Server struct {
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.
 func OpenServer(cfg ServerConfig) (*Server, error) {
-	h, err := LoadHome(cfg.Dir)
+	h, err := loadHome(cfg.disk(), cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -201,13 +202,13 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	cfg.Listen = cmp.Or(cfg.Listen, h.ListenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
 	s := newServer(cfg, h)
 	s.loadDNSCache()
-	if err := cmp.Or(s.lineage.open(), MayServe(cfg.Dir)); err != nil {
+	if err := cmp.Or(s.lineage.open(), mayServe(cfg.disk(), cfg.Dir)); err != nil {
 		return nil, err
 	}
-	if s.witness, err = openWitness(cfg.Dir); err != nil {
+	if s.witness, err = openWitness(cfg.disk(), cfg.Dir); err != nil {
 		return nil, err
 	}
-	s.space = newSpace(cfg.host().Store(), cfg.Dir, cfg.Ballast, s.log)
+	s.space = newSpace(cfg.disk(), cfg.Dir, cfg.Ballast, s.log)
 	s.space.drop()
 	if s.files, err = openFiles(s); err != nil {
 		return nil, err
@@ -227,6 +228,8 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 
 func (cfg *ServerConfig) host() host.Host { return host.Host{Network: cfg.Network, Disk: cfg.Disk} }
 
+func (cfg *ServerConfig) disk() disk.Disk { return cfg.host().Store() }
+
 // onHost returns a context whose calls use the server's network.
 func (s *Server) onHost(ctx context.Context) context.Context { return host.With(ctx, s.cfg.host()) }
 
@@ -245,7 +248,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 		cfg.Argon = DefaultArgon
 	}
 	if cfg.OpenStore == nil {
-		cfg.OpenStore = storeOpener(cfg.host().Store())
+		cfg.OpenStore = storeOpener(cfg.disk())
 	}
 	if cfg.Latencies == nil {
 		cfg.Latencies = new(latency.Set)
@@ -277,7 +280,7 @@ func (s *Server) recover() error {
 		return fmt.Errorf("open the store: %w", err)
 	}
 	s.store = store
-	if s.keys, err = openKeys(s.cfg.Dir, s.home); err != nil { // under the store's lock
+	if s.keys, err = openKeys(s.cfg.disk(), s.cfg.Dir, s.home); err != nil { // under the store's lock
 		return errors.Join(err, store.Close())
 	}
 	s.keys.roster = s.roster.now
@@ -314,7 +317,7 @@ func (s *Server) recover() error {
 				"in", filepath.Join(datadir.StorePath(s.cfg.Dir), sqlite.Aside))
 		}
 		now := s.now()
-		s.lives, err = openLives(s.cfg.Dir, &rec)
+		s.lives, err = openLives(s.cfg.disk(), s.cfg.Dir, &rec)
 		if err == nil && s.cfg.Diary != nil {
 			err = s.cfg.Diary.Begin(cfg, rec, now)
 		}

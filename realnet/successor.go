@@ -20,6 +20,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/successor"
+	"parley/internal/disk"
 	"parley/realnet/internal/contact"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/socket"
@@ -88,7 +89,7 @@ func (h *Home) BackupClaim() string { return h.claim(false, &succession.Grant{})
 // InPlace tells whether a recover at this address takes the place of the server itself, and is no drill with a copy of
 // it. At another address that needs proof: a wrong yes would stop a healthy cluster for good.
 func (h *Home) InPlace(address string) bool {
-	last, _ := contact.Read(h.dir) // without it, nothing is known
+	last, _ := contact.Read(disk.System{}, h.dir) // without it, nothing is known
 	return last.Original(h.dir) || (!last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID)))
 }
 
@@ -115,7 +116,7 @@ const claimVoucher = 4 * voucherStep
 
 // claim signs grant, unless that is nil or the server has no key.
 func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
-	keys, err := readKeys(h.dir, h)
+	keys, err := readKeys(disk.System{}, h.dir, h)
 	if h.dir == "" || err != nil {
 		return ""
 	}
@@ -123,7 +124,7 @@ func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
 	for _, m := range h.Servers() {
 		c.Servers = append(c.Servers, succession.Server{ID: m.ID, Address: m.Address, Key: keys.of(m.ID)})
 	}
-	if private, err := readPrivateKey(filepath.Join(h.dir, keyName)); err == nil && grant != nil {
+	if private, err := readPrivateKey(disk.System{}, filepath.Join(h.dir, keyName)); err == nil && grant != nil {
 		grant.Cluster = h.id()
 		grant.Signer = h.ID
 		grant.Voucher = h.voucher()[:min(len(h.voucher()), claimVoucher)]
@@ -141,7 +142,7 @@ type lineage struct {
 
 	checked chan struct{} // closed when the check at the start is over, or the server has stopped
 
-	mu       sync.Mutex
+	mu       disk.Mutex
 	rule     *successor.Machine
 	record   succession.Record
 	returned map[string]time.Duration // when an old server was last met, by its topic
@@ -248,8 +249,8 @@ func supersededBy(p *succession.Proof) error {
 }
 
 // superseded reads the record in dir, and refuses a server that has stopped for good.
-func superseded(dir string) (succession.Record, error) {
-	r, err := succession.ReadRecord(dir)
+func superseded(d disk.Disk, dir string) (succession.Record, error) {
+	r, err := succession.ReadRecord(d, dir)
 	if err != nil || r.StoppedBy == nil {
 		return r, err
 	}
@@ -261,8 +262,8 @@ func superseded(dir string) (succession.Record, error) {
 
 // open refuses a server that has stopped for good. It tells the other members again: they may have been down.
 func (l *lineage) open() (err error) {
-	if l.record, err = superseded(l.cfg.Dir); errors.Is(err, ErrSuperseded) {
-		if keys, err := openKeys(l.cfg.Dir, l.home); err == nil {
+	if l.record, err = superseded(l.cfg.disk(), l.cfg.Dir); errors.Is(err, ErrSuperseded) {
+		if keys, err := openKeys(l.cfg.disk(), l.cfg.Dir, l.home); err == nil {
 			tellStopped(l.onHost(context.Background()), l.home, keys, l.record.StoppedBy)
 		}
 	}
@@ -452,7 +453,7 @@ func (l *lineage) describe(p *succession.Proof, atMember bool) successor.Proof {
 }
 
 func (l *lineage) keep() {
-	if err := l.record.Write(l.cfg.Dir); err != nil {
+	if err := l.record.Write(l.cfg.disk(), l.cfg.Dir); err != nil {
 		l.log.Error("cannot save what this server has decided about another cluster: a restart forgets it", "err", err)
 	}
 }

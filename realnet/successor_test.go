@@ -14,6 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/disk"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/succession"
 	"parley/realnet/internal/testport"
@@ -37,7 +38,7 @@ func survivor(t *testing.T) (cfg ServerConfig, h *Home, n2 ed25519.PrivateKey) {
 		t.Fatal(err)
 	}
 	public, n2, _ := ed25519.GenerateKey(nil)
-	keys, err := openKeys(cfg.Dir, h)
+	keys, err := openKeys(disk.System{}, cfg.Dir, h)
 	if err != nil || keys.set(2, fingerprint.OfPublic(public)) != nil {
 		t.Fatal("cannot save the keys", err)
 	}

@@ -23,6 +23,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
 	"parley/internal/tier"
 	"parley/realnet/client"
 	"parley/realnet/internal/fingerprint"
@@ -327,16 +328,16 @@ func TestServerNeedsItsKey(t *testing.T) {
 	path := filepath.Join(p.cfg.Dir, keyName)
 	refused := func(done error, want string) {
 		t.Helper()
-		if _, err := openKeys(p.cfg.Dir, p.n1.home); done != nil || err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := openKeys(disk.System{}, p.cfg.Dir, p.n1.home); done != nil || err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, %v; want %q", done, err, want)
 		}
 	}
 	_ = os.Chmod(path, 0o644)
-	must(openKeys(p.cfg.Dir, p.n1.home))
+	must(openKeys(disk.System{}, p.cfg.Dir, p.n1.home))
 	if must(os.Stat(path)).Mode() != 0o600 {
 		t.Error("the key stays open to others")
 	}
 	refused(os.Remove(path), "no such file")
-	_, err := makePrivateKey(path)
+	_, err := makePrivateKey(disk.System{}, path)
 	refused(err, "know this one by")
 }

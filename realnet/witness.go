@@ -9,13 +9,13 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 )
 
@@ -23,9 +23,10 @@ import (
 // or runs twice finds out: see core/replica/witness.go. Lives are written down before anything that
 // is said in them counts; what is promised in them, within keepEvery.
 type witness struct {
+	disk disk.Disk
 	path string
 
-	writing sync.Mutex // the file; taken first, and held as long as the disk takes
+	writing disk.Mutex // the file; taken first, and held as long as the disk takes
 	written map[raft.ID]replica.Seen
 
 	mu   sync.Mutex // once for each frame of a peer: never held while the disk works
@@ -48,10 +49,10 @@ const (
 	keepEvery   = 10 * time.Second
 )
 
-func openWitness(dir string) (*witness, error) {
-	w := &witness{path: filepath.Join(dir, witnessName), seen: map[raft.ID]replica.Seen{}}
+func openWitness(d disk.Disk, dir string) (*witness, error) {
+	w := &witness{disk: d, path: filepath.Join(dir, witnessName), seen: map[raft.ID]replica.Seen{}}
 	files := map[string]seenFile{}
-	text, err := os.ReadFile(w.path)
+	text, err := disk.ReadFile(d, w.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return w, nil
 	}
@@ -187,7 +188,7 @@ func (w *witness) write(seen map[raft.ID]replica.Seen) error {
 	if err != nil {
 		return err
 	}
-	if err := datadir.ReplaceFile(w.path, append(text, '\n')); err != nil {
+	if err := datadir.ReplaceFileOn(w.disk, w.path, append(text, '\n')); err != nil {
 		return err
 	}
 	w.written = seen

@@ -8,6 +8,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
 )
 
 // A peer may come again in the same life or a later one, never in an earlier or a second of the same
@@ -15,7 +16,7 @@ import (
 func TestWitness(t *testing.T) {
 	dir := t.TempDir()
 	a, b := make([]byte, 16), append(make([]byte, 15), 1)
-	w, err := openWitness(dir)
+	w, err := openWitness(disk.System{}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +31,7 @@ func TestWitness(t *testing.T) {
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("step %d: got %v, want %q", i, err, c.want)
 		}
-		if w, err = openWitness(dir); err != nil {
+		if w, err = openWitness(disk.System{}, dir); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -42,7 +43,7 @@ func TestWitness(t *testing.T) {
 	if err := w.keep(); err != nil {
 		t.Fatal(err)
 	}
-	if w, err = openWitness(dir); err != nil || w.of(2) != was || was.Acked != 99 {
+	if w, err = openWitness(disk.System{}, dir); err != nil || w.of(2) != was || was.Acked != 99 {
 		t.Errorf("%v: after a restart it has seen %+v, before %+v", err, w.of(2), was)
 	}
 }
@@ -50,7 +51,7 @@ func TestWitness(t *testing.T) {
 // What could not be written down is not known: a peer is not listened to on the strength of it.
 func TestWitnessThatCannotWrite(t *testing.T) {
 	dir := t.TempDir()
-	w, err := openWitness(filepath.Join(dir, "gone"))
+	w, err := openWitness(disk.System{}, filepath.Join(dir, "gone"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +70,7 @@ func TestLives(t *testing.T) {
 	var l *lives
 	for _, boot := range []uint64{3, 4, 6} { // the fifth time somebody only looked at the store
 		var err error
-		if l, err = openLives(dir, &replica.Recovered{Boot: boot}); err != nil {
+		if l, err = openLives(disk.System{}, dir, &replica.Recovered{Boot: boot}); err != nil {
 			t.Fatal(err)
 		}
 		drawn[boot] = l.life
@@ -89,7 +90,7 @@ func TestLives(t *testing.T) {
 	check(2, replica.Life{1}, false)
 	check(5, replica.Life{1}, true)
 	check(7, replica.Life{1}, true)
-	if _, err := openLives(dir, &replica.Recovered{Boot: 5}); err == nil || !strings.Contains(err.Error(), "older copy") {
+	if _, err := openLives(disk.System{}, dir, &replica.Recovered{Boot: 5}); err == nil || !strings.Contains(err.Error(), "older copy") {
 		t.Errorf("a store older than its directory: %v", err)
 	}
 	path := filepath.Join(dir, livesName)

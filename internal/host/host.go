@@ -19,7 +19,7 @@ import (
 // Host is one machine. A field that is nil means the operating system's.
 type Host struct {
 	Network Network
-	Disk    disk.Disk    // of a server's store
+	Disk    disk.Disk    // of a server's store, attachments and small files
 	Date    func() int64 // Unix milliseconds
 
 	// SharesProcess says that other machines run in this process. A server then starts no trace, which

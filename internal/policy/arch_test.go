@@ -61,7 +61,7 @@ var rooms = []room{
 	{name: "internal/disk/platter", ours: "internal/disk", modules: "modernc.org/sqlite modernc.org/libc"},
 	{name: "internal/host", ours: "internal/disk"},
 	{name: "internal/adminsocket", ours: "internal/host"},
-	{name: "internal/durable"},
+	{name: "internal/durable", ours: "internal/disk"},
 	{name: "internal/latency"},
 	{name: "internal/onpanic"},
 	{name: "internal/textfile"},
@@ -165,10 +165,11 @@ var rooms = []room{
 		tests:   "realnet realnet/client realnet/realnettest"},
 	{name: "realnet/internal/shmguard", modules: "golang.org/x/sys modernc.org/sqlite modernc.org/libc"},
 	{name: "realnet/internal/buildinfo"},
-	{name: "realnet/internal/datadir", ours: "internal/durable"},
-	{name: "realnet/internal/blob", ours: inRealnet("datadir filelock") + "internal/durable core/chat", modules: "golang.org/x/sys"},
-	{name: "realnet/internal/transfer", ours: inRealnet("blob") + "core/chat core/session"},
-	{name: "realnet/internal/contact", ours: inRealnet("datadir")},
+	{name: "realnet/internal/datadir", ours: "internal/disk internal/durable"},
+	{name: "realnet/internal/blob", ours: inRealnet("datadir filelock") + "internal/disk core/chat",
+		modules: "golang.org/x/sys", tests: "internal/disk/platter"},
+	{name: "realnet/internal/transfer", ours: inRealnet("blob") + "internal/disk core/chat core/session"},
+	{name: "realnet/internal/contact", ours: inRealnet("datadir") + "internal/disk"},
 	{name: "realnet/internal/fdlimit"},
 	{name: "realnet/internal/filelock"},
 	{name: "realnet/internal/fingerprint"},
@@ -185,7 +186,7 @@ var rooms = []room{
 	{name: "realnet/internal/webpush/pushtest"},
 	{name: "realnet/internal/words", ours: "core/replica realnet/emoji", modules: "golang.org/x/text github.com/blevesearch/snowballstem"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
-	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "realnet/wire"},
+	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "internal/disk realnet/wire"},
 	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/durable core/chat realnet/wire",
 		modules: "golang.org/x/crypto/acme"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
@@ -193,7 +194,7 @@ var rooms = []room{
 		inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
 	{name: "realnet/trust", ours: "internal/host " +
 		inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
-	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
+	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "internal/disk core/raft core/replica realnet/trust"},
 	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport socket transport words") + machines +
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
@@ -214,7 +215,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: "internal/host " + inRealnet("certs media pages transfer words") + "core/chat core/replica core/session " +
+	{name: "realnet/web", ours: "internal/disk internal/host " + inRealnet("certs media pages transfer words") + "core/chat core/replica core/session " +
 		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",

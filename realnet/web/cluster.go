@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/disk"
 	"parley/realnet"
 	"parley/realnet/internal/pages"
 	"parley/realnet/wire"
@@ -157,6 +158,6 @@ const notReady = "the server does not reach a majority, or is still catching up"
 // That forgets the server's names with its removal, so ask before.
 func DNSAdvice(dir, server string) string {
 	id, _ := realnet.ParseNode(server)
-	known, _ := pages.Open(dir, 0) // the server has logged the error
+	known, _ := pages.Open(disk.System{}, dir, 0) // the server has logged the error
 	return pages.DNSAdvice(server, known.View().Notes[uint64(id)])
 }

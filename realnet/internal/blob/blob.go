@@ -17,7 +17,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -25,6 +24,7 @@ import (
 	"syscall"
 
 	"parley/core/chat"
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 )
 
@@ -53,24 +53,30 @@ type Store struct {
 	// IO times all disk operations, and Reads only those that read. A frozen file system can still be read.
 	IO, Reads Monitor
 
+	disk   disk.Disk
 	dir    string
 	prefix string // of this Store's drafts; others are left from an earlier process
 	drafts atomic.Uint64
 	made   sync.Map // directories that are known to be durable
+	stuck  sync.Map // the paths of drafts whose removal has failed
 	sums   sumCache
 
-	mu       sync.Mutex                // held while the name of a copy changes, and for what follows
+	mu       disk.Mutex                // held while the name of a copy changes, and for what follows
 	heldBack map[chat.FileKey]struct{} // removals that wait for the end of all holds, or have failed
 	held     atomic.Int64              // how many those are. It is read without mu, which is held while the disk works
 }
 
 // Open makes a Store of dir, and changes nothing there. The directory is made with the first copy, and may be a link to
 // another disk.
-func Open(dir string) (*Store, error) {
-	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+func Open(dir string) (*Store, error) { return OpenOn(disk.System{}, dir) }
+
+// OpenOn is Open on a server's disk.
+func OpenOn(d disk.Disk, dir string) (*Store, error) {
+	if info, err := d.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
 	}
-	return &Store{dir: filepath.Clean(dir), prefix: rand.Text()[:8] + "-", heldBack: map[chat.FileKey]struct{}{}}, nil
+	return &Store{disk: d, dir: filepath.Clean(dir), prefix: rand.Text()[:8] + "-",
+		heldBack: map[chat.FileKey]struct{}{}}, nil
 }
 
 // Path is where the copy of a file is, if there is one.
@@ -85,17 +91,17 @@ func (s *Store) makeDir(dir string) error {
 	if err := s.Mounted(); err != nil {
 		return err
 	}
-	if _, ok := s.made.Load(dir); ok && exists(dir) {
+	if _, ok := s.made.Load(dir); ok && s.exists(dir) {
 		return nil
 	}
 	if dir != s.dir {
 		if err := s.makeDir(filepath.Dir(dir)); err != nil {
 			return err
 		}
-	} else if !exists(dir) { // an operator has removed the link
+	} else if !s.exists(dir) { // an operator has removed the link
 		s.Unmark()
 	}
-	if err := s.timed(func() error { return os.Mkdir(dir, 0o700) }); err == nil {
+	if err := s.timed(func() error { return s.disk.Mkdir(dir) }); err == nil {
 		datadir.InheritOwner(dir)
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
@@ -107,8 +113,8 @@ func (s *Store) makeDir(dir string) error {
 	return nil
 }
 
-func exists(path string) bool {
-	_, err := os.Stat(path)
+func (s *Store) exists(path string) bool {
+	_, err := s.disk.Stat(path)
 	return err == nil
 }
 
@@ -127,10 +133,10 @@ func (s *Store) List() ([]Copy, error) { return s.list(context.Background(), fal
 // processes, and previews without a copy. It also makes the names durable that it finds: a process may have been killed
 // between a rename and its sync.
 func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
-	drafts, _ := os.ReadDir(filepath.Join(s.dir, tempName)) // what cannot be removed only takes room
-	for _, e := range drafts {
-		if !strings.HasPrefix(e.Name(), s.prefix) {
-			_ = s.timed(func() error { return os.Remove(filepath.Join(s.dir, tempName, e.Name())) })
+	drafts, _ := s.disk.Names(filepath.Join(s.dir, tempName)) // else the next call finds them
+	for _, name := range drafts {
+		if !strings.HasPrefix(name, s.prefix) {
+			s.removeDraft(filepath.Join(s.dir, tempName, name))
 		}
 	}
 	s.removeAllStrayPreviews(ctx)
@@ -138,7 +144,7 @@ func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
 }
 
 func (s *Store) list(ctx context.Context, withSync bool) (all []Copy, failed error) {
-	if _, err := os.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) {
+	if _, err := s.disk.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err := s.Mounted(); err != nil {
@@ -149,7 +155,7 @@ func (s *Store) list(ctx context.Context, withSync bool) (all []Copy, failed err
 			return all, ctx.Err()
 		}
 		dir := filepath.Join(s.dir, shardName(shard))
-		found, err := listShard(dir, shard)
+		found, err := s.listShard(dir, shard)
 		if withSync && len(found) > 0 {
 			if unsynced := s.syncDir(dir); unsynced != nil {
 				found = nil
@@ -164,15 +170,15 @@ func (s *Store) list(ctx context.Context, withSync bool) (all []Copy, failed err
 	return all, failed
 }
 
-func listShard(dir string, shard uint64) (found []Copy, err error) {
-	entries, err := os.ReadDir(dir) // sorted, so a damaged copy follows the good one
-	for _, e := range entries {
-		name, damaged := strings.CutSuffix(e.Name(), damagedSuffix)
+func (s *Store) listShard(dir string, shard uint64) (found []Copy, err error) {
+	entries, err := s.disk.Names(dir) // sorted, so a damaged copy follows the good one
+	for _, entry := range entries {
+		name, damaged := strings.CutSuffix(entry, damagedSuffix)
 		key, ok := chat.ParseFileKey(name)
 		if !ok || uint64(key.ID)%shards != shard || (len(found) > 0 && found[len(found)-1].Key == key) {
 			continue
 		}
-		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
+		if info, err := s.disk.Lstat(filepath.Join(dir, entry)); err == nil && info.Mode().IsRegular() {
 			found = append(found, Copy{key, info.Size(), damaged})
 		}
 	}

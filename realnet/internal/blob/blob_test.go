@@ -271,7 +271,7 @@ func TestFailedRemovalIsTriedAgain(t *testing.T) {
 		if err := os.Remove(inside); err != nil {
 			t.Fatal(err)
 		}
-		if !s.RemoveHeldBack() || exists(stuck) || s.HeldBack() != 0 {
+		if !s.RemoveHeldBack() || s.exists(stuck) || s.HeldBack() != 0 {
 			t.Errorf("%s is not tried again", stuck)
 		}
 	}

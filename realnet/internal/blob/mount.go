@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"parley/realnet/internal/datadir"
@@ -24,12 +23,12 @@ func (s *Store) NotePath() string { return s.dir + "-disk" }
 // Mounted fails with ErrAway if the directory is a link that leads nowhere, or lacks its mark.
 func (s *Store) Mounted() error {
 	defer s.BeginRead()()
-	if _, err := os.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) { // there is no link and no mount point
+	if _, err := s.disk.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) { // there is no link and no mount point
 		return nil
 	}
-	_, err := os.Stat(s.dir)
-	if err == nil && exists(s.NotePath()) {
-		_, err = os.Stat(filepath.Join(s.dir, markName))
+	_, err := s.disk.Stat(s.dir)
+	if err == nil && s.exists(s.NotePath()) {
+		_, err = s.disk.Stat(filepath.Join(s.dir, markName))
 	}
 	if err != nil {
 		return fmt.Errorf("%w (%v)", ErrAway, err) // it must not pass for a copy that does not exist
@@ -39,19 +38,19 @@ func (s *Store) Mounted() error {
 
 // Mark records that the directory is on another disk. The mark is durable before the note.
 func (s *Store) Mark() error {
-	if exists(s.NotePath()) {
+	if s.exists(s.NotePath()) {
 		return nil
 	}
-	if err := datadir.ReplaceFile(filepath.Join(s.dir, markName), nil); err != nil {
+	if err := datadir.ReplaceFileOn(s.disk, filepath.Join(s.dir, markName), nil); err != nil {
 		return err
 	}
-	return datadir.ReplaceFile(s.NotePath(),
+	return datadir.ReplaceFileOn(s.disk, s.NotePath(),
 		[]byte("The files are on another disk. The server uses it only while files/"+markName+" exists.\n"))
 }
 
 // Unmark undoes Mark, for a directory that has come back from another disk.
 func (s *Store) Unmark() {
-	if exists(s.NotePath()) && os.Remove(s.NotePath()) == nil && s.syncDir(filepath.Dir(s.dir)) == nil {
-		_ = os.Remove(filepath.Join(s.dir, markName)) // it means nothing without the note
+	if s.exists(s.NotePath()) && s.disk.Remove(s.NotePath()) == nil && s.syncDir(filepath.Dir(s.dir)) == nil {
+		_ = s.disk.Remove(filepath.Join(s.dir, markName)) // it means nothing without the note
 	}
 }

@@ -6,11 +6,11 @@ import (
 	"crypto/sha256"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"parley/core/chat"
+	"parley/internal/disk"
 )
 
 // A preview can be made again, so it is not synced. It ends with its own SHA-256, which shows what a
@@ -23,7 +23,7 @@ func (s *Store) previewPath(key chat.FileKey, kind string) string {
 // Preview gives what KeepPreview has kept. It fails with fs.ErrNotExist also if that is damaged.
 func (s *Store) Preview(key chat.FileKey, kind string) ([]byte, error) {
 	defer s.BeginRead()()
-	all, err := os.ReadFile(s.previewPath(key, kind))
+	all, err := disk.ReadFile(s.disk, s.previewPath(key, kind))
 	if err != nil {
 		return nil, err
 	}
@@ -47,24 +47,24 @@ func (s *Store) KeepPreview(key chat.FileKey, kind string, data []byte) error {
 	defer d.Discard()
 	defer s.IO.Begin()()
 	sum := sha256.Sum256(data)
-	if _, err := d.file.Write(append(data[:len(data):len(data)], sum[:]...)); err != nil {
+	if _, err := d.file.WriteAt(append(data[:len(data):len(data)], sum[:]...), 0); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, err := os.Stat(s.Path(key)); err != nil { // it was removed meanwhile
+	if _, err := s.disk.Stat(s.Path(key)); err != nil { // it was removed meanwhile
 		return err
 	}
-	return os.Rename(d.path, path)
+	return s.disk.Rename(d.path, path)
 }
 
 func (s *Store) removePreviews(key chat.FileKey) error {
 	dir, prefix := filepath.Split(s.previewPath(key, ""))
-	entries, err := os.ReadDir(dir) // mostly there are none
+	names, err := s.disk.Names(dir) // mostly there are none
 	err = ignoreMissing(err)
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), prefix) {
-			err = errors.Join(err, ignoreMissing(os.Remove(filepath.Join(dir, e.Name()))))
+	for _, name := range names {
+		if strings.HasPrefix(name, prefix) {
+			err = errors.Join(err, ignoreMissing(s.disk.Remove(filepath.Join(dir, name))))
 		}
 	}
 	return err
@@ -76,7 +76,7 @@ func (s *Store) removeStrayPreviews(key chat.FileKey) {
 	defer s.IO.Begin()()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !exists(s.Path(key)) {
+	if !s.exists(s.Path(key)) {
 		_ = s.removePreviews(key)
 	}
 }
@@ -84,9 +84,9 @@ func (s *Store) removeStrayPreviews(key chat.FileKey) {
 // removeAllStrayPreviews does so for all files. A power cut can also bring back a preview that was removed.
 func (s *Store) removeAllStrayPreviews(ctx context.Context) {
 	for shard := uint64(0); shard < shards && ctx.Err() == nil; shard++ {
-		entries, _ := os.ReadDir(filepath.Join(s.dir, previewsName, shardName(shard)))
-		for _, e := range entries {
-			if key, ok := chat.ParseFileKey(strings.TrimSuffix(e.Name(), filepath.Ext(e.Name()))); ok {
+		names, _ := s.disk.Names(filepath.Join(s.dir, previewsName, shardName(shard)))
+		for _, name := range names {
+			if key, ok := chat.ParseFileKey(strings.TrimSuffix(name, filepath.Ext(name))); ok {
 				s.removeStrayPreviews(key)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"parley/core/chat"
+	"parley/internal/disk"
 )
 
 // A file's SHA-256 proves nothing about a part of it, and a disk may change a copy at any time. So whoever hashes a
@@ -27,7 +28,7 @@ var seed = maphash.MakeSeed()
 // concurrently.
 type Reader struct {
 	*io.SectionReader
-	file *os.File
+	file namedFile
 }
 
 // Open opens the copy of a file. It hashes all of it, unless it was written or hashed lately. It fails with
@@ -59,15 +60,24 @@ func (s *Store) OpenUnlessStalled(m *Monitor, key chat.FileKey, size int64) (*Re
 	return Await(m, func() (*Reader, error) { return s.Open(key, size) }, func(r *Reader) { _ = r.Close() })
 }
 
-func (s *Store) openFile(path string) (*os.File, error) {
+func (s *Store) openFile(path string) (namedFile, error) {
 	defer s.BeginRead()()
-	return os.Open(path)
+	f, err := s.disk.Open(path, os.O_RDONLY)
+	return namedFile{f, path}, err
 }
+
+// namedFile is an open copy, with its path for error messages.
+type namedFile struct {
+	disk.File
+	path string
+}
+
+func (f namedFile) Name() string { return f.path }
 
 // Close closes the copy.
 func (r *Reader) Close() error { return r.file.Close() }
 
-func checkSize(f *os.File, size int64) error {
+func checkSize(f namedFile, size int64) error {
 	info, err := f.Stat()
 	if err == nil && info.Size() != size {
 		return fmt.Errorf("%s: %w: it has %d bytes, not %d", f.Name(), ErrDamaged, info.Size(), size)
@@ -86,11 +96,11 @@ func asDamage(err error) error {
 // checked reads whole blocks, and compares them with their checksums.
 type checked struct {
 	store  *Store
-	file   *os.File
+	file   namedFile
 	size   int64
 	blocks []uint64
 
-	mu       sync.Mutex
+	mu       disk.Mutex
 	buffer   []byte // for reads of less than a block
 	buffered int64  // where the block in buffer begins; -1: there is none
 }
@@ -152,12 +162,13 @@ func (c *checked) readBlocks(b []byte, at int64) error {
 }
 
 // hashCopy gives the checksums of the blocks of a copy that is right.
-func (s *Store) hashCopy(ctx context.Context, f *os.File, key chat.FileKey, size int64,
+func (s *Store) hashCopy(ctx context.Context, f namedFile, key chat.FileKey, size int64,
 	yield func(context.Context)) ([]uint64, error) {
 	if err := checkSize(f, size); err != nil {
 		return nil, err
 	}
-	sum, blocks, err := digest(ctx, size, timedReader{s, f}, yield, func([]byte) error { return nil })
+	r := timedReader{s, io.NewSectionReader(f, 0, size+1)} // digest wants to see the end
+	sum, blocks, err := digest(ctx, size, r, yield, func([]byte) error { return nil })
 	if errors.Is(err, ErrWrong) || (err == nil && sum != key.Sum) {
 		return nil, fmt.Errorf("%s: %w: its SHA-256 is not the one in its name", f.Name(), ErrDamaged)
 	}
@@ -175,7 +186,7 @@ func (s *Store) verify(ctx context.Context, path string, key chat.FileKey, size 
 		return asDamage(err)
 	}
 	defer f.Close()
-	dropCache(f)
+	dropCache(f.File)
 	_, err = s.hashCopy(ctx, f, key, size, s.Yield)
 	return err
 }
@@ -188,7 +199,7 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	s.mu.Lock()
 	s.unhold(key)
 	s.mu.Unlock()
-	before, _ := os.Stat(path)
+	before, _ := s.disk.Stat(path)
 	err := s.Verify(ctx, key, size)
 	if errors.Is(err, fs.ErrNotExist) {
 		defer s.removeStrayPreviews(key)
@@ -198,10 +209,11 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 		return err
 	}
 	s.mu.Lock()
-	now, _ := os.Stat(path)
+	now, _ := s.disk.Stat(path)
 	replaced := now != nil && !os.SameFile(before, now)
 	if !replaced {
-		_ = s.timed(func() error { return os.Rename(path, path+damagedSuffix) }) // if it stays, readers still refuse it
+		// if it stays, readers still refuse it
+		_ = s.timed(func() error { return s.disk.Rename(path, path+damagedSuffix) })
 		s.sums.forget(key)
 	}
 	s.mu.Unlock()
@@ -217,7 +229,7 @@ func (s *Store) bringBack(ctx context.Context, key chat.FileKey, size int64) err
 	if err := s.verify(ctx, path+damagedSuffix, key, size); err != nil {
 		return err
 	}
-	if err := os.Rename(path+damagedSuffix, path); err != nil {
+	if err := s.disk.Rename(path+damagedSuffix, path); err != nil {
 		return err
 	}
 	return s.syncDir(filepath.Dir(path))

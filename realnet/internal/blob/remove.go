@@ -13,7 +13,7 @@ import (
 // Hold keeps any process from removing copies, until release is called or this process ends. So a backup finds the
 // files that its snapshot names. A hold is a shared lock on the directory.
 func (s *Store) Hold() (release func(), err error) {
-	if !exists(s.dir) && s.makeDir(s.dir) != nil { // then nobody can put a copy there either
+	if !s.exists(s.dir) && s.makeDir(s.dir) != nil { // then nobody can put a copy there either
 		return func() {}, nil
 	}
 	lock, err := filelock.ShareDir(s.dir)
@@ -45,8 +45,12 @@ func (s *Store) unhold(key chat.FileKey) {
 	s.held.Store(int64(len(s.heldBack)))
 }
 
-// RemoveHeldBack does one removal that a hold has delayed or that has failed, and reports whether it could.
+// RemoveHeldBack does one removal that a hold has delayed or that has failed, and reports whether it could. It also
+// retries the removal of drafts.
 func (s *Store) RemoveHeldBack() bool {
+	for path := range s.stuck.Range {
+		s.removeDraft(path.(string))
+	}
 	var key chat.FileKey
 	s.mu.Lock()
 	waiting := len(s.heldBack)
@@ -58,12 +62,21 @@ func (s *Store) RemoveHeldBack() bool {
 		return false
 	}
 	tried, err := s.removeUnlessHeld(key)
-	return tried && err == nil
+	return tried && err == nil && ignoreMissing(s.syncDir(filepath.Dir(s.Path(key)))) == nil
+}
+
+// removeDraft remembers a failure, because the draft may contain a file that is erased later.
+func (s *Store) removeDraft(path string) {
+	if ignoreMissing(s.timed(func() error { return s.disk.Remove(path) })) == nil {
+		s.stuck.Delete(path)
+	} else {
+		s.stuck.Store(path, true)
+	}
 }
 
 func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
 	defer s.IO.Begin()()
-	if f, err := os.Open(s.Path(key)); err == nil {
+	if f, err := s.disk.Open(s.Path(key), os.O_RDONLY); err == nil {
 		defer f.Close() // freeing a large file takes long, and so happens outside the locks
 	}
 	s.mu.Lock()
@@ -78,8 +91,8 @@ func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
 		}
 	}
 	s.sums.forget(key)
-	err = errors.Join(s.removePreviews(key), ignoreMissing(os.Remove(s.Path(key))),
-		ignoreMissing(os.Remove(s.Path(key)+damagedSuffix)))
+	err = errors.Join(s.removePreviews(key), ignoreMissing(s.disk.Remove(s.Path(key))),
+		ignoreMissing(s.disk.Remove(s.Path(key)+damagedSuffix)))
 	if err == nil {
 		s.unhold(key)
 	}

@@ -5,8 +5,6 @@ import (
 	"io"
 	"sync"
 	"time"
-
-	"parley/internal/durable"
 )
 
 // ErrStalled says that the caller stopped waiting for a disk that does not respond.
@@ -157,7 +155,7 @@ func (s *Store) timed(operation func() error) error {
 
 func (s *Store) syncDir(dir string) error {
 	defer s.IO.Begin()()
-	return durable.SyncDir(dir)
+	return s.disk.Sync(dir)
 }
 
 type timedReader struct {

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
 
 	"parley/core/chat"
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 )
 
@@ -38,8 +40,8 @@ type Draft struct {
 	store  *Store
 	blocks []uint64
 
-	mu   sync.Mutex
-	file *os.File
+	mu   disk.Mutex
+	file disk.File
 	path string // empty: it was kept or discarded
 }
 
@@ -53,7 +55,7 @@ func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*Draft, e
 	var written int64
 	d.Sum, d.blocks, err = digest(ctx, size, r, s.Yield, func(b []byte) error {
 		defer s.IO.Begin()()
-		if _, err := d.file.Write(b); err != nil {
+		if _, err := d.file.WriteAt(b, written); err != nil {
 			return err
 		}
 		if written += int64(len(b)); written%step != 0 {
@@ -78,7 +80,7 @@ func (s *Store) newDraft() (*Draft, error) {
 	}
 	path := filepath.Join(dir, s.prefix+strconv.FormatUint(s.drafts.Add(1), 10))
 	defer s.IO.Begin()()
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := s.disk.Open(path, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
 		return nil, err
 	}
@@ -106,11 +108,14 @@ func (d *Draft) Keep(key chat.FileKey) error {
 	}
 	s.mu.Lock()
 	end := s.IO.Begin()
-	err := os.Rename(d.path, path)
+	_, isUnwanted := s.heldBack[key]
+	_, missing := s.disk.Lstat(path)
+	isNew := isUnwanted || errors.Is(missing, fs.ErrNotExist)
+	err := s.disk.Rename(d.path, path)
 	if err == nil {
 		d.path = ""
 		s.unhold(key)
-		_ = os.Remove(path + damagedSuffix) // mostly there is none
+		_ = s.disk.Remove(path + damagedSuffix) // mostly there is none
 	}
 	end()
 	s.mu.Unlock()
@@ -118,7 +123,11 @@ func (d *Draft) Keep(key chat.FileKey) error {
 		return err
 	}
 	s.sums.put(key, d.blocks)
-	return s.syncDir(filepath.Dir(path))
+	err = s.syncDir(filepath.Dir(path))
+	if err != nil && isNew { // the caller does not know of this copy, so it would never ask for its removal
+		_ = s.Remove(key) // else RemoveHeldBack does it
+	}
+	return err
 }
 
 // Discard removes the draft, unless it was kept.
@@ -127,7 +136,7 @@ func (d *Draft) Discard() {
 	defer d.mu.Unlock()
 	defer d.store.IO.Begin()()
 	if d.path != "" {
-		_ = os.Remove(d.path) // else the next start does
+		d.store.removeDraft(d.path)
 	}
 	d.path = ""
 	_ = d.file.Close() // it is synced, or not wanted

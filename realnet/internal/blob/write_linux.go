@@ -5,11 +5,17 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"parley/internal/disk"
 )
 
 // writeBack has the disk begin with the step that ends at end, and waits for the one before. Unlike a
 // sync, it commits no journal.
-func writeBack(f *os.File, end int64) error {
+func writeBack(file disk.File, end int64) error {
+	f, ok := file.(*os.File)
+	if !ok {
+		return nil
+	}
 	err := unix.SyncFileRange(int(f.Fd()), end-step, step, unix.SYNC_FILE_RANGE_WRITE)
 	if err == nil && end >= 2*step {
 		err = unix.SyncFileRange(int(f.Fd()), end-2*step, step, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
@@ -21,4 +27,8 @@ func writeBack(f *os.File, end int64) error {
 }
 
 // dropCache makes the next read of a synced file come from the disk.
-func dropCache(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
+func dropCache(file disk.File) {
+	if f, ok := file.(*os.File); ok {
+		_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
+	}
+}

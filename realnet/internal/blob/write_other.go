@@ -2,10 +2,10 @@
 
 package blob
 
-import "os"
+import "parley/internal/disk"
 
 // writeBack syncs after some steps: this system has nothing cheaper.
-func writeBack(f *os.File, end int64) error {
+func writeBack(f disk.File, end int64) error {
 	if end%(8*step) != 0 {
 		return nil
 	}
@@ -13,4 +13,4 @@ func writeBack(f *os.File, end int64) error {
 }
 
 // dropCache does nothing here.
-func dropCache(*os.File) {}
+func dropCache(disk.File) {}

@@ -8,10 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 )
 
@@ -26,10 +26,10 @@ type Record struct {
 }
 
 // Read gives the record in dir.
-func Read(dir string) (Record, error) {
+func Read(d disk.Disk, dir string) (Record, error) {
 	var r Record
 	path := filepath.Join(dir, Name)
-	text, err := os.ReadFile(path)
+	text, err := disk.ReadFile(d, path)
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}
@@ -41,11 +41,11 @@ func Read(dir string) (Record, error) {
 
 // Write records that the server in dir has been without a majority for cutOff. The inode stays the first one: a copy
 // that has run is still a copy.
-func Write(dir string, dateMs int64, cutOff time.Duration) error {
+func Write(d disk.Disk, dir string, dateMs int64, cutOff time.Duration) error {
 	// a damaged record is replaced
-	before, _ := Read(dir)
+	before, _ := Read(d, dir)
 	text, _ := json.Marshal(Record{dateMs, cutOff.Milliseconds(), cmp.Or(before.Inode, inode(dir))}) // plain data
-	return datadir.ReplaceFile(filepath.Join(dir, Name), append(text, '\n'))
+	return datadir.ReplaceFileOn(d, filepath.Join(dir, Name), append(text, '\n'))
 }
 
 // mostMs is a century. A wild clock must not overflow a Duration.

@@ -4,18 +4,20 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"parley/internal/disk"
 )
 
 // The time without a majority goes on while the server is down, and no clock makes it shorter.
 func TestCutOffAcrossRestarts(t *testing.T) {
 	dir := t.TempDir()
-	if r, err := Read(dir); err != nil || r.CutOff(5000) != 0 || r.Copied(dir) {
+	if r, err := Read(disk.System{}, dir); err != nil || r.CutOff(5000) != 0 || r.Copied(dir) {
 		t.Fatalf("without a file: %+v, %v", r, err)
 	}
-	if err := Write(dir, 5000, time.Minute); err != nil {
+	if err := Write(disk.System{}, dir, 5000, time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	r, err := Read(dir)
+	r, err := Read(disk.System{}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,9 +2,9 @@
 package datadir
 
 import (
-	"os"
 	"path/filepath"
 
+	"parley/internal/disk"
 	"parley/internal/durable"
 )
 
@@ -24,10 +24,13 @@ func FilesPath(dir string) string { return filepath.Join(dir, FilesName) }
 const LostAndFound = "lost+found"
 
 // ReplaceFile is durable.Replace for a file that must belong to the owner of its directory.
-func ReplaceFile(path string, text []byte) error {
-	return durable.Replace(path, func(draft *os.File) error {
-		InheritOwner(draft.Name())
-		_, err := draft.Write(text)
+func ReplaceFile(path string, text []byte) error { return ReplaceFileOn(disk.System{}, path, text) }
+
+// ReplaceFileOn is ReplaceFile on a server's disk.
+func ReplaceFileOn(d disk.Disk, path string, text []byte) error {
+	return durable.ReplaceOn(d, path, func(draft disk.File, name string) error {
+		InheritOwner(name)
+		_, err := draft.WriteAt(text, 0)
 		return err
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+	"time"
 )
 
 // Lock is an advisory lock between processes, on a file that is never removed. The system frees
@@ -146,13 +147,20 @@ func OpenDir(dir string) (*Lock, error) {
 }
 
 // ShareDir waits for a lock on a directory that others can share, and that keeps out Lock and TryLock.
+// It polls, because a blocking system call would stop virtual time while the holder waits for a simulated disk.
 func ShareDir(dir string) (*Lock, error) {
 	lock, err := OpenDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := lock.take(syscall.LOCK_SH); err != nil {
-		return nil, errors.Join(err, lock.file.Close())
+	for {
+		taken, err := lock.take(syscall.LOCK_SH | syscall.LOCK_NB)
+		if err != nil {
+			return nil, errors.Join(err, lock.file.Close())
+		}
+		if taken {
+			return lock, nil
+		}
+		time.Sleep(10 * time.Millisecond)
 	}
-	return lock, nil
 }

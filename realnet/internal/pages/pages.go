@@ -15,13 +15,13 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"
 )
@@ -33,6 +33,7 @@ const maxOrigins = 256
 
 // Directory is safe for concurrent use, except that calls of Save must not overlap.
 type Directory struct {
+	disk  disk.Disk
 	path  string
 	saved []byte // Save's
 
@@ -64,11 +65,12 @@ type addresses struct {
 }
 
 // Open reads the file of the server self in dir. With an error, it gives an empty Directory that works.
-func Open(dir string, self uint64) (*Directory, error) {
-	d := &Directory{path: filepath.Join(dir, Name), saved: []byte("{}"), removed: func(uint64) bool { return false }}
+func Open(on disk.Disk, dir string, self uint64) (*Directory, error) {
+	d := &Directory{disk: on, path: filepath.Join(dir, Name), saved: []byte("{}"),
+		removed: func(uint64) bool { return false }}
 	v := &View{Notes: map[uint64]*wire.PageNote{}, self: self, outdated: make(chan struct{})}
 	d.view.Store(v)
-	text, err := os.ReadFile(d.path)
+	text, err := disk.ReadFile(on, d.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return d, nil
 	} else if err != nil {
@@ -96,7 +98,7 @@ func (d *Directory) Save(v *View) error {
 	if bytes.Equal(text, d.saved) {
 		return nil
 	}
-	if err := datadir.ReplaceFile(d.path, append(text, '\n')); err != nil {
+	if err := datadir.ReplaceFileOn(d.disk, d.path, append(text, '\n')); err != nil {
 		return err
 	}
 	d.saved = text

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/disk"
 	"parley/realnet/wire"
 )
 
@@ -16,7 +17,7 @@ import (
 // notes are dropped.
 func TestDirectoryAcrossRemovalAndRestart(t *testing.T) {
 	dir := t.TempDir()
-	d, _ := Open(dir, 1)
+	d, _ := Open(disk.System{}, dir, 1)
 	d.Hear(1, &wire.PageNote{Address: "https://n1.chat.test", TicketKey: []byte("key")})
 	d.Hear(2, &wire.PageNote{Address: "http://127.0.0.1:2",
 		LoopbackOrigins: []string{"http://[::1]:9", "https://localhost.evil.test"}})
@@ -28,7 +29,7 @@ func TestDirectoryAcrossRemovalAndRestart(t *testing.T) {
 	if err := d.Save(d.View()); err != nil {
 		t.Fatal(err)
 	}
-	d, err := Open(dir, 1)
+	d, err := Open(disk.System{}, dir, 1)
 	v := d.View()
 	keptOnlyAddress := v.Own().GetAddress() == "https://n1.chat.test" && v.Own().GetTicketKey() == nil
 	keptOrigins := slices.Equal(v.LoopbackOrigins, []string{"http://[::1]:9", "http://127.0.0.1:2"})
@@ -43,7 +44,7 @@ func TestDamagedFile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, Name), []byte(`{"members":[`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	d, err := Open(dir, 1)
+	d, err := Open(disk.System{}, dir, 1)
 	if err == nil || !strings.Contains(err.Error(), Name) {
 		t.Errorf("got %v", err)
 	}
@@ -51,7 +52,7 @@ func TestDamagedFile(t *testing.T) {
 	if err := d.Save(d.View()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(dir, 1); err != nil {
+	if _, err := Open(disk.System{}, dir, 1); err != nil {
 		t.Error(err)
 	}
 }
@@ -63,7 +64,7 @@ func TestLoopbackOfAnotherMachine(t *testing.T) {
 		OneMachine(at("10.0.0.1:1"), at("10.0.0.2:2")) {
 		t.Error("machines are mistaken for each other")
 	}
-	d, _ := Open(t.TempDir(), 1)
+	d, _ := Open(disk.System{}, t.TempDir(), 1)
 	d.Hear(2, FromAfar(&wire.PageNote{Address: "http://127.0.0.1:2", LoopbackOrigins: []string{"http://localhost:9"}}))
 	d.Hear(3, FromAfar(&wire.PageNote{Address: "https://n3.chat.test", Shared: "https://chat.test",
 		TicketKey: []byte("key")}))

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
+	"parley/internal/disk"
 	"parley/realnet/internal/datadir"
 )
 
@@ -21,10 +21,10 @@ type Record struct {
 }
 
 // ReadRecord gives the record in dir.
-func ReadRecord(dir string) (Record, error) {
+func ReadRecord(d disk.Disk, dir string) (Record, error) {
 	var r Record
 	path := filepath.Join(dir, RecordName)
-	text, err := os.ReadFile(path)
+	text, err := disk.ReadFile(d, path)
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}
@@ -36,7 +36,7 @@ func ReadRecord(dir string) (Record, error) {
 }
 
 // Write makes the record durable.
-func (r Record) Write(dir string) error {
+func (r Record) Write(d disk.Disk, dir string) error {
 	text, _ := json.Marshal(r) // plain data
-	return datadir.ReplaceFile(filepath.Join(dir, RecordName), append(text, '\n'))
+	return datadir.ReplaceFileOn(d, filepath.Join(dir, RecordName), append(text, '\n'))
 }

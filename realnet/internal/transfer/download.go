@@ -4,10 +4,10 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"sync"
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/disk"
 	"parley/realnet/internal/blob"
 )
 
@@ -26,7 +26,7 @@ type Download struct {
 	given   int       // bytes of the last Read …
 	givenAt time.Time // … and when
 
-	mu      sync.Mutex
+	mu      disk.Mutex
 	copy    *blob.Reader // nil: not opened yet
 	repairs int
 }

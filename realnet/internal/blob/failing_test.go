@@ -1,0 +1,93 @@
+package blob
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"parley/internal/disk/platter"
+)
+
+// failingStore is a Store on a simulated disk.
+type failingStore struct {
+	*Store
+	mirror  *platter.Mirror
+	failing []platter.Kind // the operations that fail with EIO
+}
+
+func newFailingStore(t *testing.T) *failingStore {
+	s := &failingStore{}
+	hook := func(kind platter.Kind, name string) error {
+		if slices.Contains(s.failing, kind) && strings.HasPrefix(name, "files/") {
+			return syscall.EIO
+		}
+		return nil
+	}
+	dir := t.TempDir()
+	p := platter.New()
+	t.Cleanup(p.Kill)
+	s.mirror = p.Mirror(dir, hook, func(err error) { t.Error(err) })
+	var err error
+	if s.Store, err = OpenOn(s.mirror.Process(filepath.Join(dir, "store")), filepath.Join(dir, "files")); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// heal ends the failures, and does what a server does once a second.
+func (s *failingStore) heal() {
+	s.failing = nil
+	for s.RemoveHeldBack() {
+	}
+}
+
+// A Put that fails leaves no bytes once the disk works again. The replica does not know of them, so they would outlast
+// the erasure of their file.
+func TestFailedPutLeavesNothing(t *testing.T) {
+	for _, failing := range [][]platter.Kind{
+		{platter.SyncingDir}, {platter.SyncingDir, platter.Removing}, {platter.Syncing, platter.Removing},
+	} {
+		s := newFailingStore(t)
+		key, data := someFile(1, 10)
+		s.failing = failing
+		for range 2 {
+			if err := s.Put(t.Context(), key, 10, bytes.NewReader(data)); !errors.Is(err, syscall.EIO) {
+				t.Errorf("%q fail, and Put returns %v", failing, err)
+			}
+		}
+		s.heal()
+		if left := filesIn(s.dir); left != nil || s.HeldBack() != 0 {
+			t.Errorf("%q failed: %q are left, and %d removals", failing, left, s.HeldBack())
+		}
+	}
+}
+
+// A Put that fails does not remove the copy that was there before, which the cluster may count on.
+func TestFailedPutKeepsAnEarlierCopy(t *testing.T) {
+	s := newFailingStore(t)
+	key, data := put(t, s.Store, 1, 10)
+	s.failing = []platter.Kind{platter.SyncingDir}
+	if s.Put(t.Context(), key, 10, bytes.NewReader(data)) == nil {
+		t.Error("Put ignores a failed sync")
+	}
+	s.heal()
+	wantList(t, s.Store, Copy{key, 10, false})
+}
+
+// A removal that had to wait is synced too, so a power cut does not bring an erased file back.
+func TestDelayedRemovalIsSynced(t *testing.T) {
+	s := newFailingStore(t)
+	key, data := put(t, s.Store, 1, 10)
+	s.failing = []platter.Kind{platter.Removing}
+	if s.Remove(key) == nil {
+		t.Error("Remove ignores a failure")
+	}
+	s.heal()
+	if s.mirror.Keeps("files/01/"+key.String(), data) {
+		t.Error("a power cut could bring the file back")
+	}
+}
