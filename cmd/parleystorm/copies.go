@@ -25,9 +25,10 @@ type fileCopy struct {
 
 func (c fileCopy) String() string { return fmt.Sprintf("the copy of file %d on %v", c.ID, c.at) }
 
-func (c fileCopy) path() string {
-	return filepath.Join(c.at.dir, "files", fmt.Sprintf("%02x", c.ID%256), c.Key().String())
-}
+func (c fileCopy) path() string { return filepath.Join(c.at.dir, copyName(c.sharedFile)) }
+
+// copyName is the path of a file's copy, relative to a server's directory.
+func copyName(f *sharedFile) string { return fmt.Sprintf("files/%02x/%v", f.ID%256, f.Key().String()) }
 
 var errWrongCopy = errors.New("it has other bytes than were uploaded")
 

@@ -96,6 +96,9 @@ func (p *person) uploadOf(size int64) *sharedFile {
 		p.failf("the upload of %q, %d bytes, gives %+v and the error %v", u.Name, size, f.File, err)
 		return nil
 	}
+	if p.checkStored != nil {
+		p.checkStored(f)
+	}
 	p.uploaded.Add(1)
 	return f
 }

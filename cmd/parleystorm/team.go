@@ -45,6 +45,7 @@ type team struct {
 	webs         atomic.Pointer[[]string]                    // where the present members take webhooks
 	hooks        *http.Transport                             // of the senders
 	equip        func(name string, cfg *client.Config) error // completes a new device
+	checkStored  func(*sharedFile)                           // is called when an upload is acknowledged; nil on processes
 	record       func(client.Observation)
 	recorder     *recording.Recorder
 	workload     []operation

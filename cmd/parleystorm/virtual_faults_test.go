@@ -46,6 +46,8 @@ var ownKinds = []kind{
 	{fault: fault{name: "disk-slow", mild: true}, slows: true, ownBegin: (*machines).slowDisk, target: someServers},
 	{fault: fault{name: "disk-full"}, ownBegin: (*machines).fillDisk, target: someServers},
 	{fault: fault{name: "disk-failing"}, ownBegin: (*machines).failDisk, target: someServers},
+	{fault: fault{name: "files-stall"}, ownBegin: troubleFiles(true)},
+	{fault: fault{name: "files-failing"}, ownBegin: troubleFiles(false)},
 	{fault: fault{name: "slow-link", mild: true}, slows: true, ownBegin: (*machines).slowLink, target: someServers},
 	{fault: fault{name: "new-address"}, ownBegin: (*machines).newAddress, target: someServers, longest: time.Hour},
 	{fault: fault{name: "wrong-clock", mild: true}, ownBegin: (*machines).wrongClock, target: someServers},

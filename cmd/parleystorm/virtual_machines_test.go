@@ -59,6 +59,10 @@ type machines struct {
 	onPlaced func(*machine) // if set, prepares each new server's machine
 	byServer map[*server]*machine
 	parties  sync.Map // *virtual.Machine to party, for servers
+	mirrored sync.Map // the set of each *machine that has started
+
+	hasGlitches atomic.Bool // see machine.glitches
+	glitches    atomic.Int64
 
 	mu      sync.Mutex // of devices: people make new ones
 	devices map[string]*device

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -26,9 +25,11 @@ import (
 )
 
 // machine is that of one server, with a supervisor that follows the shipped systemd unit. The server's store is on a
-// platter. Its other files are in a real directory, so they never stall, and a power cut keeps them whole.
+// platter, and showStore copies it to the real directory. All its other files are always current in that directory,
+// also those that are mirrored on the platter (virtual_disk_test.go).
 type machine struct {
 	*virtual.Machine
+	mirroredFiles
 	cluster *machines
 	server  *server
 	shell   *virtual.Process // of the operator's commands
@@ -86,15 +87,14 @@ func (m *machine) active() bool {
 }
 
 // start is systemctl start.
-func (m *machine) start() (err error) {
+func (m *machine) start() error {
 	if m.active() {
 		return nil
 	}
 	if m.disk == nil {
-		if m.disk, err = platter.Load(m.storeDir()); err != nil {
+		if err := m.loadDisk(); err != nil {
 			return notRunError{err}
 		}
-		m.disk.SetHook(m.reachDisk)
 	}
 	service, stop := context.WithCancel(context.Background())
 	m.stopService = stop
@@ -103,7 +103,7 @@ func (m *machine) start() (err error) {
 	return nil
 }
 
-// forgetDisk has the next start take the store from the directory, where a command has changed it.
+// forgetDisk has the next start take all files from the directory, where a command has changed them.
 func (m *machine) forgetDisk() { m.disk = nil }
 
 func (m *machine) supervise(service context.Context) {
@@ -141,12 +141,15 @@ func (m *machine) live(service context.Context) (code int, err error) {
 		return 0, err
 	}
 	date := func() int64 { return time.Now().UnixMilli() + m.clockSkew.Load() }
+	mirror := m.mirror.Load()
+	mirror.Adopt(smallFiles...)
 	ctx := host.With(service,
-		host.Host{Network: l.sockets, Disk: m.disk.Process(m.storeDir()), Date: date, SharesProcess: true})
+		host.Host{Network: l.sockets, Disk: mirror.Process(m.storeDir()), Date: date, SharesProcess: true})
 	ctx, l.terminate = context.WithCancel(ctx)
 	l.dead, l.die = context.WithCancel(context.Background())
 	m.life.Store(l)
 	m.server.starts.Add(1)
+	go m.watchSyncs(l.dead)
 
 	pprof.Do(ctx, pprof.Labels(processLabel, m.server.processName()), func(ctx context.Context) {
 		code = parleydtest.Run(ctx, m.cluster.serveFlags(m), strings.NewReader(""), l.log, l.log)
@@ -154,6 +157,7 @@ func (m *machine) live(service context.Context) (code int, err error) {
 	m.cutOff(l)
 	ended := exit{code, service.Err() != nil, lastWords(m.server.logPath())}
 	time.Sleep(time.Millisecond) // goroutines that waited for the disk end now
+	m.checkBypasses()
 	if l.killed.Load() {
 		return virtual.Killed, errors.Join(m.undoAfterlife(), m.showStore())
 	}
@@ -172,8 +176,8 @@ func (m *machine) cutOff(l *life) {
 	l.terminate()
 }
 
-// A goroutine cannot be killed. So a killed server is cut off, and then told to stop. What it does to its directory
-// until it has ended is undone, from a copy that was made at the kill.
+// A goroutine cannot be killed. So a killed server is cut off, and then told to stop. What it does to the files that
+// are not on its platter is undone, from a copy that was made at the kill.
 
 func (m *machine) copyAtKill() string { return m.server.dir + ".killed" }
 
@@ -184,7 +188,7 @@ func (m *machine) prepareKill() error {
 		return nil
 	}
 	l.killed.Store(true)
-	if err := copyDirectory(m.server.dir, m.copyAtKill()); err != nil {
+	if err := copyOffPlatter(m.server.dir, m.copyAtKill()); err != nil {
 		return notRunError{err}
 	}
 	return nil
@@ -197,7 +201,7 @@ func (m *machine) kill() {
 	}
 }
 
-// cutPower is kill, but the other machines are not told, and the store loses a part of what was not synced.
+// cutPower is kill, but the other machines are not told, and the platter loses a part of what was not synced.
 func (m *machine) cutPower(random *rand.Rand) (lost bool) {
 	m.SetOff(true)
 	l := m.life.Load()
@@ -208,32 +212,7 @@ func (m *machine) cutPower(random *rand.Rand) (lost bool) {
 	return lost
 }
 
-func (m *machine) undoAfterlife() error {
-	return errors.Join(os.RemoveAll(m.server.dir), os.Rename(m.copyAtKill(), m.server.dir))
-}
-
-// copyDirectory leaves out the store. People's files never change, so links do for them.
-func copyDirectory(from, to string) error {
-	return fs.WalkDir(os.DirFS(from), ".", func(name string, entry fs.DirEntry, err error) error {
-		source := filepath.Join(from, name)
-		target := filepath.Join(to, name)
-		switch {
-		case err != nil:
-			return err
-		case name == "store":
-			return fs.SkipDir
-		case entry.IsDir():
-			return os.Mkdir(target, 0o700)
-		case strings.HasPrefix(name, "files/"):
-			return os.Link(source, target)
-		}
-		content, err := os.ReadFile(source)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(target, content, 0o600)
-	})
-}
+func (m *machine) undoAfterlife() error { return restoreOffPlatter(m.copyAtKill(), m.server.dir) }
 
 // checkExits returns an error for a process that has ended without a cause, or that needs a person although the manual
 // asks for none.
@@ -295,17 +274,25 @@ func (m *machine) troubleDisk(t *diskTrouble) (mend func() (felt bool)) {
 
 // reachDisk is the platter's hook.
 func (m *machine) reachDisk(kind platter.Kind) error {
-	syncs := kind == platter.Syncing || kind == platter.SyncingDir
-	reads := kind == platter.Reading || kind == platter.Looking || kind == platter.Opening || kind == platter.Mapping
-	if syncs {
+	if isSync(kind) {
 		select {
 		case m.syncing <- struct{}{}:
 		default:
 		}
 		time.Sleep(m.cluster.plan.syncTime)
 	}
-	t := m.trouble.Load()
-	if t == nil || (reads && !t.readsToo) {
+	return m.meetTrouble(m.trouble.Load(), kind)
+}
+
+func isSync(kind platter.Kind) bool { return kind == platter.Syncing || kind == platter.SyncingDir }
+
+func isRead(kind platter.Kind) bool {
+	return kind == platter.Reading || kind == platter.Looking || kind == platter.Opening || kind == platter.Mapping
+}
+
+// meetTrouble delays or fails an operation, unless t is nil.
+func (m *machine) meetTrouble(t *diskTrouble, kind platter.Kind) error {
+	if t == nil || (isRead(kind) && !t.readsToo) {
 		return nil
 	}
 	t.felt.Store(true)
@@ -314,7 +301,7 @@ func (m *machine) reachDisk(kind platter.Kind) error {
 	case t.fails:
 		return syscall.EIO
 	case t.stalls:
-	case syncs:
+	case isSync(kind):
 		slow = time.After(t.syncTime)
 	default:
 		return nil

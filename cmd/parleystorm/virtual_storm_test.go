@@ -70,6 +70,7 @@ func (c *machines) run() error {
 	c.printFigures(total)
 	c.figure("bounds", "the slowest promised answer took %v, and the slowest return after a fault %v",
 		c.team.promise.slowestAnswer().Round(time.Millisecond), c.slowestReturn.Round(time.Second))
+	c.figure("glitches", "%d single file operations failed", c.glitches.Load())
 	if err := c.checkLeaks(before); err != nil {
 		return err
 	}
@@ -80,6 +81,7 @@ func (c *machines) gatherTeam(workload []operation) {
 	c.team = newTeam(c.ctx, workload, c.fail)
 	c.team.setPace(brisk)
 	c.team.equip = c.equip
+	c.team.checkStored = c.checkStored
 	c.team.hooks = c.transport("senders")
 	c.team.hooks.DisableKeepAlives = true
 }
@@ -145,9 +147,11 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 		}
 	}
 	c.team.promise.give(p.answerWithin(len(c.members())), r.client)
+	c.hasGlitches.Store(p.kind.allowsGlitches())
 	if err := c.play(r); err != nil {
 		return err
 	}
+	c.hasGlitches.Store(false)
 	c.team.promise.includeAll()
 	progress := []func() error{c.team.progress()}
 	for _, clients := range others {

@@ -222,6 +222,9 @@ func (s *storm) runOn(p plan, unit virtual.Unit, watchdog *virtual.Watchdog) err
 	if err != nil {
 		s.fail(err)
 	}
+	if first := context.Cause(s.ctx); !errors.Is(err, first) && first != nil { // err is then only its consequence
+		err = errors.Join(first, err)
+	}
 	closed := c.close()
 	return s.withComplaint(cmp.Or(err, closed))
 }
