@@ -337,6 +337,14 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			older = append(older, c)
 			c.Claims.OldSession = false
 			older = append(older, c)
+		case chat.Schedule:
+			c.Repeat.Interval = 0
+			c.Repeat.Phase = 0
+			older = append(older, c)
+		case chat.ChangeScheduled:
+			c.Repeat.Interval = 0
+			c.Repeat.Phase = 0
+			older = append(older, c)
 		case chat.Raise:
 			c.NoLegacy = 0
 			older = append(older, c)
@@ -393,6 +401,11 @@ func fill(v reflect.Value, n *int) {
 	case v.Type() == reflect.TypeFor[chat.Message](): // as evidence, which has no text
 		v.Set(reflect.ValueOf(chat.Message{Index: 1, Conversation: 2, Seq: 3, Author: 4, Time: 5, Date: 6, ReplyTo: 7,
 			Chain: chat.Chain{8}, Placement: chat.InBoth}))
+	case v.Type() == reflect.TypeFor[chat.Repeat](): // its later fields must not renumber the fields after it
+		v.Set(reflect.ValueOf(chat.Repeat{Interval: 101, Phase: 102}))
+		for i := range 4 {
+			fill(v.Field(i), n)
+		}
 	case v.Kind() == reflect.Struct:
 		for _, field := range v.Fields() {
 			fill(field, n)

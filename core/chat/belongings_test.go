@@ -273,10 +273,11 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "refused_address") // see TestOffboardingRefusesAddresses
 	delete(byName, "second_factor")   // see TestFateOfFactors
 	delete(byName, "passkey")
-	delete(byName, "bot")             // see TestBotRecordEndsWithItsBot
-	delete(byName, "bot_option")      // see TestSetLegacyAPI
-	delete(byName, "bot_delivery")    // see TestNoteDelivery
-	delete(byName, "restored_member") // see TestRestoredMembersReadNoMore
+	delete(byName, "bot")                // see TestBotRecordEndsWithItsBot
+	delete(byName, "bot_option")         // see TestSetLegacyAPI
+	delete(byName, "bot_delivery")       // see TestNoteDelivery
+	delete(byName, "scheduled_interval") // see TestIntervalIsStoredWithItsItem
+	delete(byName, "restored_member")    // see TestRestoredMembersReadNoMore
 	for name, table := range byName {
 		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool {
 			return c.Name == "account" || c.Name == "maker" || c.Name == "owner"

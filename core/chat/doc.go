@@ -112,6 +112,7 @@
 // programs.
 //
 //	scheduled.go scheduled_fire.go scheduled_due.go scheduled_hold.go scheduled_rows.go repeat.go
+//	scheduled_interval.go
 //
 // The remaining files manage the cluster's domain and certificates, and confirm restores. Only the confirmation may use
 // other features: buckets, notifications, SSO and scheduling.

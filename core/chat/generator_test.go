@@ -202,7 +202,7 @@ func (g *generator) later(from DeviceID) {
 	items := g.s.Schedules().agenda(g.who.uid).items
 	if len(items) == 0 || g.draw(3) == 0 {
 		body := g.text("Body")
-		repeat := pick(g, Repeat{}, Repeat{"UTC", 0, EveryDay, 0})
+		repeat := pick(g, Repeat{}, Repeat{Zone: "UTC", Days: EveryDay})
 		g.give(from, pick(g,
 			Schedule{Kind: ScheduledMessage, Due: due, To: g.in.Name, Body: body},
 			Schedule{Kind: ScheduledMessage, Due: due, To: g.in.Name, Body: body, ReplyTo: g.seq, Placement: InThread},

@@ -9,7 +9,20 @@ type Repeat struct {
 	Minute   int    // of the local day
 	Days     Weekdays
 	MonthDay int // instead of Days. A month that is too short takes its last day
+
+	// Interval limits the repetition to every nth week, or with MonthDay to every nth month, so 12 months mean yearly.
+	// It is 0 for every week or month. Otherwise it is at least 2, and needs level Safeguards.
+	Interval uint8
+	// Phase says which weeks or months those are: their number modulo Interval. Week 0 begins on Monday, 29 December
+	// 1969, and month 0 is January 1970. Including sets it.
+	Phase uint8
 }
+
+// The longest intervals. Both are a year, which is how far ahead an item can be scheduled.
+const (
+	MaxWeeksApart  = 52
+	MaxMonthsApart = 12
+)
 
 // Weekdays is a set of days. Bit 0 is Sunday, as time.Weekday counts.
 type Weekdays uint8
@@ -29,10 +42,30 @@ const (
 // the zone exists.
 func (r Repeat) isValid() bool {
 	validZone := r.Zone != "" && len(r.Zone) <= maxZone && printableASCII(r.Zone)
-	weekly := r.MonthDay == 0 && 0 < r.Days && r.Days <= EveryDay
-	monthly := r.Days == 0 && 1 <= r.MonthDay && r.MonthDay <= 31
-	validTime := 0 <= r.Minute && r.Minute < dayMin
+	weekly := r.MonthDay == 0 && 0 < r.Days && r.Days <= EveryDay && r.Interval <= MaxWeeksApart
+	monthly := r.Days == 0 && 1 <= r.MonthDay && r.MonthDay <= 31 && r.Interval <= MaxMonthsApart
+	validTime := 0 <= r.Minute && r.Minute < dayMin && r.Interval != 1 && r.Phase < max(r.Interval, 1)
 	return validZone && validTime && (weekly || monthly)
+}
+
+// Including returns r with the Phase that includes the week or month of a day. Only the day's local date counts.
+func (r Repeat) Including(day time.Time) Repeat {
+	year, month, monthDay := day.Date()
+	number := (year-1970)*12 + int(month) - 1
+	if r.MonthDay == 0 {
+		const firstWeekday = 3 // 1 January 1970 is that many days after a Monday
+		number = int(time.Date(year, month, monthDay+firstWeekday, 0, 0, 0, 0, time.UTC).UnixMilli() / (7 * dayMs))
+	}
+	r.Phase = uint8(number % int(max(r.Interval, 1)))
+	return r
+}
+
+// level is the feature level that a command with r needs.
+func (r Repeat) level() uint8 {
+	if r.Interval != 0 || r.Phase != 0 {
+		return Safeguards
+	}
+	return Everyday
 }
 
 // Next returns the first occurrence after a date, or 0 if r is not valid. Dates are Unix milliseconds, and offsetSec
@@ -44,7 +77,7 @@ func (r Repeat) Next(after int64, offsetSec func(date int64) int) int64 {
 	}
 	offsetMs := func(date int64) int64 { return int64(offsetSec(date)) * 1000 }
 	today := (after + offsetMs(after)) / dayMs
-	for day := today - 1; day <= today+32; day++ {
+	for day := today - 1; day <= today+32*int64(max(r.Interval, 1)); day++ {
 		if !r.fallsOn(time.UnixMilli(day * dayMs).UTC()) {
 			continue
 		}
@@ -56,6 +89,9 @@ func (r Repeat) Next(after int64, offsetSec func(date int64) int) int64 {
 }
 
 func (r Repeat) fallsOn(day time.Time) bool {
+	if r.Including(day).Phase != r.Phase {
+		return false
+	}
 	if r.MonthDay == 0 {
 		return r.Days>>day.Weekday()&1 != 0
 	}
@@ -88,7 +124,25 @@ func (r Repeat) appendTo(b []byte) []byte {
 }
 
 func (r *reader) repeat() Repeat {
-	return Repeat{r.text(), int(unzigzag(r.number())), Weekdays(r.byte()), int(unzigzag(r.number()))}
+	return Repeat{Zone: r.text(), Minute: int(unzigzag(r.number())), Days: Weekdays(r.byte()),
+		MonthDay: int(unzigzag(r.number()))}
+}
+
+// appendInterval ends a command that contains r. Like appendLater, it leaves the bytes of older commands unchanged.
+func (r Repeat) appendInterval(b []byte) []byte {
+	if r.level() < Safeguards {
+		return b
+	}
+	return append(b, r.Interval, r.Phase)
+}
+
+// withInterval reads what appendInterval wrote.
+func (r *reader) withInterval(repeat Repeat) Repeat {
+	if len(r.rest) >= 2 && (r.rest[0] != 0 || r.rest[1] != 0) { // end refuses what is left
+		repeat.Interval = r.byte()
+		repeat.Phase = r.byte()
+	}
+	return repeat
 }
 
 // ZoneOf returns the time zone in which a command asks for repetitions, or "". The leader's shell checks it: see

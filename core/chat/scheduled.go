@@ -119,7 +119,7 @@ type Schedule struct {
 }
 
 func (c Schedule) info() Info {
-	info := Info{Kind: 226, Name: "schedule", Level: Everyday, From: FromAccounts, Rate: Writing,
+	info := Info{Kind: 226, Name: "schedule", Level: c.Repeat.level(), From: FromAccounts, Rate: Writing,
 		Bytes: len(c.Body), Account: c.To}
 	info.In = c.About
 	info.Quiet = true
@@ -134,15 +134,18 @@ func (c Schedule) info() Info {
 func (c Schedule) appendTo(b []byte) []byte {
 	b = c.Repeat.appendTo(appendNumber(append(b, byte(c.Kind)), zigzag(c.Due)))
 	b = appendNumber(appendText(appendNumber(appendText(b, c.To), uint64(c.ToUID)), c.Body), c.ReplyTo)
-	return appendNumber(appendWhere(appendText(append(b, byte(c.Placement)), string(c.Files)), c.About), c.AboutSeq)
+	b = appendNumber(appendWhere(appendText(append(b, byte(c.Placement)), string(c.Files)), c.About), c.AboutSeq)
+	return c.Repeat.appendInterval(b)
 }
 
 func (Schedule) decode(r *reader) Command {
-	return Schedule{
+	c := Schedule{
 		Kind: ScheduledKind(r.byte()), Due: unzigzag(r.number()), Repeat: r.repeat(),
 		To: r.text(), ToUID: UID(r.number()), Body: r.text(), ReplyTo: r.number(),
 		Placement: Placement(r.byte()), Files: FileIDs(r.text()), About: r.where(), AboutSeq: r.number(),
 	}
+	c.Repeat = r.withInterval(c.Repeat)
+	return c
 }
 
 // fitsKind says that c has only the fields of its kind.
@@ -395,18 +398,18 @@ const (
 )
 
 func (c ChangeScheduled) info() Info {
-	return Info{Kind: 227, Name: "changescheduled", Level: Everyday, From: FromAccounts,
+	return Info{Kind: 227, Name: "changescheduled", Level: c.Repeat.level(), From: FromAccounts,
 		Rate: Writing, Bytes: len(c.Body)}
 }
 
 func (c ChangeScheduled) appendTo(b []byte) []byte {
 	b = appendText(appendText(append(appendNumber(b, uint64(c.ID)), byte(c.Parts)), c.Body), string(c.Files))
-	return c.Repeat.appendTo(appendNumber(b, zigzag(c.Due)))
+	return c.Repeat.appendInterval(c.Repeat.appendTo(appendNumber(b, zigzag(c.Due))))
 }
 
 func (ChangeScheduled) decode(r *reader) Command {
 	return ChangeScheduled{ScheduledID(r.number()), ScheduledParts(r.byte()), r.text(), FileIDs(r.text()),
-		unzigzag(r.number()), r.repeat()}
+		unzigzag(r.number()), r.withInterval(r.repeat())}
 }
 
 func (c ChangeScheduled) apply(s *State, x execution) {

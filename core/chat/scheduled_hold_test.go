@@ -11,7 +11,7 @@ import (
 func TestHoldScheduled(t *testing.T) {
 	w := withSchedules(t)
 	id := w.schedule(Schedule{To: "bob", Body: "pay"})
-	w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "daily", Repeat: Repeat{"UTC", 0, EveryDay, 0}})
+	w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "daily", Repeat: Repeat{Zone: "UTC", Days: EveryDay}})
 	w.schedule(Schedule{Kind: StatusEnd, Body: "away"})
 	inFlight := w.fireOf(w.uid("ada"), id)
 

@@ -85,6 +85,7 @@ func (l Schedules) find(uid UID, id ScheduledID) *item {
 func (l Schedules) put(it item, out *Outcome) {
 	if old := l.find(it.account, it.ID); old != nil {
 		l.unindex(old)
+		l.touchInterval(old)
 	}
 	l.index(&it)
 	l.touch(&it, out)
@@ -97,6 +98,7 @@ func (l Schedules) remove(it *item, out *Outcome) {
 
 func (l Schedules) touch(it *item, out *Outcome) {
 	l.s.touchRow(scheduledTable, rowKey{uint64(it.account), uint64(it.ID)})
+	l.touchInterval(it)
 	if !slices.Contains(out.NotifyChanged, it.account) {
 		out.NotifyChanged = append(out.NotifyChanged, it.account)
 	}

@@ -292,7 +292,8 @@ func TestReminderAboutAMessage(t *testing.T) {
 // A repeating reminder makes up for an outage once, and one notice tells of all that was late.
 func TestRepeatingReminderAfterAnOutage(t *testing.T) {
 	w := withSchedules(t)
-	daily := w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "stand-up", Repeat: Repeat{"UTC", 540, EveryDay, 0}})
+	daily := w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "stand-up",
+		Repeat: Repeat{Zone: "UTC", Minute: 540, Days: EveryDay}})
 	var once []ScheduledID
 	for range maxToldItems + 1 {
 		once = append(once, w.schedule(Schedule{To: "bob", Body: "private"}))
@@ -328,7 +329,8 @@ func TestRepeatingReminderOutlastsAPassingRefusal(t *testing.T) {
 	} {
 		w := withSchedules(t)
 		w.send("cy", "bob", "unread")
-		id := w.schedule(Schedule{Kind: Reminder, To: c.to, Body: "tea", Repeat: Repeat{"UTC", 540, EveryDay, 0}})
+		id := w.schedule(Schedule{Kind: Reminder, To: c.to, Body: "tea",
+			Repeat: Repeat{Zone: "UTC", Minute: 540, Days: EveryDay}})
 		w.operated(Set{c.setting, c.tight}, OK)
 		w.fire(id)
 		equal(t, "the list", w.items(), c.want)
@@ -346,7 +348,8 @@ func TestRepeatingReminderOutlastsAPassingRefusal(t *testing.T) {
 // Any other refusal stops a repeating reminder, and the notice says so.
 func TestRepeatingReminderStops(t *testing.T) {
 	w := withSchedules(t)
-	id := w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "tea", Repeat: Repeat{"UTC", 540, EveryDay, 0}})
+	id := w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "tea",
+		Repeat: Repeat{Zone: "UTC", Minute: 540, Days: EveryDay}})
 	w.must(dev("ada"), ChangeRoom{Op: LeaveRoom, Room: ops})
 	w.fire(id)
 	equal(t, "the list", w.items(), "failed #ops tea E_NO_SUCH_ROOM")
@@ -358,7 +361,7 @@ func TestRepeatingReminderStops(t *testing.T) {
 func TestOwnReminderCountsAgainstTheDailyLimit(t *testing.T) {
 	w := withSchedules(t, "daily-bytes", "10000")
 	id := w.schedule(Schedule{Kind: Reminder, Body: strings.Repeat("x", maxReminder),
-		Repeat: Repeat{"UTC", 540, EveryDay, 0}})
+		Repeat: Repeat{Zone: "UTC", Minute: 540, Days: EveryDay}})
 	w.must(dev("ada"), ManageScheduled{ID: id, Op: SendScheduledNow})
 	w.refused(dev("ada"), ManageScheduled{ID: id, Op: SendScheduledNow}, DailyLimit)
 }
@@ -435,11 +438,12 @@ func TestScheduleRefusals(t *testing.T) {
 	}
 	refuses("ada", Schedule{Kind: Reminder, Due: w.at.Date + 1000, Body: "x"}, BadTime, "past")
 	refuses("ada", Schedule{Kind: Reminder, Due: w.at.Date + 1001 + maxAheadMs, Body: "x"}, BadTime, "max-ahead=366d")
-	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: "x", Repeat: Repeat{"UTC", 0, EveryDay, 1}},
+	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: "x",
+		Repeat: Repeat{Zone: "UTC", Days: EveryDay, MonthDay: 1}},
 		BadTime, "repeat")
-	refuses("ada", Schedule{Kind: ScheduledMessage, Due: soon, Repeat: Repeat{"UTC", 0, EveryDay, 0}},
+	refuses("ada", Schedule{Kind: ScheduledMessage, Due: soon, Repeat: Repeat{Zone: "UTC", Days: EveryDay}},
 		BadTime, "repeat")
-	onMars := Schedule{Kind: Reminder, Due: soon, Body: "x", Repeat: Repeat{"Mars", 0, EveryDay, 0}}
+	onMars := Schedule{Kind: Reminder, Due: soon, Body: "x", Repeat: Repeat{Zone: "Mars", Days: EveryDay}}
 	equal(t, "zone", w.try(dev("ada"), onMars, Evidence{UnknownZone: true}).Label, "zone")
 	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: "x", Files: FileIDsOf(1)}, BadSchedule, "")
 	refuses("ada", Schedule{Kind: Reminder, Due: soon}, Empty, "")

@@ -40,6 +40,7 @@ var tables = []*table{
 	scheduledState, confirmationState,
 	userGroupState, mentionedState,
 	layoutKeys.state(), groupMentionKeys.state(),
+	intervalState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -93,6 +93,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.ZoneOffset]():        {2, 2, 2, 2, 2, 2, 2},
 	reflect.TypeFor[chat.Sizes]():                {29, 29, 29, 29, 29, 29, 29},
 	reflect.TypeFor[chat.BotOptions]():           {3, 3, 3, 3, 3, 3, 3, 6},
+	reflect.TypeFor[chat.Repeat]():               {4, 4, 4, 4, 4, 4, 4, 4},
 	reflect.TypeFor[chat.Result]():               {15, 15, 15, 15, 15, 15, 15},
 }
 

@@ -1092,6 +1092,8 @@ func appendRepeatJSON(b []byte, m *wire.Repeat) []byte {
 	b = append(strconv.AppendUint(append(b, `"minute":`...), uint64(m.GetMinute()), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"days":`...), uint64(m.GetDays()), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"monthDay":`...), uint64(m.GetMonthDay()), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"interval":`...), uint64(m.GetInterval()), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"phase":`...), uint64(m.GetPhase()), 10), ',')
 	return closeJSON(b, '}')
 }
 

@@ -710,6 +710,8 @@ declare namespace Sent {
     minute?: number;
     days?: number;
     monthDay?: number;
+    interval?: number;
+    phase?: number;
   };
 
   type ChangeScheduled = {
@@ -1487,6 +1489,8 @@ declare namespace Received {
     minute: number;
     days: number;
     monthDay: number;
+    interval: number;
+    phase: number;
   };
 
   type Where = {

@@ -15317,6 +15317,8 @@ type Repeat struct {
 	Minute        uint32                 `protobuf:"varint,2,opt,name=minute,proto3" json:"minute,omitempty"`                     // of the local day
 	Days          uint32                 `protobuf:"varint,3,opt,name=days,proto3" json:"days,omitempty"`                         // bit 0: Sunday
 	MonthDay      uint32                 `protobuf:"varint,4,opt,name=month_day,json=monthDay,proto3" json:"month_day,omitempty"` // instead of days
+	Interval      uint32                 `protobuf:"varint,5,opt,name=interval,proto3" json:"interval,omitempty"`                 // level 11: only every nth week, or with month_day every nth month. 0: every one
+	Phase         uint32                 `protobuf:"varint,6,opt,name=phase,proto3" json:"phase,omitempty"`                       // their number modulo interval. Week 0 begins on 1969-12-29, and month 0 is 1970-01
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15375,6 +15377,20 @@ func (x *Repeat) GetDays() uint32 {
 func (x *Repeat) GetMonthDay() uint32 {
 	if x != nil {
 		return x.MonthDay
+	}
+	return 0
+}
+
+func (x *Repeat) GetInterval() uint32 {
+	if x != nil {
+		return x.Interval
+	}
+	return 0
+}
+
+func (x *Repeat) GetPhase() uint32 {
+	if x != nil {
+		return x.Phase
 	}
 	return 0
 }
@@ -22802,12 +22818,14 @@ const file_parley_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\tR\x04type\x12\x14\n" +
 	"\x05width\x18\x05 \x01(\rR\x05width\x12\x16\n" +
 	"\x06height\x18\x06 \x01(\rR\x06height\x12\x12\n" +
-	"\x04lost\x18\a \x01(\bR\x04lost\"e\n" +
+	"\x04lost\x18\a \x01(\bR\x04lost\"\x97\x01\n" +
 	"\x06Repeat\x12\x12\n" +
 	"\x04zone\x18\x01 \x01(\tR\x04zone\x12\x16\n" +
 	"\x06minute\x18\x02 \x01(\rR\x06minute\x12\x12\n" +
 	"\x04days\x18\x03 \x01(\rR\x04days\x12\x1b\n" +
-	"\tmonth_day\x18\x04 \x01(\rR\bmonthDay\"\xda\x02\n" +
+	"\tmonth_day\x18\x04 \x01(\rR\bmonthDay\x12\x1a\n" +
+	"\binterval\x18\x05 \x01(\rR\binterval\x12\x14\n" +
+	"\x05phase\x18\x06 \x01(\rR\x05phase\"\xda\x02\n" +
 	"\bSchedule\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.parley.v1.ScheduledKindR\x04kind\x12\x10\n" +
 	"\x03due\x18\x02 \x01(\x03R\x03due\x12)\n" +

@@ -107,14 +107,15 @@ func encodeRepeat(r chat.Repeat) *Repeat {
 		return nil
 	}
 	number := func(n int) uint32 { return uint32(min(uint(n), math.MaxInt32)) }
-	return &Repeat{Zone: r.Zone, Minute: number(r.Minute), Days: uint32(r.Days), MonthDay: number(r.MonthDay)}
+	return &Repeat{Zone: r.Zone, Minute: number(r.Minute), Days: uint32(r.Days), MonthDay: number(r.MonthDay),
+		Interval: uint32(r.Interval), Phase: uint32(r.Phase)}
 }
 
 func decodeRepeat(w *Repeat) chat.Repeat {
 	number := func(n uint32) int { return int(min(n, math.MaxInt32)) }
 	return chat.Repeat{
 		Zone: w.GetZone(), Minute: number(w.GetMinute()), Days: chat.Weekdays(enumByte(w.GetDays())),
-		MonthDay: number(w.GetMonthDay()),
+		MonthDay: number(w.GetMonthDay()), Interval: enumByte(w.GetInterval()), Phase: enumByte(w.GetPhase()),
 	}
 }
 

@@ -343,7 +343,8 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 94, Thread: &replica.Thread{Messages: []chat.Message{{Body: "@a", Mention: chat.Mentioned, MentionedAs: "a"},
 			{Body: "@b", Mention: chat.NotMentioned}}}},
 		{ID: 30, Scheduled: &replica.ScheduledList{More: true, List: []chat.Scheduled{{}, {
-			ID: 1, Kind: chat.Reminder, State: chat.Failed, Due: 2, Repeat: chat.Repeat{Zone: "UTC", Minute: 3, Days: 4, MonthDay: 5},
+			ID: 1, Kind: chat.Reminder, State: chat.Failed, Due: 2, Repeat: chat.Repeat{Zone: "UTC", Minute: 3, Days: 4, MonthDay: 5,
+				Interval: 6, Phase: 7},
 			Created: 6, To: "#ops", ToUID: 7, Body: "hi", ReplyTo: 8, Placement: chat.InBoth,
 			About: chat.Where{Name: "bob", ID: 9}, AboutSeq: 10,
 			Files: &chat.Attachments{List: []chat.File{{ID: 11, Size: 1, Name: "a", State: chat.FileStored}}},

@@ -71,7 +71,10 @@ type Occurrence struct {
 // clocks show that time or a later one. That one rule covers a skipped and a doubled hour. The zone must be known.
 func NextOccurrence(r chat.Repeat, after int64) Occurrence {
 	for day := after/dayMs - 2; ; day++ {
-		if o := firstShowing(r.Zone, day*dayMs+int64(r.Minute)*minuteMs); isChosenDay(r, day) && o.Date > after {
+		if !isChosenDay(r, day) {
+			continue
+		}
+		if o := firstShowing(r.Zone, day*dayMs+int64(r.Minute)*minuteMs); o.Date > after {
 			return o
 		}
 	}
@@ -96,8 +99,9 @@ func firstShowing(zone string, local int64) (o Occurrence) {
 
 // isChosenDay takes the number of a day since 1 January 1970, which was a Thursday.
 func isChosenDay(r chat.Repeat, day int64) bool {
+	isChosen := func(period int64) bool { return r.Interval == 0 || period%int64(r.Interval) == int64(r.Phase) }
 	if r.MonthDay == 0 {
-		return r.Days&(1<<((day+4)%7)) != 0
+		return r.Days&(1<<((day+4)%7)) != 0 && isChosen((day+3)/7)
 	}
 	for month := 0; ; month++ {
 		length := [...]int64{31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}[month%12]
@@ -105,15 +109,15 @@ func isChosenDay(r chat.Repeat, day int64) bool {
 			length++
 		}
 		if day < length {
-			return day+1 == min(int64(r.MonthDay), length)
+			return day+1 == min(int64(r.MonthDay), length) && isChosen(int64(month))
 		}
 		day -= length
 	}
 }
 
 // DrawRepeat makes a valid Repeat from random numbers below n. It mostly has a time of day that its zone
-// skips or doubles.
-func DrawRepeat(upTo func(n int) int) chat.Repeat {
+// skips or doubles. It has an interval only if the level in force allows that.
+func (m *Model) DrawRepeat(upTo func(n int) int) chat.Repeat {
 	zones := changingZones()
 	z := zones[upTo(len(zones))]
 	r := chat.Repeat{Zone: z.name, Minute: int(z.at/minuteMs) + []int{0, 15, 15, 30, 60, 9 * 60, 21*60 + 59}[upTo(7)]}
@@ -127,6 +131,10 @@ func DrawRepeat(upTo func(n int) int) chat.Repeat {
 		r.Zone = []string{z.name, "Asia/Kathmandu"}[upTo(2)]
 	default:
 		r.Days = chat.EveryDay
+	}
+	if m.Level() >= chat.Safeguards && upTo(3) == 0 {
+		r.Interval = []uint8{2, 2, 3, 12}[upTo(4)]
+		r.Phase = uint8(upTo(int(r.Interval)))
 	}
 	return r
 }

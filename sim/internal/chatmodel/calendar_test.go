@@ -29,6 +29,11 @@ func TestNextOccurrence(t *testing.T) {
 		{"doubled only once", daily(150), utc(6, 0, 30), Occurrence{Date: utc(7, 1, 30)}},
 		{"weekend", chat.Repeat{Zone: "UTC", Days: chat.WorkDays}, utc(1, 0, 0), Occurrence{Date: utc(4, 0, 0)}},
 		{"short month", chat.Repeat{Zone: "UTC", MonthDay: 31}, utc(30, 0, 0), Occurrence{Date: utc(31+27, 0, 0)}},
+		// Day 4 is a Monday, and begins week 2,923.
+		{"odd weeks", chat.Repeat{Zone: "UTC", Days: chat.EveryDay, Interval: 2, Phase: 1}, utc(10, 0, 0),
+			Occurrence{Date: utc(18, 0, 0)}},
+		{"every March", chat.Repeat{Zone: "UTC", MonthDay: 1, Interval: 12, Phase: 2}, utc(59, 0, 0),
+			Occurrence{Date: utc(365+59, 0, 0)}},
 	} {
 		if got := NextOccurrence(c.repeat, c.after); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)

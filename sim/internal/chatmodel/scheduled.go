@@ -176,10 +176,11 @@ func isRepeat(r chat.Repeat) bool {
 	isZoneName := r.Zone != "" && len(r.Zone) <= 64 && !strings.ContainsFunc(r.Zone, func(c rune) bool {
 		return c < ' ' || c > '~'
 	})
-	byWeek := r.Days >= 1 && r.Days <= 127 && r.MonthDay == 0
-	byMonth := r.Days == 0 && r.MonthDay >= 1 && r.MonthDay <= 31
+	byWeek := r.Days >= 1 && r.Days <= 127 && r.MonthDay == 0 && r.Interval <= 52
+	byMonth := r.Days == 0 && r.MonthDay >= 1 && r.MonthDay <= 31 && r.Interval <= 12
+	isCycle := (r.Interval == 0 && r.Phase == 0) || (r.Interval >= 2 && r.Phase < r.Interval)
 	isMinute := r.Minute >= 0 && r.Minute < minutesOfDay
-	return isZoneName && isMinute && (byWeek || byMonth)
+	return isZoneName && isMinute && isCycle && (byWeek || byMonth)
 }
 
 // refuseTime takes the leader's word only for the zone that some servers lack.

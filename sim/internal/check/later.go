@@ -36,6 +36,7 @@ const (
 	reminderChangesTime plan.Mark = "repeating reminder crosses a change of offset"
 	reminderSkippedTime plan.Mark = "repeating reminder meets a skipped time"
 	reminderDoubledTime plan.Mark = "repeating reminder meets a doubled time"
+	reminderHasInterval plan.Mark = "repeating reminder skips weeks or months"
 	reminderLacksZone   plan.Mark = "repeating reminder due under a leader that lacks its zone"
 )
 
@@ -56,7 +57,8 @@ func laterChecker() Checker {
 		Demand: "a scheduled message is sent once, not before its time and soon after it, or else its writer is told and keeps the text",
 		Marks: []plan.Mark{ItemComesDue, ItemProposed, itemLeftToSuccessor, itemProposedAgain,
 			fastClockOutvoted, slowClockOutvoted,
-			reminderMadeUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone},
+			reminderMadeUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone,
+			reminderHasInterval},
 		Begin: func(k *Checks) Hooks {
 			l := &laterCheck{k: k, dueIn: map[itemTime]raft.Term{}, proposedIn: map[itemTime]raft.Term{}}
 			return Hooks{Output: l.noteReading, Stepped: l.stepped, Applied: l.applied,
@@ -224,6 +226,7 @@ func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, da
 		k.markIf(len(chatmodel.ZoneSpans(r.Zone, date, want.Date)) > 1, reminderChangesTime)
 	}
 	k.markIf(want.Date == 0, reminderLacksZone)
+	k.markIf(want.Date != 0 && r.Interval != 0, reminderHasInterval)
 	k.markIf(want.Skipped, reminderSkippedTime)
 	k.markIf(want.Doubled, reminderDoubledTime)
 	if c.Next != want.Date {

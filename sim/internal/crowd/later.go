@@ -34,7 +34,7 @@ func (c *crowd) anyDue() int64 {
 
 // anyRepeat is mostly none, and seldom a wrong one.
 func (c *crowd) anyRepeat() chat.Repeat {
-	r := chatmodel.DrawRepeat(c.upTo)
+	r := c.model.DrawRepeat(c.upTo)
 	switch c.upTo(24) {
 	case 0:
 		r.Zone = pick(c, "", "Mars/Olympus", "Mars/Olympus", "Sim/\n")
@@ -43,7 +43,11 @@ func (c *crowd) anyRepeat() chat.Repeat {
 	case 2:
 		r.Days = pick[chat.Weekdays](c, 0, 1, 128)
 		r.MonthDay = pick(c, 0, 1, 32)
-	case 3, 4, 5, 6, 7, 8:
+	case 3:
+		if r.Interval != 0 {
+			r.Interval = pick[uint8](c, 0, 1, 13, 52, 53)
+		}
+	case 4, 5, 6, 7, 8:
 	default:
 		return chat.Repeat{}
 	}
@@ -201,7 +205,7 @@ func (c *crowd) takeRight(writer, owner string, v *chatmodel.Conversation) {
 // keepReminder has a repeating reminder come several times, on time or late. Its owner answers it in between.
 func (c *crowd) keepReminder(name string) {
 	before := len(c.model.EverItems())
-	c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.soon(), Repeat: chatmodel.DrawRepeat(c.upTo), Body: c.text(),
+	c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.soon(), Repeat: c.model.DrawRepeat(c.upTo), Body: c.text(),
 		To: pick(c, "", "", chat.General)})
 	c.awaitItems()
 	for i := 0; i < 2 && len(c.model.EverItems()) > before; i++ {

@@ -56,6 +56,9 @@ func times(first int64, r chat.Repeat) string {
 	}
 	days := either(r.MonthDay == 0, fmt.Sprintf("the weekdays %07b", r.Days),
 		fmt.Sprint("day ", r.MonthDay, " of each month"))
+	if r.Interval != 0 {
+		days += fmt.Sprintf(", with interval %d and phase %d", r.Interval, r.Phase)
+	}
 	return fmt.Sprintf("%s and then at %02d:%02d in %q on %s", date(first), r.Minute/60, r.Minute%60, r.Zone, days)
 }
 

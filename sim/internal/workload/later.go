@@ -137,7 +137,7 @@ func remind(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, seq := meetingPlace(c, r)
 	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDue(c, r), Body: text(c, r, op, 0)}
 	if r.UpTo(5) < 2 {
-		cmd.Repeat = chatmodel.DrawRepeat(r.UpTo)
+		cmd.Repeat = model(c).DrawRepeat(r.UpTo)
 	}
 	switch kind := r.UpTo(8); {
 	case kind == 0:

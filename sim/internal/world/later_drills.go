@@ -180,7 +180,7 @@ func (d laterDrill) isSavedBeside(lead *Server, index raft.Index) bool {
 // passSeasons takes a repeating reminder through some of its times. The cluster is back just before one,
 // or long after it.
 func (d laterDrill) passSeasons() {
-	it := d.schedule(chat.Schedule{Kind: chat.Reminder, Repeat: chatmodel.DrawRepeat(d.r.UpTo)})
+	it := d.schedule(chat.Schedule{Kind: chat.Reminder, Repeat: d.model().DrawRepeat(d.r.UpTo)})
 	for i := 0; i < 3 && it != nil && d.failure == nil; i++ {
 		d.awaitItems(time.Second, failoverLimit, "the cluster is back")
 		missed := time.Duration(d.r.UpTo(3)/2) * d.r.Between(0, 40*check.Day)

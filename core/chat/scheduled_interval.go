@@ -1,0 +1,77 @@
+package chat
+
+import (
+	"fmt"
+
+	"parley/core/row"
+)
+
+// The table scheduled was released without columns for Repeat.Interval and Repeat.Phase. An item that has an interval
+// therefore has a second row, which is written and deleted together with the first.
+
+// storedInterval is a row of intervalTable.
+type storedInterval struct {
+	account         UID
+	id              ScheduledID
+	interval, phase uint8
+}
+
+func (v *storedInterval) columns(c *columns) {
+	numberColumn(c, "account", &v.account)
+	numberColumn(c, "id", &v.id)
+	numberColumn(c, "interval", &v.interval)
+	numberColumn(c, "phase", &v.phase)
+}
+
+var intervalTable = &row.Table{Name: "scheduled_interval", Key: 2, Hot: true, Later: true,
+	Columns: columnsOf(new(storedInterval))}
+
+var intervalState = &table{
+	Table: intervalTable, check: checkedElsewhere, // with the items
+	forget:  func(*State, deletion) {}, // the rows are deleted with their items
+	loadRow: loadInterval, salvage: salvagedAt(Safeguards, loadInterval),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		return intervalRow(s.Schedules().find(UID(key[0]), ScheduledID(key[1])))
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, g := range s.agendas.all {
+			for _, it := range g.items {
+				if r, ok := intervalRow(it); ok {
+					each(r)
+				}
+			}
+		}
+	},
+}
+
+func intervalRow(it *item) (_ row.Row, exists bool) {
+	if it == nil || it.Repeat.Interval == 0 {
+		return row.Row{}, false
+	}
+	return rowOf(intervalTable, &storedInterval{it.account, it.ID, it.Repeat.Interval, it.Repeat.Phase}), true
+}
+
+// loadInterval completes an item that was just loaded, so nothing else refers to the item yet.
+func loadInterval(s *State, values []row.Value) error {
+	var v storedInterval
+	readRow(values, &v)
+	it := s.Schedules().find(v.account, v.id)
+	if it == nil {
+		return fmt.Errorf("account %d has no scheduled item %d for an interval", v.account, v.id)
+	}
+	repeat := it.Repeat
+	repeat.Interval = v.interval
+	repeat.Phase = v.phase
+	if v.interval == 0 || !repeat.isValid() {
+		return fmt.Errorf("scheduled item %d cannot have the interval %d with phase %d", v.id, v.interval, v.phase)
+	}
+	it.Repeat = repeat
+	return nil
+}
+
+// touchInterval skips items without an interval, so that the table is not created below level Safeguards.
+func (l Schedules) touchInterval(it *item) {
+	if it.Repeat.Interval != 0 {
+		l.s.touchRow(intervalTable, rowKey{uint64(it.account), uint64(it.ID)})
+	}
+}
