@@ -219,7 +219,7 @@ var rooms = []room{
 		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
-		tests:   "core/raft internal/attentiontest internal/passkeytest internal/whentest realnet/realnettest realnet/trust " + goja},
+		tests:   "core/raft internal/attentiontest internal/passkeytest realnet/realnettest realnet/trust " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
@@ -260,7 +260,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
 	{name: "cmd/parley/internal/geotag"},
-	{name: "cmd/parley/internal/when", ours: "core/chat", tests: "internal/whentest"},
+	{name: "cmd/parley/internal/when", ours: "core/chat", tests: "internal/whentest " + goja},
 	{name: "cmd/parley/internal/localfile", ours: "cmd/internal/safename", modules: "golang.org/x/sys"},
 	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/accountname"},
 	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",

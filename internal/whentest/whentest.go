@@ -21,6 +21,7 @@ type Case struct {
 	Typed string
 	Want  string // the instant in RFC 3339, which for a repeat is the first one; or the cause of the refusal
 	Every string // for a repeat: its days in the order sun,mon,…,sat, or its day of the month; then its time of day
+	// After that come "every N" if it skips weeks or months, and its zone if that is not the moment's.
 }
 
 const (
@@ -133,8 +134,6 @@ var Moments = []Moment{
 		{"every month on the 32nd", Impossible, ""},
 		{"every day 9:00:30", Unknown, ""},
 		{"every fri midnight", Ambiguous, ""},
-		{"every month", Unknown, ""},
-		{"every week", Unknown, ""},
 		{"every 2 hours", Unknown, ""},
 		{"every", Unknown, ""},
 
@@ -144,8 +143,8 @@ var Moments = []Moment{
 		{"soon", Unknown, ""},
 		{"constructor", Unknown, ""},
 		{"tomorrow or so", Unknown, ""},
-		{"tomorrow 9:00 PST", Unknown, ""},
 	}},
+	{"2027-01-06T10:15:30+01:00", "Europe/Berlin", everydayPhrases},
 	{"2027-01-04T07:00:00+01:00", "Europe/Berlin", []Case{ // early on a Monday
 		{"monday", "2027-01-11T09:00:00+01:00", ""},
 		{"next week 8:00", "2027-01-11T08:00:00+01:00", ""},

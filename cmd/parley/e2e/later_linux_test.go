@@ -38,3 +38,29 @@ func TestTUISendsLaterAndReminds(t *testing.T) {
 		t.Errorf("the list is\n%s", list)
 	}
 }
+
+// At a terminal, an early hour is asked about, a changed reminder keeps its zone, and a reminder names an author.
+func TestLaterAtATerminal(t *testing.T) {
+	tier.Nightly(t, "tui")
+	cluster, err := startServers(t, t.TempDir(), 1, true, nil)
+	ok(t, err)
+	t.Cleanup(cluster.stop)
+	w := openWindow(t, cluster.addresses())
+	daily := strings.Fields(w.as("ada", "remind", "every day 9:00 Asia/Tokyo", "stand-up"))[0]
+	w.as("bob", "send", "ada", "sign the lease")
+	about := strings.Fields(w.as("ada", "remind", "--about", "bob", "--message", "last", "1h"))[0]
+	w.line("./tui")
+	w.see("Message bob")
+	w.line("/remind me to leave on friday at 4:30")
+	w.see(`Do you mean "on friday at 4:30pm"?`)
+	w.press("y")
+	w.see("16:30 (UTC)")
+	w.line("/later move " + daily + " every day 9:15")
+	w.see("every day at 09:15 (Asia/Tokyo)")
+	w.as("ada", "later", "send", about)
+	w.until("the reminder is unread", func(string) bool {
+		return strings.Contains(w.tmux("display", "-p", "#{pane_title}"), "(1)")
+	})
+	w.press("C-n")
+	w.see("Reminder about bob's message")
+}

@@ -18,6 +18,7 @@ func (s *Session) AddQuotes(ctx context.Context, events []event.Event) {
 // addQuotes is AddQuotes, but quotes no message of the history that is hidden.
 func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden func(*event.Event) bool) {
 	s.addDisplayNames(ctx, events)
+	s.addSubjects(ctx, events)
 	known := map[event.Place]*event.Event{}
 	direct := s.Painter().People
 	var wanted wantedMessages
@@ -44,6 +45,31 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 		}
 	}
 	s.dropNewerMentions(ctx, events)
+}
+
+// addSubjects tells people whose message each reminder is about, if the servers respond soon.
+func (s *Session) addSubjects(ctx context.Context, events []event.Event) {
+	var reminders []*event.Event
+	for i := range events {
+		if _, seq, _ := events[i].Subject(); seq != 0 {
+			reminders = append(reminders, &events[i])
+		}
+	}
+	if len(reminders) == 0 || !s.Painter().People {
+		return
+	}
+	ctx, cancel := s.Briefly(ctx)
+	defer cancel()
+	_ = Together(len(reminders), func(i int) error { // without a response, a reminder names no author
+		e := reminders[i]
+		name, seq, _ := e.Subject()
+		// A message that is newer than the reminder is in a conversation that has taken the name since.
+		if subject, err := s.MessageToAnswer(ctx, name, seq); err == nil && subject.Date <= e.Date {
+			e.SubjectAuthor = subject.Author()
+			e.SubjectDate = subject.Date
+		}
+		return ctx.Err()
+	})
 }
 
 // MessageToAnswer finds message seq of a conversation, or the last one that was received.

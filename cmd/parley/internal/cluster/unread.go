@@ -44,6 +44,7 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 		return err
 	}
 	r.session.addDisplayNames(ctx, events)
+	r.session.addSubjects(ctx, events)
 	blocks := blockList{session: r.session}
 	for i := range events {
 		e := &events[i]

@@ -51,6 +51,10 @@ type Event struct {
 	Followed    bool           `json:"-"` // somebody else wrote it in a thread that the account follows
 	Blocked     bool           `json:"-"` // the account blocks the author. It is looked up only where the message would notify
 
+	// These describe the message that a reminder is about, for people. The inbox does not store them either.
+	SubjectAuthor string `json:"-"`
+	SubjectDate   int64  `json:"-"`
+
 	// Former says that the event came before a restore or a rollback. Its numbers may belong to something else by now.
 	Former bool `json:"former,omitempty"`
 }

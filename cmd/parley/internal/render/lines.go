@@ -63,7 +63,11 @@ func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
 		return "(" + Fate(e.AsQuote()) + ")"
 	}
-	text := p.withFiles(e.Body, e.Files, e.IsMention())
+	body := e.Body
+	if p.People && e.FromServers() {
+		body = InPlainWords(e, format.Now().Location())
+	}
+	text := p.withFiles(body, e.Files, e.IsMention())
 	if p.People || e.InRoom() {
 		text = p.InReplyTo(e.ReplyTo, e.Placement, e.Quote) + text
 	}

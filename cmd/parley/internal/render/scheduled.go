@@ -21,6 +21,8 @@ type Scheduled struct {
 	chat.Scheduled
 	Zone  *time.Location // in which its times are written
 	Quote *event.Quote   // of the message that a reminder is about; nil: it was not read
+
+	HidesNumbers bool // it is for a screen that shows the message itself
 }
 
 // ScheduledOf is the item that a command makes. files are those that it names.
@@ -92,6 +94,8 @@ func (s Scheduled) What(me string) string {
 		return "end of your status"
 	case s.AboutSeq != 0 && s.About.Name == "":
 		return "reminder about a message that you cannot read any more"
+	case s.AboutSeq != 0 && s.HidesNumbers:
+		return "reminder about a message in " + safe.Text(format.Address(format.WithoutMe(s.About.Name, me)))
 	case s.AboutSeq != 0:
 		return fmt.Sprintf("reminder about message %d in %s",
 			s.AboutSeq, safe.Text(format.Address(format.WithoutMe(s.About.Name, me))))
@@ -197,6 +201,10 @@ type repeatJSON struct {
 	Zone     string   `json:"zone"`
 	Days     []string `json:"days,omitempty"`
 	MonthDay int      `json:"month_day,omitempty"`
+
+	EveryWeeks  uint8      `json:"every_weeks,omitempty"`
+	EveryMonths uint8      `json:"every_months,omitempty"`
+	Month       time.Month `json:"month,omitempty"` // of a yearly repeat
 }
 
 // Object is the item as JSON, in a state.
@@ -215,7 +223,13 @@ func (s Scheduled) Object(state string) ScheduledJSON {
 		o.LastDue = TimeJSON(s.LastDue)
 	}
 	if r := s.Repeat; s.Repeats() {
-		o.Repeat = &repeatJSON{format.TimeOfDay(r.Minute), r.Zone, when.Days(r.Days), r.MonthDay}
+		o.Repeat = &repeatJSON{Time: format.TimeOfDay(r.Minute), Zone: r.Zone, Days: when.Days(r.Days),
+			MonthDay: r.MonthDay, Month: when.MonthOf(r)}
+		if r.MonthDay == 0 {
+			o.Repeat.EveryWeeks = r.Interval
+		} else {
+			o.Repeat.EveryMonths = r.Interval
+		}
 	}
 	if s.To != "" {
 		o.Conv = format.Address(s.To)

@@ -34,7 +34,7 @@ type later struct {
 }
 
 func (m *model) scheduled(item chat.Scheduled) render.Scheduled {
-	return render.Scheduled{Scheduled: item, Zone: m.later.shownIn}
+	return render.Scheduled{Scheduled: item, Zone: m.later.shownIn, HidesNumbers: true}
 }
 
 // takeScheduled keeps the chosen row of the open list on its item, because the person may be about to press Enter.
@@ -72,62 +72,6 @@ func (m *model) laterEnded(p linemode.Printed) {
 	if p.Failed && giveBack != nil {
 		giveBack()
 	}
-}
-
-// What askForTime offers before anything is typed.
-var (
-	timesToSend   = []string{"in 1 hour", "tomorrow 9:00", "monday 9:00"}
-	timesToRemind = []string{"in 20 minutes", "in 1 hour", "in 3 hours", "tomorrow 9:00", "next week"}
-)
-
-// askForTime shows what it understands while the person types. then gets a TIME for a verb that means
-// just what was shown.
-func (m *model) askForTime(title string, offers []string, mayRepeat bool, then func(at string)) {
-	_, noZone := m.later.zone()
-	m.fail(noZone)
-	d := &dialog{title: title, height: len(offers)}
-	d.filter = func(typed string) (items []item) {
-		texts := []string{typed}
-		if strings.TrimSpace(typed) == "" {
-			texts = offers
-		}
-		for _, text := range texts {
-			due, refusal := m.readTime(text, mayRepeat)
-			d.note = refusal
-			if refusal == "" {
-				items = append(items, m.timeItem(text, due, len(texts) > 1, then))
-			}
-		}
-		return items
-	}
-	m.push(d)
-}
-
-// timeItem counts a delay from the moment of Enter, and keeps any other time as it was shown.
-func (m *model) timeItem(text string, due when.Time, isOffer bool, then func(at string)) item {
-	it := item{left: safe.Text(due.String()), choose: func() { then(text) }}
-	aMinuteAgo, _ := when.Parse(text, m.now.Add(-time.Minute).In(due.At.Location()))
-	if isDelay := due.At.Sub(aMinuteAgo.At) == time.Minute; !isDelay && !due.Repeats() {
-		it.choose = func() { then(due.At.Format(time.RFC3339)) }
-	}
-	if isOffer {
-		it.right = faint(it.left)
-		it.left = text
-	}
-	return it
-}
-
-// readTime gives a refusal as safe words.
-func (m *model) readTime(text string, mayRepeat bool) (_ when.Time, refusal string) {
-	zone, _ := m.later.zone() // askForTime has said what is wrong, and each time is shown with its zone
-	due, err := when.Parse(text, m.now.In(zone))
-	if e, refused := errors.AsType[*when.Error](err); refused {
-		return due, safe.Text(e.Msg) + "\n" + faint("Try "+e.Example+".")
-	}
-	if due.Repeats() && !mayRepeat {
-		return due, "This needs a single time. /remind sets reminders that repeat."
-	}
-	return due, ""
 }
 
 // sendLater asks when the draft shall be sent. Paths that were dropped into it stand for their files only
@@ -168,7 +112,7 @@ func (m *model) askWhenToSend(p *pane, then func(at string)) {
 	if p.root != 0 {
 		title = "Reply in the thread: when?"
 	}
-	m.askForTime(title, timesToSend, false, then)
+	m.askForTime(title, timesToSend, chat.Scheduled{}, then)
 }
 
 // asksForFile reports whether the dialog is that of Ctrl+O, with something typed.
@@ -235,8 +179,8 @@ func (m *model) remindOf(e event.Event) {
 		m.offerActions(item)
 		return
 	}
-	m.askForTime("Remind me of this message: when?", timesToRemind, true, func(at string) {
-		m.command(fmt.Sprintf("/remind-about %d %s", e.Seq, at))
+	m.askForTime("Remind me of this message: when?", timesToRemind, chat.Scheduled{Kind: chat.Reminder}, func(at string) {
+		m.command(fmt.Sprintf("/remind-about %d %s --", e.Seq, at))
 	})
 }
 
@@ -349,7 +293,7 @@ func (m *model) offerActions(one chat.Scheduled) {
 		m.openMessageAt(event.MessageID{Conversation: s.About.ID, Seq: s.AboutSeq})
 	})
 	offer(hasCome, "snooze it", func() {
-		m.askForTime("Again: when?", timesToRemind, false, func(at string) { verb("put-off", at) })
+		m.askForTime("Again: when?", timesToRemind, chat.Scheduled{}, func(at string) { verb("put-off", at) })
 	})
 	offer(hasCome, "done", func() { verb("done", "") })
 	offer(!isOver, "change the time", func() {
@@ -357,9 +301,9 @@ func (m *model) offerActions(one chat.Scheduled) {
 		if s.Repeats() {
 			offers = []string{when.Every(s.Repeat), "every day 9:00", "every weekday 9:00"}
 		}
-		m.askForTime("The new time", offers, s.Kind == chat.Reminder, func(at string) { verb("move", at) })
+		m.askForTime("The new time", offers, one, func(at string) { verb("move", at) })
 	})
-	offer(!isOver && s.Kind != chat.StatusEnd, "change the text", func() { m.askForText(s.ID, s.Text()) })
+	offer(!isOver && s.Kind != chat.StatusEnd, "change the text", func() { m.askForText(one, s.Text()) })
 	offer(!hasCome && s.Kind != chat.StatusEnd, "send it now", func() { verb("send", "") })
 	offer(!isOver, "cancel it", func() {
 		m.confirm("Delete it, with its text and its files?", func() { verb("cancel", "") })
@@ -385,17 +329,4 @@ func (m *model) openMessageAt(id event.MessageID) {
 			m.openMessage(e, false)
 		}
 	})
-}
-
-// askForText edits the text of an item. If that is refused, it asks again, so that the new text is not lost.
-func (m *model) askForText(id chat.ScheduledID, text string) {
-	const rows = 5
-	d := &dialog{title: "The new text", fieldRows: rows, enterDoes: "save"}
-	d.field.Set(text)
-	d.entered = func(text string) {
-		m.close(d)
-		c := linemode.Command{Place: m.active.forShell(), Line: fmt.Sprintf("/later edit %d -- %s", id, text)}
-		m.commandWithText(c, func() { m.askForText(id, text) })
-	}
-	m.push(d)
 }

@@ -124,7 +124,7 @@ func TestRemindOfMessage(t *testing.T) {
 	w.chatter(ops, 1)
 	w.chatter(general, 1)
 	w.start(100, 30).press("up alt+r enter")
-	w.hasDone("#general 0 /remind-about 1 in 20 minutes")
+	w.hasDone("#general 0 /remind-about 1 in 20 minutes --")
 	w.post(general, "parley", event.Event{Body: "Reminder"})
 	w.hasScheduled(chat.Scheduled{ID: 7, Kind: chat.Reminder, State: chat.Reminded, LastDue: 1,
 		SentIn: general, SentSeq: 2,

@@ -215,7 +215,7 @@ func (m *model) body(e *event.Event) string {
 		return faint("· " + linked(oneLine(e.Author()+" "+e.Body)))
 	}
 	var lines []string
-	if text, _ := event.CutFiles(e.Body, e.Files); text != "" {
+	if text, _ := event.CutFiles(render.InPlainWords(e, m.now.Location()), e.Files); text != "" {
 		lines = append(lines, m.formatted(text))
 	}
 	for _, f := range e.Files {

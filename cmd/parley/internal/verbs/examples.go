@@ -75,6 +75,7 @@ var exampleUsage = map[string][]string{
 	"read":  {"parley read", "parley read bob --peek", "parley read '#ops' --since 12"},
 	"remind": {
 		"parley remind in 20 minutes tea is ready",
+		"parley remind me to water the plants every other friday",
 		"parley remind '#ops' 'every weekday 9:45' stand-up",
 		"parley remind --about '#ops' --message 12 tomorrow",
 	},

@@ -122,11 +122,17 @@ func (action laterAction) command(a *app.App) *cobra.Command {
 				return err
 			}
 			at.text = strings.Join(list[1:], " ")
+			if err := at.askHalf(cmd.Context(), a, ""); err != nil {
+				return err
+			}
 			return runSingle(cmd.Context(), a, action.do.job(list[0], at))
 		},
 	}
 	if action.takes != "" {
 		cmd.Long = action.short + ".\n\n" + timeHelp
+		if action.word == "move" {
+			cmd.Long += "\n\nAt a terminal, a recurring reminder keeps its time zone unless you name another."
+		}
 		at.zoneFlag(cmd)
 	}
 	return cmd
@@ -156,11 +162,13 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Invalid(c.Line,
 			`it is \later `+word+" ID"+laterActions[i].takes+"; last is the reminder that came last")
 	}
-	return d.Run(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		r, err := laterActions[i].do.job(id, typedTime{text: rest})(ctx, s)
+	at := typedTime{text: rest}
+	job := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		r, err := laterActions[i].do.job(id, at)(ctx, s)
 		r.Pos = 0 // so that a message that is sent now is shown when the feed brings it
 		return r, err
-	})
+	}
+	return at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(job) })
 }
 
 func listScheduled(at typedTime) cluster.Job {
@@ -261,6 +269,13 @@ func moveScheduled(
 		return putOff(ctx, s, item, at)
 	}
 	at.mayRepeat = item.Kind == chat.Reminder
+	at.was = item.Repeat
+	if s.CanAsk() { // scripts rely on the local zone
+		at.zone = cmp.Or(at.zone, item.Repeat.Zone)
+	}
+	if item.Kind == chat.StatusEnd {
+		at.text = when.OfStatusEnd(at.text)
+	}
 	due, err := at.read(ctx, s, time.Now())
 	if err != nil {
 		return nil, "", err

@@ -28,12 +28,15 @@ reminders.
 
 ` + timeHelp + `
 
-For a recurring reminder, use "every day 9:00", "every weekday 9:00",
-"every mon and thu 10:00" or "every month on the 31st 17:00". Recurring
-reminders follow daylight saving time in their time zone.
+For a recurring reminder, use "every day 9:00", "every mon-thu 10:00",
+"every other tuesday", "every 3 weeks on friday", "every month on the 31st" or
+"every year on 1 March". Add "starting 8 March" to choose the first date.
+Recurring reminders follow daylight saving time in their time zone.
 
-Everything after the time is the reminder text. If the text starts with a
-number, a day or a month, put -- before it.`
+The time can come before or after the text: "in 2 hours water the plants" or
+"me to water the plants in 2 hours". If the command starts with a time,
+everything after that time is the text. If the text could be mistaken for a
+part of the time, write TIME -- TEXT.`
 
 func remindCommand(a *app.App) *cobra.Command {
 	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
@@ -50,6 +53,9 @@ func remindCommand(a *app.App) *cobra.Command {
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
 			words := o.takeArguments(list, cmd.Flags().Changed("at"))
 			if err := o.checkArguments(cmd, words); err != nil {
+				return err
+			}
+			if err := o.at.askHalf(cmd.Context(), a, o.key); err != nil {
 				return err
 			}
 			var m messageRef
@@ -73,8 +79,8 @@ func remindCommand(a *app.App) *cobra.Command {
 	return cmd
 }
 
-// takeArguments reads [me|#ROOM|@NAME] TIME [--], and gives the words of the text. With hasTime, --at has
-// given the time.
+// takeArguments reads [me|#ROOM|@NAME] and the TIME, and gives the words of the text. With hasTime, --at has given
+// the time.
 func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string) {
 	o.at.mayRepeat = true
 	o.To, list = cutConversation(list)
@@ -93,23 +99,57 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 	if hasTime || len(list) == 0 {
 		return list
 	}
+	var at typedTime
 	if len(list) == 1 { // all stands in one pair of quotes
-		at, text := cutTime(strings.TrimPrefix(list[0], "me "))
-		o.at.text = at.text
-		o.at.separator = at.separator
-		if text == "" {
-			return nil
+		var text string
+		if at, text = splitReminder(strings.TrimPrefix(list[0], "me ")); text != "" {
+			words = []string{text}
 		}
-		return []string{text}
+	} else {
+		at, words = splitArguments(list)
 	}
+	o.at.text = at.text
+	o.at.separator = at.separator
+	o.at.doubt = at.doubt
+	return words
+}
+
+// splitArguments finds the TIME at the beginning or at the end of a list. An argument in quotes is never split.
+func splitArguments(list []string) (at typedTime, words []string) {
 	unquoted := singleWords(list)
-	at, _ := when.Cut(strings.Join(unquoted, " "))
-	n := max(1, len(strings.Fields(at)))
-	o.at.text = strings.Join(list[:n], " ")
+	first, _ := when.Cut(strings.Join(unquoted, " "))
+	n := max(1, len(strings.Fields(first)))
+	at.text = strings.Join(list[:n], " ")
 	if len(unquoted) > 0 && n < len(list) {
-		o.at.separator = byWords
+		at.separator = byWords
+		at.doubt = when.CheckEnd(at.text)
 	}
-	return list[n:]
+	hasQuotes := len(unquoted) < len(list)
+	if at.text == "" || (hasQuotes && (isTime(at.text) || at.readings() != nil)) {
+		return at, list[n:]
+	}
+	line := strings.Join(list, " ")
+	rest := list
+	if rest[0] == "to" {
+		rest = rest[1:]
+	}
+	if len(strings.Fields(rest[0])) > 1 { // the shell has removed the quotes that show where the text ends
+		line = `"` + rest[0] + `" ` + strings.Join(rest[1:], " ")
+	}
+	found, text := splitReminder(line)
+	if found.text == first {
+		at.doubt = found.doubt
+		return at, list[n:]
+	}
+	for i := len(list) - 1; i > 0; i-- {
+		if strings.Join(list[i:], " ") == found.text {
+			return found, []string{text}
+		}
+		if len(strings.Fields(list[i])) > 1 {
+			break
+		}
+	}
+	return at, list[n:]
 }
 
 // checkArguments refuses wrong usage. words are those of the text.
@@ -165,7 +205,8 @@ func (o *scheduling) remind(about messageRef, mayAsk bool) cluster.Job {
 	}
 }
 
-// typedRemind is \remind [me|#ROOM|@NAME] TIME TEXT. Without a name it is for oneself, wherever the prompt stands.
+// typedRemind is \remind [me|#ROOM|@NAME] TIME TEXT, or TEXT TIME. Without a name it is for oneself, wherever the
+// prompt stands.
 func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
 	to, rest := cutRecipient(c.Rest)
@@ -174,8 +215,7 @@ func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	} else {
 		rest = strings.TrimPrefix(strings.TrimLeft(rest, " "), "me ")
 	}
-	o.at, o.Body = cutTime(rest)
-	o.at.mayRepeat = true
+	o.at, o.Body = splitReminder(rest)
 	if o.at.text == "" || o.Body == "" {
 		return d.Invalid(c.Line,
 			`it is \remind TIME TEXT, as in \remind in 20 minutes tea; \remind #ROOM TIME TEXT reminds a room`)
@@ -183,7 +223,7 @@ func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if err := o.check(true); err != nil {
 		return d.Refuse(err)
 	}
-	return d.Warn(o.lookUp, func(d *linemode.Dialogue) []linemode.Action { return d.Run(o.job) })
+	return o.confirm(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(o.job) })
 }
 
 // typedRemindAbout is \remind-about [#ROOM|@NAME] N TIME [TEXT].
@@ -196,8 +236,7 @@ func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		m = messageRef{name: name, seq: m.seq}
 	}
 	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
-	o.at, o.Body = cutTime(rest)
-	o.at.mayRepeat = true
+	o.at, o.Body = splitReminder(rest)
 	switch err := o.check(false); {
 	case m.name == "":
 		return d.Invalid(c.Line, whichConversation)
@@ -208,5 +247,5 @@ func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case err != nil:
 		return d.Refuse(err)
 	}
-	return d.Run(o.remind(m, false))
+	return o.at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(o.remind(m, false)) })
 }

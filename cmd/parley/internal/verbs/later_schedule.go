@@ -90,6 +90,11 @@ func (o *scheduling) lookUp(ctx context.Context, s *cluster.Session) (p cluster.
 	return p, nil
 }
 
+// confirm asks line mode's questions about the time and the recipients.
+func (o *scheduling) confirm(d *linemode.Dialogue, yes func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
+	return o.at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Warn(o.lookUp, yes) })
+}
+
 // check refuses a text that cannot be sent. Only a reminder about a message, and a message with files, need none.
 func (o *scheduling) check(needsText bool) error {
 	if o.To != "" {
@@ -131,7 +136,7 @@ func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if err = cmp.Or(err, o.check(len(list) == 0)); err != nil {
 		return d.Refuse(err)
 	}
-	return d.Warn(o.lookUp, func(d *linemode.Dialogue) []linemode.Action {
+	return o.confirm(d, func(d *linemode.Dialogue) []linemode.Action {
 		if len(list) == 0 {
 			return d.Run(o.job)
 		}

@@ -9,6 +9,7 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
 	"parley/core/replica"
 )
@@ -18,6 +19,7 @@ import (
 // statusUntil sets a status that ends by itself. Without a text, the present status is meant.
 func statusUntil(at typedTime, text string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		at.text = when.OfStatusEnd(at.text)
 		o := &scheduling{Schedule: chat.Schedule{Kind: chat.StatusEnd, Body: strings.TrimSpace(text)}, at: at}
 		if o.Body == "" {
 			page, err := directoryPage(ctx, s, replica.ListPeople{Only: s.Profile.Device.Account})
@@ -43,7 +45,7 @@ func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if at.text == "" {
 		return d.Invalid(c.Line, `it is \status-until TIME [TEXT], as in \status-until 14:00 at lunch`)
 	}
-	return d.Run(statusUntil(at, text))
+	return at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(statusUntil(at, text)) })
 }
 
 // profileUntil is parley me with --until. The status comes first, so that a wrong time changes nothing.

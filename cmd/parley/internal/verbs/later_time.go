@@ -13,9 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/shell"
+	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
@@ -24,8 +26,9 @@ import (
 // How a typed TIME becomes an instant: in which zone, and counted from when.
 
 const timeHelp = `TIME is an RFC 3339 timestamp or a phrase such as "in 20 minutes", "14:30",
-"tomorrow 9am", "mon 2pm" or "1 March 9:00". A day without a time means 9:00.
-The local time zone is used unless you set TZ or pass --zone.`
+"tomorrow morning", "this friday 2pm" or "1 March 9:00". A day without a time
+means 9:00. The local time zone is used unless you set TZ, pass --zone or end
+the time with a zone, as in "friday 2pm Europe/Lisbon".`
 
 // typedTime is a TIME as it was typed.
 type typedTime struct {
@@ -33,6 +36,8 @@ type typedTime struct {
 	zone      string // --zone
 	mayRepeat bool
 	separator separator
+	doubt     error       // a *when.Error that says why it may not be the whole time, or may include text
+	was       chat.Repeat // of the reminder that is being changed
 }
 
 // separator says what marks the end of a TIME that has a text behind it.
@@ -53,8 +58,59 @@ func cutTime(line string) (t typedTime, text string) {
 		t.separator = byDashes
 	case text != "":
 		t.separator = byWords
+		t.doubt = when.CheckEnd(t.text)
 	}
 	return t, text
+}
+
+// splitReminder is cutTime for a reminder, whose TIME may also follow the text.
+func splitReminder(line string) (t typedTime, text string) {
+	t, _ = cutTime(line)
+	t.text, text, t.doubt = when.Split(line, format.Now())
+	t.mayRepeat = true
+	return t, text
+}
+
+// readings are the TIME with am and with pm, if a person may mean either.
+func (t typedTime) readings() []string {
+	if t.doubt != nil {
+		return nil
+	}
+	return when.Readings(strings.TrimSpace(t.text), format.Now())
+}
+
+// askHalf asks at a terminal whether "friday at 4:30" is in the morning or in the afternoon. A command with a key is
+// not asked about, because each of its runs must give the same result.
+func (t *typedTime) askHalf(ctx context.Context, a *app.App, key string) error {
+	readings := t.readings()
+	if readings == nil || key != "" || !a.CanAsk() {
+		return nil
+	}
+	answer, err := a.Prompt(ctx, fmt.Sprintf("Do you mean %q or %q? (am/pm) ", readings[0], readings[1]))
+	switch answer = strings.ToLower(answer); {
+	case err != nil:
+		return err
+	case answer == "am", answer == "a":
+		t.text = readings[0]
+	case answer == "pm", answer == "p":
+		t.text = readings[1]
+	default:
+		return &problem.Error{Exit: exit.No, Text: "not confirmed: nothing was changed", Hint: "answer am or pm"}
+	}
+	return nil
+}
+
+// confirmHalf is askHalf for line mode, whose questions need a yes or a no.
+func (t *typedTime) confirmHalf(d *linemode.Dialogue, then func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
+	readings := t.readings()
+	if readings == nil {
+		return then(d)
+	}
+	return d.Warn(func(context.Context, *cluster.Session) (cluster.Plan, error) { // only called at a terminal
+		t.text = readings[1]
+		return cluster.Plan{Question: fmt.Sprintf("Do you mean %q?", readings[1]),
+			Warning: []string{fmt.Sprintf("for the early morning, answer no and write %q", readings[0])}}, nil
+	}, then)
 }
 
 func (t *typedTime) zoneFlag(cmd *cobra.Command) {
@@ -112,13 +168,11 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	if noZone != nil && (t.zone != "" || needsZone(t.text, now)) {
 		return when.Time{}, noZone
 	}
-	due, err := when.Parse(t.text, now.In(zone))
-	refusal, isRefused := errors.AsType[*when.Error](err)
-	switch _, isNamed := cluster.LoadZone(zone.String()); {
+	due, err := when.ParseChange(t.text, now.In(zone), t.was)
+	refusal, isRefused := errors.AsType[*when.Error](cmp.Or(err, t.doubt))
+	switch _, isNamed := cluster.LoadZone(due.Every.Zone); {
 	case isRefused:
 		return due, t.refused(refusal)
-	case t.separator == byWords && when.MayHoldText(t.text):
-		return due, badTime(fmt.Sprintf("%q is ambiguous: its last words may belong to the text", t.text), dashesHint)
 	case !due.Repeats():
 		return due, nil
 	case !t.mayRepeat:
@@ -129,7 +183,7 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	}
 	rules, _ := s.NotifyRules(ctx) // without an answer there is no name
 	if named, known := cluster.LoadZone(rules.Zone); known && sameOffsets(named, now.In(zone)) {
-		return when.Parse(t.text, now.In(named))
+		return when.ParseChange(t.text, now.In(named), t.was)
 	}
 	return due, problem.BadConfig(nameTheZone,
 		"a repeat follows the summer time of a zone, and the name of this machine's zone is not known")
@@ -142,7 +196,7 @@ func needsZone(text string, now time.Time) bool {
 	return err != nil || !here.At.Equal(there.At)
 }
 
-const dashesHint = "the time comes first, and -- can show where it ends: TIME -- TEXT"
+const dashesHint = "to show where the time ends, write TIME -- TEXT"
 
 func (t typedTime) refused(refusal *when.Error) error {
 	hint := "write a time such as " + refusal.Example

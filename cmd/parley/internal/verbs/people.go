@@ -155,7 +155,8 @@ not change.
 Your photo appears in the web app. It is cropped to a centred square, and all
 metadata, including location, is removed.
 
-Use --until TIME to clear your status automatically.
+Use --until TIME to clear your status automatically. Here, "today" means the end
+of the day.
 
 ` + timeHelp,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -170,6 +171,9 @@ Use --until TIME to clear your status automatically.
 				cmd.SetContext(withProgress(cmd.Context(), a))
 			}
 			if cmd.Flags().Changed("until") {
+				if err := until.askHalf(cmd.Context(), a, ""); err != nil {
+					return err
+				}
 				return runSingle(cmd.Context(), a, profileUntil(until, texts))
 			}
 			return runSingle(cmd.Context(), a, ownProfile(texts))

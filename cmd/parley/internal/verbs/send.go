@@ -78,6 +78,9 @@ is missing the keys used since that backup.`,
 			if err := o.check(list[1:]); err != nil {
 				return err
 			}
+			if err := o.at.askHalf(cmd.Context(), a, o.id); err != nil {
+				return err
+			}
 			files, err := outgoingFiles(o.paths, o.name, o.removeLocation)
 			if err != nil {
 				return err

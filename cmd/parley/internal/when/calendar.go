@@ -63,7 +63,13 @@ func Days(days chat.Weekdays) (names []string) {
 // Every writes a repeat as it can be typed, without its zone.
 func Every(r chat.Repeat) string {
 	days := strings.Join(Days(r.Days), ", ")
-	switch {
+	switch month := MonthOf(r); {
+	case month != 0:
+		days = fmt.Sprintf("year on %d %s", r.MonthDay, month)
+	case r.Interval != 0 && r.MonthDay != 0:
+		days = fmt.Sprintf("%d months on the %s", r.Interval, ordinal(r.MonthDay))
+	case r.Interval != 0:
+		days = fmt.Sprintf("%d weeks on %s", r.Interval, days)
 	case r.Days == chat.EveryDay:
 		days = "day"
 	case r.Days == chat.WorkDays:
@@ -72,6 +78,16 @@ func Every(r chat.Repeat) string {
 		days = "month on the " + ordinal(r.MonthDay)
 	}
 	return fmt.Sprintf("every %s at %02d:%02d", days, r.Minute/60, r.Minute%60)
+}
+
+// MonthOf is the month of a yearly repeat, or 0. A repeat every 12 months on the 31st has none if that is no date.
+func MonthOf(r chat.Repeat) time.Month {
+	const leapYear = 2000
+	month := time.Month(r.Phase) + 1
+	if r.Interval != 12 || r.MonthDay == 0 || dayOfMonth(leapYear, month, r.MonthDay).Day() != r.MonthDay {
+		return 0
+	}
+	return month
 }
 
 func ordinal(day int) string {

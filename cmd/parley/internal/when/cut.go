@@ -1,6 +1,8 @@
 package when
 
 import (
+	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,14 +17,60 @@ var (
 
 	// a time does not end with one of these
 	openers = slices.Concat(fillers, strings.Fields("in a an every next this around @"))
-	closers = strings.Fields("today tomorrow yesterday noon midnight am pm weekday")
 
-	// People mean these as a part of the time. Parse refuses them, which is better than a text that begins with one.
-	unsupported = strings.Fields("morning afternoon evening night tonight o'clock half weekdays a.m p.m " +
-		"utc gmt bst cet cest eet eest msk ist jst aest aedt est edt cst cdt mst mdt pst pdt")
-	zonePattern = regexp.MustCompile(
-		`^((utc|gmt)[+-]\d|[+-]\d\d:?\d\d$|(africa|america|asia|australia|europe|pacific)/)`,
+	// People mean such a word as a part of the time, wherever it is.
+	partOfTimePattern = pattern(
+		`^(?:\d|(?:utc|gmt)[+-]\d|[+-]\d\d:?\d\d$|REGION/)`,
+		`^(?:NEAR|PLURAL|WEEKDAY|weds|weekday|DAY(?:[-–—/&]DAY)+|MONTH)$`,
+		`^(?:PART|noon|midnight|[ap]m|o'clock|half|@CLOCK|@\d\d?)$`,
+		`^(?:[smdw]|secs?|seconds?|mins?|minutes?|HOURS|days?|weeks?|months?)$`,
+		`^(?:utc|gmt|[bij]st|[ce]es?t|msk|ae[sd]t|[ecmp][sd]t)$`,
 	)
+)
+
+// Other words continue a time only in some places. Anywhere else they begin the text, as "to" does in "tomorrow to call
+// Bob". These patterns see the words of a line with ‸ before the word in question. The time extends to the end of the
+// match, except for a group at its end.
+var (
+	continuationPattern = pattern(
+		`^ (?:on |at )?‸(?:OFTEN|each|weekends|midday) `,
+		` ‸OFTEN ((?:to|at|on|starting) )`,
+		` (?:DAY|DAY\S*-DAY) ‸(?:RANGE|\+|/|plus) (?:on |next |this )?DAY `,
+		` ‸[&+] DAY `,
+		` ‸(?:\((?:ZONE|OFFSET|REGION/\S+)\)|ZONE (?:at |on |@)?(?:CLOCK|DAY)) `,
+		` CLOCK ‸RANGE (?:at )?CLOCK `,
+		` (?:CLOCK|PART) ‸(?:to|through|thru|till|until) (?:DATE|last PART) `,
+		` (?:DATE|\d{4}) ‸RANGE (?:DATE|NTH) `,
+		` MONTH (?:NTH|\d\d?) ‸RANGE \d\d? `,
+		` (?:at|around|@) ‸(?:NUMBER|midday|about (?:\d\S*|NUMBER|noon)) `,
+		` ‸(?:at )?(?:a )?quarter (?:past|to) `,
+		` (?:at \d\d?|NUMBER) ‸(?:fifteen|twenty|thirty|forty|forty-five|fifty|o['’]? ?clock) `,
+		` \d\d? ‸o['’]? ?clock `,
+		` ‸NUMBER (?:[ap]m|o['’]?clock) `,
+		` (?:in|every|each|and) ‸(?:about |around )?(?:\d\S*|NUMBER|an?|half an) ?(?:and a half )?UNIT `,
+		` (?:next|this|every|each|other) ‸(?:years?|fortnight|quarter|weekends?) `,
+		` on ‸weekends | REPEAT .*and ‸weekends? `,
+		` DAY ‸(?:mornings|afternoons|evenings|nights) `,
+		` (?:every|each) ‸(?:other|first|third|fourth|last|work ?day|working day|business day)s? `,
+		` ‸(?:each (?:other|UNIT|DAY|MONTH|PART|\d\S*|NUMBER)|(?:work ?|working |business )days) `,
+		`(?:^| months?| monthly) (?:on )?the ‸(?:first|last) | of ‸last LONG | every .*month.* ‸last day `,
+		` REPEAT .*‸(?:except|excluding|unless)(?: for| on)? \S+ `,
+		` REPEAT .*‸(?:but|but not|not|without|apart from|other than|skip|skipping) (?:on )?DAY `,
+		` REPEAT .*‸(?:starting|beginning|from|until|till|through|ending) (?:(?:from|on|in|the|next|this) )*(?:DAY|MONTH|LONG|\d\S*) `,
+		` REPEAT .*‸for (?:the next )?AMOUNT(?:LONG|times) `,
+		` \d*UNIT ‸(?:ago|earlier|from now|(?:from|after|before) (?:next |this |the )?(?:DAY|DATE)) `,
+		`^ AMOUNT(?:UNIT) ‸(?:before|after|later) `,
+		` DAY ‸(?:after next|last week) `,
+		` ‸[+-]\d+ ?UNIT `,
+		` (?:@?CLOCK|(?:at |@)\d\d?|at NUMBER|PART|tonight) (?:.* )?‸\(?(?:ZONE(?: time)?|OFFSET|REGION/\S+)\)? `,
+		`^ (?:at )?CLOCK ‸[-–—∙·] (?:DAY|DATE) `,
+	)
+	// These apply only while the time has no time of day.
+	clockContinuationPattern = pattern(
+		` ‸(?:after|before|by|from|between|until|till|about|[-–—]) (?:CLOCK|\d\d? (?:RANGE|and) \d\S*) `,
+		` ‸(?:midday|lunchtime|eod|cob|(?:by )?end of (?:the )?day|(?:early|late) (?:in the )?PART) `,
+	)
+	placePattern = pattern(`‸(PLACE) time `)
 )
 
 // Cut splits a line into the time that it begins with, and the text behind that, byte for byte. The time ends at a --
@@ -33,39 +81,84 @@ func Cut(line string) (at, text string) {
 		return strings.TrimSpace(m[1]), line[len(m[0]):]
 	}
 	first, _, _ := strings.Cut(line, "\n")
+	bounds := wordPattern.FindAllStringIndex(first, 2*mostTimeWords)
+	words := strings.Fields(plain(first))
 	end := 0
-	for _, bounds := range wordPattern.FindAllStringIndex(first, -1) {
-		word := strings.ToLower(line[bounds[0]:bounds[1]])
-		if slices.Contains(openers, word) {
+	for i := 0; i < min(len(bounds), len(words)); i++ {
+		n := continuation(words, i)
+		switch {
+		case n > 0:
+			i = min(i+n, len(bounds)) - 1
+		case slices.Contains(openers, strings.ToLower(line[bounds[i][0]:bounds[i][1]])):
 			continue
+		case !partOfTimePattern().MatchString(words[i]):
+			end = cmp.Or(end, bounds[i][1])
+			return strings.TrimSpace(line[:end]), textAfter(line, end)
 		}
-		isPart := isPartOfTime(word)
-		if isPart || end == 0 {
-			end = bounds[1]
-		}
-		if !isPart {
-			break
+		end = bounds[i][1]
+	}
+	return strings.TrimSpace(line[:end]), textAfter(line, end)
+}
+
+func textAfter(line string, end int) string { return line[end+len(gapPattern.FindString(line[end:])):] }
+
+// plain returns the words of a text as patterns expect them: in lower case, without punctuation at their ends, and with
+// a space before and after each.
+func plain(text string) string {
+	words := wordPattern.FindAllString(strings.ToLower(text), -1)
+	for i, word := range words {
+		word = cmp.Or(strings.TrimRight(word, ".:;!"), word)
+		words[i] = strings.NewReplacer("a.m", "am", "p.m", "pm", "‸", "^").Replace(word)
+	}
+	return " " + strings.Join(words, " ") + " "
+}
+
+// continuation is the number of words from words[i] on that continue the time before them.
+func continuation(words []string, i int) int {
+	before := strings.Join(slices.Concat([]string{""}, words[:i], []string{""}), " ")
+	text := before + "‸" + strings.Join(words[i:min(len(words), i+mostTimeWords)], " ") + " "
+	m := continuationPattern().FindStringSubmatch(text)
+	if m == nil && i > 0 && !clockMentionPattern().MatchString(before) {
+		m = clockContinuationPattern().FindStringSubmatch(text)
+	}
+	if place := placePattern().FindStringSubmatch(text); m == nil && place != nil && i > 0 {
+		if zone, _ := zoneNamed(place[1]); zone != nil {
+			m = place[:1]
 		}
 	}
-	return strings.TrimSpace(line[:end]), line[end+len(gapPattern.FindString(line[end:])):]
+	if m == nil {
+		return 0
+	}
+	_, taken, _ := strings.Cut(strings.TrimSuffix(m[0], strings.Join(m[1:], "")), "‸")
+	return len(strings.Fields(taken))
 }
 
-func isPartOfTime(word string) bool {
-	word = strings.TrimRight(word, ".:;!")
-	_, isUnit := units[word]
-	isNumber := strings.IndexAny(word, "0123456789") == 0
-	isName := named(weekdays, word) >= 0 || named(months, word) >= 0 ||
-		slices.Contains(weekdays, strings.TrimSuffix(word, "s"))
-	isWord := slices.Contains(closers, word) || slices.Contains(unsupported, word) || zonePattern.MatchString(word)
-	return isUnit || isNumber || isName || isWord
+// The end of such a time may be the beginning of the text: "2pm CT scan", "5pm on the 3rd floor".
+var (
+	zoneOrTextPattern = pattern(` (?:[cmp]t|central|mountain) $`)
+	dayOrTextPattern  = pattern(` the NTH $`)
+	hasMonthPattern   = pattern(` (?:MONTH|REPEAT) `)
+)
+
+// CheckEnd returns an *Error if a time that Cut has found without a -- may end with words of the text.
+func CheckEnd(at string) error {
+	words := plain(at)
+	mayBeDay := dayOrTextPattern().MatchString(words) && !hasMonthPattern().MatchString(words)
+	if mayBeDay || zoneOrTextPattern().MatchString(words) || isDelayOutOfOrder(words) {
+		return mayHoldText(at)
+	}
+	return nil
 }
 
-// MayHoldText reports whether a delay that Cut has found may end with words of the text, as in "in 1h 2 days left" or
-// "in 20 minutes a second look". People write the parts of a delay from the largest unit down, and only
-// the first with "a".
-func MayHoldText(delay string) bool {
+func mayHoldText(at string) error {
+	return &Error{Ambiguous, fmt.Sprintf("%q is ambiguous: its last words may belong to the text", at), lineExamples}
+}
+
+// isDelayOutOfOrder finds "in 1h 2 days left" and "in 20 minutes a second look". People write the parts of a delay from
+// the largest unit down, and only the first with "a".
+func isDelayOutOfOrder(delay string) bool {
 	var before time.Duration
-	for _, m := range delayPartPattern.FindAllStringSubmatch(strings.ToLower(delay), -1) {
+	for _, m := range delayPartPattern.FindAllStringSubmatch(delay, -1) {
 		unit, known := units[m[2]]
 		if !known {
 			continue

@@ -1,8 +1,9 @@
 // Package when parses times that users type, such as "in 20 minutes" or "every mon 9:00", and formats the result for
-// confirmation. The web app implements the same grammar, and the test cases in internal/whentest cover both.
+// confirmation. The web app implements the same grammar, and the tests in this package compare the two.
 package when
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -40,6 +41,14 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Msg }
 
+// causeOf is "" for nil.
+func causeOf(err error) Cause {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal.Cause
+	}
+	return ""
+}
+
 const (
 	maxTextBytes = 200
 	defaultClock = 9 * time.Hour // for a day without a time
@@ -53,43 +62,20 @@ const (
 var (
 	instantPattern = regexp.MustCompile(`^\d{4}-\d\d-\d\d[t ]\d\d:\d\d:\d\d(\.\d+)?(z|[+-]\d\d:\d\d)$`)
 	isoPattern     = regexp.MustCompile(`^(\d{4})-(\d\d)-(\d\d)$`)
-	isoTPattern    = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)t`)
 	numericPattern = regexp.MustCompile(`^\d+[/.-]\d+([/.-]\d*)?$`)
 	clockPattern   = regexp.MustCompile(` (at )?(\d\d?)(?::(\d\d)(?::(\d\d))?)?(?: ?([ap])m)? `)
 	delayPattern   = regexp.MustCompile(`^(\d{1,5} ?|an? )([a-z]+) ?`)
 	datePattern    = regexp.MustCompile(`^(?:([a-z]+) )?(?:` + nth + ` ([a-z]+)|([a-z]+) ` + nth + `)(?: (\d{4}))?$`)
-	monthlyPattern = regexp.MustCompile(`^month ` + nth + `$`)
+
+	partPattern      = pattern(` in the (PART) `)
+	onTheNthPattern  = pattern(` on the NTH `)
+	weekdayPattern   = pattern(`^(?:(this|next) )?(WEEKDAY)(?: (this|next) week)?$`)
+	rangePattern     = pattern(`^WEEKDAY-WEEKDAY\b`)
+	earlyHourPattern = regexp.MustCompile(`(?i)(?:^|[\s,@])[1-6]:\d\d\b|(?:\bat\s+|\baround\s+|@\s*)(?:[1-6](?::\d\d)?|one|two|three|four|five|six)\b`)
 
 	// Package time takes these offsets, but RFC 3339 does not.
 	badOffsetPattern = regexp.MustCompile(`[+-](24:\d\d|\d\d:60)$`)
-
-	fillers  = strings.Fields("at on the of and")
-	weekdays = strings.Fields("sunday monday tuesday wednesday thursday friday saturday")
-	months   = strings.Fields("january february march april may june july august september october november december")
 )
-
-// span is a length of time. Days and months are those of the calendar.
-type span struct {
-	elapsed      time.Duration
-	days, months int
-}
-
-var units = func() map[string]span {
-	byWord := map[string]span{}
-	for words, s := range map[string]span{
-		"s sec secs second seconds": {elapsed: time.Second},
-		"m min mins minute minutes": {elapsed: time.Minute},
-		"h hr hrs hour hours":       {elapsed: time.Hour},
-		"d day days":                {days: 1},
-		"w week weeks":              {days: 7},
-		"month months":              {months: 1},
-	} {
-		for word := range strings.FieldsSeq(words) {
-			byWord[word] = s
-		}
-	}
-	return byWord
-}()
 
 // parser holds a text whose time of day has been taken out.
 type parser struct {
@@ -99,50 +85,108 @@ type parser struct {
 	clock    time.Duration
 	hasClock bool
 	midnight bool // the word, which does not say whether a day begins or ends
+
+	was        chat.Repeat // see ParseChange
+	hasZone    bool
+	zoneHours  string // the offset that the zone's name implies, if any
+	hasDay     bool   // the text has more than a time of day
+	impliesDay bool   // it is a repeat such as "every month", which takes its day from today
+	isOnTheNth bool   // a bare "15th" is a date only after "on the"
 }
 
-// Parse reads a text in the zone of now. Its error is an *Error. It ignores no word that it does not know.
-func Parse(text string, now time.Time) (Time, error) {
-	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return unicode.IsSpace(r) || r == ',' })
-	p := parser{typed: strings.Join(strings.Fields(text), " "), now: now, today: dayOf(now), clock: defaultClock}
-	if len(text) > maxTextBytes {
-		return Time{}, &Error{Unknown, "that is too long for a time", examples}
-	}
-	t, err := p.parse(strings.Join(words, " "))
+// Parse reads a text in the zone of now, unless the text names another zone. Its error is an *Error. It ignores no word
+// that it does not know.
+func Parse(text string, now time.Time) (Time, error) { return ParseChange(text, now, chat.Repeat{}) }
+
+// ParseChange is Parse for the new time of an item. If the interval is unchanged and the text does not say when to
+// start, the item stays in the same weeks or months.
+func ParseChange(text string, now time.Time, was chat.Repeat) (Time, error) {
+	_, t, err := read(text, now, was)
 	if err != nil {
 		return Time{}, err
-	}
-	if !t.At.After(now) {
-		return Time{}, p.past(t.At)
 	}
 	return t, nil
 }
 
+// read also returns the parser, which knows which parts the text had.
+func read(text string, now time.Time, was chat.Repeat) (*parser, Time, error) {
+	p := &parser{typed: strings.Join(strings.Fields(text), " "), now: now, today: dayOf(now), clock: defaultClock,
+		was: was}
+	if len(text) > maxTextBytes {
+		return p, Time{}, &Error{Unknown, "that is too long for a time", examples}
+	}
+	words := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == ',' })
+	t, err := p.parse(strings.TrimRight(strings.Join(words, " "), ".:;!"))
+	if err == nil {
+		err = p.checkZone(t)
+	}
+	if err == nil && !t.At.After(now) {
+		err = p.past(t.At)
+	}
+	return p, t, err
+}
+
+// Readings returns a text such as "friday at 4:30" with am and with pm, if it has an early hour that could be either.
+// Parse reads "4:30" on the 24-hour clock, which scripts rely on, so interactive clients ask first.
+func Readings(text string, now time.Time) (readings []string) {
+	bounds := earlyHourPattern.FindStringIndex(text)
+	if bounds == nil {
+		return nil
+	}
+	for _, half := range []string{"am", "pm"} {
+		if !unicode.IsDigit(rune(text[bounds[1]-1])) {
+			half = " " + half
+		}
+		reading := text[:bounds[1]] + half + text[bounds[1]:]
+		if _, err := Parse(reading, now); err != nil && causeOf(err) != Past {
+			return nil
+		}
+		readings = append(readings, reading)
+	}
+	return readings
+}
+
+// OfStatusEnd returns the text to parse for the end of a status, where "today" means the end of the day.
+func OfStatusEnd(text string) string {
+	if slices.Contains([]string{" today ", " end of today ", " end of day ", " end of the day "}, plain(text)) {
+		return "midnight"
+	}
+	return text
+}
+
 func (p *parser) parse(text string) (Time, error) {
-	if instantPattern.MatchString(text) {
-		at, err := time.Parse(time.RFC3339, strings.ToUpper(text[:10]+"t"+text[11:]))
-		if err != nil || badOffsetPattern.MatchString(text) {
+	if lower := strings.ToLower(text); instantPattern.MatchString(lower) {
+		at, err := time.Parse(time.RFC3339, strings.ToUpper(lower[:10]+"t"+lower[11:]))
+		if err != nil || badOffsetPattern.MatchString(lower) {
 			return Time{}, p.impossible("date or time")
 		}
+		p.hasClock = true
+		p.hasDay = true
 		return Time{At: at.In(p.now.Location())}, nil
 	}
-	text = isoTPattern.ReplaceAllString(text, "$1 ")
+	text, err := p.takeZone(text)
+	if err != nil {
+		return Time{}, err
+	}
+	text = normalize(text)
 	for word := range strings.FieldsSeq(text) {
 		if numericPattern.MatchString(word) && !isoPattern.MatchString(word) {
 			return Time{}, p.ambiguous("countries read "+word+" in different ways", `"4 March", "2027-03-04" or "9:30"`)
 		}
 	}
-	text, err := p.takeClock(text)
+	p.isOnTheNth = onTheNthPattern().MatchString(text)
+	text, err = p.takeClock(text)
 	if err != nil {
 		return Time{}, err
 	}
-	text = strings.Join(slices.DeleteFunc(strings.Fields(text), func(word string) bool {
+	text = applyRules(wordOrders, strings.Join(slices.DeleteFunc(strings.Fields(text), func(word string) bool {
 		return slices.Contains(fillers, word)
-	}), " ")
-	if p.midnight && text != "" && text != "every day" {
+	}), " "))
+	p.hasDay = text != ""
+	if p.midnight && p.hasDay && text != "every day" {
 		return Time{}, p.ambiguous("midnight may begin that day or end it", `"0:00" or "23:59"`)
 	}
-	if days, repeats := strings.CutPrefix(text, "every "); repeats {
+	if days, repeats := strings.CutPrefix(text, "every "); repeats || (p.hasClock && rangePattern().MatchString(text)) {
 		return p.repeat(days)
 	}
 	if at, ok := p.delay(strings.TrimPrefix(text, "in ")); ok {
@@ -154,7 +198,13 @@ func (p *parser) parse(text string) (Time, error) {
 
 // takeClock returns the text without its first time of day.
 func (p *parser) takeClock(text string) (string, error) {
-	text = " " + text + " "
+	var part partOfDay
+	if m := partPattern().FindStringSubmatch(text); m != nil {
+		part = partsOfDay[m[1]]
+		text = strings.Replace(text, m[0], " ", 1)
+		p.clock = time.Duration(part.usual) * time.Hour
+		p.hasClock = true
+	}
 	p.midnight = strings.Contains(text, " midnight ")
 	text = strings.NewReplacer(" noon ", " 12:00 ", " midnight ", " 0:00 ").Replace(text)
 	for from := range text {
@@ -166,26 +216,38 @@ func (p *parser) takeClock(text string) (string, error) {
 		if !strings.HasPrefix(text[from:], m[0]) || (bare && m[1] == "") {
 			continue
 		}
-		hour := number(m[2])
-		hourExists := hour <= 23 && (m[5] == "" || (hour >= 1 && hour <= 12))
-		if !hourExists || number(m[3]) > 59 || number(m[4]) > 59 {
-			return "", p.impossible("time of day")
-		}
-		if bare && hour > 0 && hour < firstPlainHour {
-			return "", p.ambiguous("that may be at night or in the afternoon",
-				fmt.Sprintf(`"%dpm" or "%d:00"`, hour, hour))
-		}
-		switch m[5] {
-		case "a":
-			hour %= 12
-		case "p":
-			hour = hour%12 + 12
+		hour, err := p.hour(m, part)
+		if err != nil {
+			return "", err
 		}
 		p.clock = time.Duration(hour*3600+number(m[3])*60+number(m[4])) * time.Second
 		p.hasClock = true
 		return text[:from] + " " + text[from+len(m[0]):], nil
 	}
 	return text, nil
+}
+
+// hour returns the hour of a match of clockPattern on the 24-hour clock. part is zero if the text names none.
+func (p *parser) hour(m []string, part partOfDay) (int, error) {
+	hour := number(m[2])
+	half := m[5]
+	hasPart := part != partOfDay{}
+	hourExists := hour <= 23 && (half == "" || (hour >= 1 && hour <= 12))
+	isEarly := hour > 0 && hour < firstPlainHour
+	switch {
+	case !hourExists || number(m[3]) > 59 || number(m[4]) > 59:
+		return 0, p.impossible("time of day")
+	case half == "a":
+		hour %= 12
+	case half == "p", part.first >= 12 && hour < 12:
+		hour = hour%12 + 12
+	case m[3] == "" && isEarly && !hasPart:
+		return 0, p.ambiguous("that may be at night or in the afternoon", fmt.Sprintf(`"%dpm" or "%dam"`, hour, hour))
+	}
+	if hasPart && (hour < part.first || hour > part.last) {
+		return 0, p.ambiguous("that hour is not in that part of the day", `"tomorrow 1am" or "tomorrow 8pm"`)
+	}
+	return hour, nil
 }
 
 // delay reads "1h30m" or "2 weeks". Days and months keep the time of day, even if the clocks change meanwhile.
@@ -231,17 +293,15 @@ func (p *parser) day(text string) (time.Time, error) {
 		return p.today, nil
 	case text == "yesterday":
 		return p.today.AddDate(0, 0, -1), nil
+	case text == "day after tomorrow":
+		return p.today.AddDate(0, 0, 2), nil
 	case text == "next week":
 		text = "next monday"
+	case p.isOnTheNth && monthDayPattern().MatchString(text):
+		return p.nextMonthDay(number(monthDayPattern().FindStringSubmatch(text)[1]))
 	}
-	name, next := strings.CutPrefix(text, "next ")
-	if weekday := named(weekdays, name); weekday >= 0 {
-		ahead := (weekday - int(p.today.Weekday()) + 7) % 7
-		laterToday := p.hasClock && !next && p.on(p.today).After(p.now)
-		if ahead == 0 && !laterToday {
-			ahead = 7
-		}
-		return p.today.AddDate(0, 0, ahead), nil
+	if m := weekdayPattern().FindStringSubmatch(text); m != nil {
+		return p.weekday(m[1], named(weekdays, m[2]), m[3])
 	}
 	if m := isoPattern.FindStringSubmatch(text); m != nil {
 		return p.date(m[1], number(m[2]), number(m[3]))
@@ -255,6 +315,36 @@ func (p *parser) day(text string) (time.Time, error) {
 		return day, p.ambiguous(day.Format("2 January 2006 is a Monday"), day.Format(`"Mon 2 Jan"`))
 	}
 	return day, err
+}
+
+// weekday reads "friday", "this friday" or "next friday" if which is "", "this" or "next". With week, it reads "friday
+// this week" or "friday next week".
+func (p *parser) weekday(which string, weekday int, week string) (time.Time, error) {
+	today := int(p.today.Weekday())
+	ahead := (weekday - today + 7) % 7
+	isLaterToday := which == "" && p.hasClock && p.on(p.today).After(p.now)
+	switch {
+	case week != "" && (weekday == 0 || today == 0):
+		return time.Time{}, p.ambiguous("a week may begin on Sunday or on Monday", `"sunday" or "1 March"`)
+	case week == "this":
+		ahead = weekday - today
+	case week == "next":
+		ahead = weekday - today + 7
+	case ahead == 0 && which != "this" && !isLaterToday:
+		ahead = 7
+	}
+	return p.today.AddDate(0, 0, ahead), nil
+}
+
+// nextMonthDay finds the first such day of a month that has not passed.
+func (p *parser) nextMonthDay(n int) (time.Time, error) {
+	const longestGap = 62
+	for ahead := range longestGap {
+		if day := p.today.AddDate(0, 0, ahead); day.Day() == n {
+			return day, nil
+		}
+	}
+	return time.Time{}, p.impossible("day of a month")
 }
 
 // date takes the first year in which the day has not passed, if it is given none.
@@ -276,49 +366,8 @@ func (p *parser) date(year string, month, dayNumber int) (time.Time, error) {
 	return time.Time{}, p.impossible("date")
 }
 
-// repeat reads what follows "every".
-func (p *parser) repeat(text string) (Time, error) {
-	every := chat.Repeat{Zone: p.now.Location().String(), Minute: int(p.clock / time.Minute)}
-	if m := monthlyPattern.FindStringSubmatch(text); m != nil {
-		every.MonthDay = number(m[1])
-		if every.MonthDay < 1 || every.MonthDay > 31 {
-			return Time{}, p.impossible("day of a month")
-		}
-	} else {
-		every.Days = daysNamed(strings.TrimPrefix(text, "week "))
-	}
-	if (every.Days == 0 && every.MonthDay == 0) || p.clock%time.Minute != 0 {
-		return Time{}, &Error{Unknown, fmt.Sprintf("%q is not a repeat that Parley knows", p.typed), repeatExamples}
-	}
-	zone := p.now.Location()
-	first := every.Next(p.now.UnixMilli(), func(date int64) int { return offsetAt(time.UnixMilli(date), zone) })
-	return Time{At: time.UnixMilli(first).In(zone), Every: every}, nil
-}
-
-// daysNamed returns 0 unless it knows every word.
-func daysNamed(text string) (days chat.Weekdays) {
-	for word := range strings.FieldsSeq(text) {
-		switch weekday := named(weekdays, word); {
-		case word == "day":
-			days |= chat.EveryDay
-		case word == "weekday":
-			days |= chat.WorkDays
-		case weekday >= 0:
-			days |= 1 << weekday
-		default:
-			return 0
-		}
-	}
-	return days
-}
-
 // on is the instant of the typed time of day.
 func (p *parser) on(day time.Time) time.Time { return instant(day.Add(p.clock), p.now.Location()) }
-
-// named is the index of the name that begins with word, or -1. Three letters tell all days and all months apart.
-func named(names []string, word string) int {
-	return slices.IndexFunc(names, func(name string) bool { return len(word) >= 3 && strings.HasPrefix(name, word) })
-}
 
 // number reads digits that a pattern has matched. None mean 0.
 func number(digits string) int {
@@ -328,7 +377,9 @@ func number(digits string) int {
 
 const (
 	examples       = `"in 20 minutes", "14:30", "tomorrow 9:00", "mon 2pm", "1 March 9:00" or "2027-03-01T09:00:00Z"`
-	repeatExamples = `"every day 9:00", "every weekday 9:00", "every mon and thu 10:00" or "every month on the 31st 17:00"`
+	repeatExamples = `"every day 9:00", "every weekday 9:00", "every other tue 10:00" or "every month on the 31st 17:00"`
+	zoneExamples   = `"friday 9:00 America/Chicago" or "1 March 2pm UTC"`
+	lineExamples   = `"tomorrow 9:00"`
 )
 
 func (p *parser) unknown() error {

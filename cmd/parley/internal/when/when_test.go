@@ -2,7 +2,9 @@ package when
 
 import (
 	"errors"
+	"flag"
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,7 +25,7 @@ func nowOf(t testing.TB, m whentest.Moment) time.Time {
 }
 
 // inTable writes a repeat as whentest.Case.Every.
-func inTable(r chat.Repeat) string {
+func inTable(r chat.Repeat, zone string) string {
 	var days []string
 	for i, name := range weekdays {
 		if r.Days>>i&1 != 0 {
@@ -36,10 +38,17 @@ func inTable(r chat.Repeat) string {
 	if days == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s %02d:%02d", strings.Join(days, ","), r.Minute/60, r.Minute%60)
+	text := fmt.Sprintf("%s %02d:%02d", strings.Join(days, ","), r.Minute/60, r.Minute%60)
+	if r.Interval != 0 {
+		text += fmt.Sprint(" every ", r.Interval)
+	}
+	if r.Zone != zone {
+		text += " " + r.Zone
+	}
+	return text
 }
 
-// The terminal reads times as the table says that the page follows too.
+// The terminal reads times as the table says. TestWebAppAgrees runs the same table.
 func TestTypedTimes(t *testing.T) {
 	for _, m := range whentest.Moments {
 		now := nowOf(t, m)
@@ -49,8 +58,8 @@ func TestTypedTimes(t *testing.T) {
 			if refusal, ok := errors.AsType[*Error](err); ok {
 				got = string(refusal.Cause)
 			}
-			if got != c.Want || inTable(parsed.Every) != c.Every {
-				t.Errorf("%q at %s: got %s %q, want %s %q", c.Typed, m.Now, got, inTable(parsed.Every), c.Want, c.Every)
+			if every := inTable(parsed.Every, m.Zone); got != c.Want || every != c.Every {
+				t.Errorf("%q at %s: got %s %q, want %s %q", c.Typed, m.Now, got, every, c.Want, c.Every)
 			}
 		}
 	}
@@ -63,6 +72,8 @@ func TestWordsForTimes(t *testing.T) {
 		"mon 2pm":             "Mon 11 Jan 2027 14:00 (Europe/Berlin)",
 		"every sun and mon":   "every mon, sun at 09:00, next on Sun 10 Jan 2027 09:00 (Europe/Berlin)",
 		"every month on 22nd": "every month on the 22nd at 09:00, next on Fri 22 Jan 2027 09:00 (Europe/Berlin)",
+		"every other fri":     "every 2 weeks on fri at 09:00, next on Fri 8 Jan 2027 09:00 (Europe/Berlin)",
+		"every 1 March":       "every year on 1 March at 09:00, next on Mon 1 Mar 2027 09:00 (Europe/Berlin)",
 		"9:00":                `"9:00" is in the past: it means Wed 6 Jan 2027 09:00 (Europe/Berlin); "tomorrow 09:00" or "in 20 minutes"`,
 		"3/4":                 `"3/4" is ambiguous: countries read 3/4 in different ways; "4 March", "2027-03-04" or "9:30"`,
 		"tue 1 march":         `"tue 1 march" is ambiguous: 1 March 2027 is a Monday; "Mon 1 Mar"`,
@@ -120,8 +131,97 @@ func TestDelayMayHoldText(t *testing.T) {
 		"in 1h 2 days": true, "in 20 minutes a second": true, "in 5m 5 minutes": true,
 		"in 1h30m": false, "in an hour and 5 mins": false, "in 1 month 2 weeks at 9am": false, "1 March 2pm": false,
 	} {
-		if got := MayHoldText(delay); got != want {
+		if got := CheckEnd(delay) != nil; got != want {
 			t.Errorf("%s: got %v", delay, got)
+		}
+	}
+}
+
+// splitOrRefuse returns the parts of a reminder, or nothing if it is refused.
+func splitOrRefuse(line string, now time.Time) (at, text string) {
+	at, text, doubt := Split(line, now)
+	if _, err := Parse(at, now); err != nil || doubt != nil || text == "" {
+		return "", ""
+	}
+	return at, text
+}
+
+// A reminder's time is found before or after its text, or the reminder is refused.
+func TestSplit(t *testing.T) {
+	now := nowOf(t, whentest.Moments[0])
+	for _, line := range whentest.Lines {
+		if at, text := splitOrRefuse(line.Typed, now); at != line.At || text != line.Text {
+			t.Errorf("%q: got %q and %q, want %q and %q", line.Typed, at, text, line.At, line.Text)
+		}
+	}
+}
+
+// An early hour has two readings, unless the text says which it means.
+func TestReadings(t *testing.T) {
+	now := nowOf(t, whentest.Moments[0])
+	for text, want := range map[string]string{
+		"Friday at 4:30": "Friday at 4:30am|Friday at 4:30pm", "at five tomorrow": "at five am tomorrow|at five pm tomorrow",
+		"4:30": "4:30am|4:30pm", "friday 04:30": "", "friday 4:30 pm": "", "friday 4:30 in the morning": "",
+		"friday 9:30": "", "friday noon UTC+5:30": "",
+	} {
+		if got := strings.Join(Readings(text, now), "|"); got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+// A new time of day keeps a reminder in its weeks, and a start date moves it.
+func TestChangeKeepsItsWeeks(t *testing.T) {
+	now := nowOf(t, whentest.Moments[0])
+	was, _ := Parse("every other tue starting 19 jan", now)
+	for text, want := range map[string]string{
+		"every other tue 10:00": "19 Jan", "every other tue starting 12 jan": "12 Jan", "every 3 weeks on tue": "12 Jan",
+	} {
+		if got, err := ParseChange(text, now, was.Every); err != nil || got.At.Format("2 Jan") != want {
+			t.Errorf("%s: got %v, %v, want %s", text, got, err, want)
+		}
+	}
+}
+
+// checkWhole fails if a time that Parse accepts means something else before or after a text. Only a word such as
+// "daily" may go to the text, because "9:00 daily stand-up" has always meant that.
+func checkWhole(t *testing.T, text string, parsed Time, now time.Time) {
+	t.Helper()
+	for _, line := range []string{text + " xyz", "xyz " + text} {
+		at, rest := splitOrRefuse(line, now)
+		cut, err := Parse(at, now)
+		differs := !cut.At.Equal(parsed.At) || cut.Every != parsed.Every
+		if err == nil && differs && !strings.Contains(text, "\n") && !repeatMentionPattern().MatchString(plain(rest)) {
+			t.Errorf("%q is split into %q and %q", line, at, rest)
+		}
+	}
+}
+
+// randomPhrase joins parts of times and other words. About one in five is a time.
+func randomPhrase(random *rand.Rand) string {
+	parts := strings.Split("tomorrow|tmrw|today|tonight|friday|this friday|next mon|next week|1 March|March 3rd|"+
+		"on the 15th|on 25/12|3/4|2027-07-01|the day after tomorrow|9:00|at 9|at five|4:30|5pm|@4pm|noon|midnight|"+
+		"at ten thirty|11 o'clock|morning|in the evening|at night|in 2 hours|in two weeks|1.5 hours|half an hour|"+
+		"from now|every|each|every day|every other|every 3 weeks|every month|every year|daily|yearly|weekdays|"+
+		"mondays|weekends|mon-thu|tue|to fri|& sat|except sun|starting|last day|first|ET|PST|(UTC)|+02:00|"+
+		"Asia/Tokyo|in Lisbon time|on|at|the|of|and|to|-|,|by|call Bob|5|\"", "|")
+	var phrase []string
+	for range 1 + random.IntN(4) {
+		phrase = append(phrase, parts[random.IntN(len(parts))])
+	}
+	return strings.Join(phrase, " ")
+}
+
+var phraseCount = flag.Int("phrases", 400, "how many random phrases a test reads")
+
+// No part of a random time becomes text.
+func TestTimesAreNeverHalfRead(t *testing.T) {
+	now := nowOf(t, whentest.Moments[0])
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 5 * *phraseCount {
+		text := randomPhrase(random)
+		if parsed, err := Parse(text, now); err == nil {
+			checkWhole(t, text, parsed, now)
 		}
 	}
 }
@@ -160,16 +260,11 @@ func FuzzParse(f *testing.F) {
 		if !parsed.At.After(now) {
 			t.Fatalf("%v is not ahead", parsed)
 		}
-		at, rest := Cut(text + " x")
-		cut, err := Parse(at, now)
-		differs := !cut.At.Equal(parsed.At) || cut.Every != parsed.Every
-		if err == nil && differs && !strings.Contains(text, "\n") {
-			t.Fatalf("before a text, it is cut into %q and %q", at, rest)
-		}
+		checkWhole(t, text, parsed, now)
 		if parsed.Every == (chat.Repeat{}) {
 			return
 		}
-		again, err := Parse(Every(parsed.Every), now)
+		again, err := ParseChange(Every(parsed.Every), parsed.At.Add(-time.Minute), parsed.Every)
 		isValid := parsed.Every.Next(0, func(int64) int { return 0 }) != 0
 		if !isValid || again.Every != parsed.Every || !again.At.Equal(parsed.At) {
 			t.Fatalf("%v is read again as %v, %v", parsed, again, err)

@@ -3,12 +3,13 @@
 
 import { el, icon } from '../lib/dom.js';
 import { withViews } from './on_demand.js';
-import { labelOf } from './people.js';
-import { renderPlain } from './text.js';
+import { REMINDER_AUTHOR, labelOf } from './people.js';
+import { dateAndTime, renderPlain } from './text.js';
 
 /**
  * @typedef {{
  *   body: string,
+ *   name?: string,
  *   files?: Received.File[],
  *   removedBy?: string,
  *   authorErased?: boolean,
@@ -48,9 +49,23 @@ export const withFiles = (text, names) =>
  * @param {Text} m
  */
 export function textOf(m) {
+  if (m.name === REMINDER_AUTHOR) return inPlainWords(m.body);
   const lines = withFiles('', namesOf(m));
   return lines && `\n${m.body}`.endsWith(`\n${lines}`) ? m.body.slice(0, -lines.length - 1) : m.body;
 }
+
+/**
+ * inPlainWords rewrites a reminder or a notice without ids and error codes, and in local time. The servers write one
+ * text for all clients and scripts. render/plain_words.go does the same for the terminal.
+ * @param {string} body
+ */
+const inPlainWords = (body) =>
+  body.startsWith('Reminder')
+    ? body.replace(/^Reminder about message \d+ /, 'Reminder about a message ')
+    : body
+        .replace(/^Scheduled (message|reminder) \d+/gm, 'The scheduled $1')
+        .replace(/(\d{4}-\d\d-\d\d) (\d\d:\d\d) UTC/g, (_, date, time) => dateAndTime(Date.parse(`${date}T${time}Z`)))
+        .replace(/ \(E_[A-Z_]+[^)]*\)/g, '');
 
 /** summaryOf is for places that take only a string. @param {Text} m */
 export const summaryOf = (m) => [textOf(m), ...namesOf(m)].join(' 📎 ').trim();

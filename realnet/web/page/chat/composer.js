@@ -419,7 +419,7 @@ export class Composer {
     this.#set(edit ? { text, files, replyTo } : { text: '' });
     if (!edit) {
       this.#also.checked = false;
-      this.#timeline.showLatest();
+      if (!due) this.#timeline.showLatest(); // a scheduled message must not mark unseen ones as read
     }
     try {
       await post({

@@ -8,7 +8,7 @@ import { ask, askAhead, askNow } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { unsentTexts } from '../net/sender.js';
 import { erasing } from './on_demand.js';
-import { askAbout, hasAccount, labelOf, personOf } from './people.js';
+import { REMINDER_AUTHOR, askAbout, hasAccount, labelOf, personOf } from './people.js';
 import { day } from './text.js';
 import { markOf } from './unread.js';
 
@@ -21,8 +21,6 @@ import { markOf } from './unread.js';
  *   pending: it is only a text of the outbox, whose line has this id
  */
 /** @typedef {'' | 'all' | 'mentions' | 'mute'} Alerts which messages of a conversation notify; empty: the default */
-
-export const REMINDER_AUTHOR = 'Parley (bot)'; // no account can have this name
 
 /** @type {Map<number, Conversation>} by id */
 const summaries = new Map();

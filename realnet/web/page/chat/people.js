@@ -11,6 +11,8 @@ import { runNow } from '../net/sender.js';
 import { loader, withViews } from './on_demand.js';
 import { isDoubtful, skeleton } from './people_alike.js';
 
+export const REMINDER_AUTHOR = 'Parley (bot)'; // no account can have this name
+
 /** @typedef {Received.Person} Person */
 
 const REFRESH_MS = 25000;

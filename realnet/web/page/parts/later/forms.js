@@ -14,11 +14,11 @@ import { outage } from '../../net/outage.js';
 import { aboutMessage, post, resend, runNow, update } from '../../net/sender.js';
 import { showLater } from '../../chat/activity_lists.js';
 import { renderBrief, textOf, withFiles } from '../../chat/attachments.js';
-import { isWritable, joined } from '../../chat/conversations.js';
-import { titleOf } from '../../chat/people.js';
+import { joined } from '../../chat/conversations.js';
 import { mayPost, withAccountNames } from '../../chat/questions.js';
 import { FilesField } from './files_field.js';
 import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, runOn } from './items.js';
+import { SentMeanwhile } from './sent_meanwhile.js';
 import { TimeField, dueText, presetsOf, whenOf } from './time_field.js';
 
 const MAX_REMINDER = 4000; // maxReminder in core/chat
@@ -28,7 +28,7 @@ const SEND_TIMES = ['In 1 hour', 'Tomorrow', 'Next Monday'];
 const REMINDER_TIMES = ['In 20 minutes', 'In 1 hour', 'In 3 hours', 'Tomorrow', 'Next Monday'];
 
 // ending gives what ends the next dialog. In a narrow window that takes the place of the list, and so returns to it.
-const ending = () => (document.querySelector('dialog[open] .later-panel') ? showLater : closeDialog);
+export const ending = () => (document.querySelector('dialog[open] .later-panel') ? showLater : closeDialog);
 
 /**
  * askTime is a menu of usual times, with a field for any other.
@@ -93,14 +93,14 @@ export function scheduleAgain({ id, command }) {
  * @param {When} when @param {Sent.Schedule} fields @param {Conversation} [room] without one, it is for the user
  * @param {{index: number}} [m] the message that it is about
  */
-async function postReminder({ due, repeat }, fields, room, m) {
+export async function postReminder({ due, repeat }, fields, room, m) {
   /** @type {Sent.Schedule} */
   const schedule = {
     kind: 'SCHEDULED_KIND_REMINDER',
     due,
     repeat: repeat ?? undefined,
     to: room?.name,
-    toUid: room?.id,
+    toUid: room && (isRoom(room) || room.group ? room.id : room.partner),
   };
   const c = room ?? joined().find(({ partner }) => partner === state.me.uid);
   await post({
@@ -154,11 +154,11 @@ export function agree(item, op, label, consequence) {
 }
 
 /** @param {string} label @param {string} value @param {boolean} required */
-const textField = (label, value, required) =>
+export const textField = (label, value, required) =>
   el('label.field', label, el('textarea.reminder-text', { name: 'text', rows: 3, dir: 'auto', value, required }));
 
 /** @param {string} body @param {boolean} isOwn it is that of a reminder for oneself */
-function checkSize(body, isOwn) {
+export function checkSize(body, isOwn) {
   const most = Math.min(state.hello.policy.maxBody, isOwn ? MAX_REMINDER : Infinity);
   const { length } = utf8(body);
   if (length > most)
@@ -169,47 +169,13 @@ function checkSize(body, isOwn) {
  * asOthersRead asks what a composer asks about a text, and then shows the form again. It gives null if the user cancels.
  * @param {string} typed @param {Conversation | undefined} c @param {() => void} showAgain @param {string} [earlier]
  */
-async function asOthersRead(typed, c, showAgain, earlier) {
+export async function asOthersRead(typed, c, showAgain, earlier) {
   const isShown = thisDialog();
   const text = await withAccountNames(typed, earlier);
   const isWanted = text !== null && (!c || (await mayPost(c, text)));
   if (!$('app').isConnected) return null; // the browser was signed out meanwhile
   if (!isShown()) showAgain();
   return isWanted ? text : null;
-}
-
-export function newReminder() {
-  const end = ending();
-  const rooms = joined()
-    .filter((c) => (isRoom(c) || c.group) && isWritable(c) && !c.repliesOnly)
-    .sort((a, b) => a.name.localeCompare(b.name));
-  const whom = el(
-    'select',
-    el('option', 'Only me'),
-    rooms.map((c) => el('option', titleOf(c))),
-  );
-  const time = new TimeField('When', { mayRepeat: true });
-  const show = () => dialog('New reminder', node);
-  const node = form(
-    [textField('Text', '', true), el('label.field', 'For', whom), time.element, time.examples()],
-    'Set reminder',
-    submit,
-  );
-
-  /** @param {import('../../lib/dom.js').Values} values */
-  async function submit({ text }) {
-    const when = time.value();
-    const room = rooms[whom.selectedIndex - 1];
-    const body = room ? await asOthersRead(text.trim(), room, show) : text.trim();
-    if (body === null) return;
-    if (!body) throw new Error('Write what the reminder is to say.');
-    checkSize(body, !room);
-    await postReminder(when, { body }, room);
-    end();
-  }
-
-  show();
-  node.querySelector('textarea')?.focus();
 }
 
 /**
@@ -225,7 +191,9 @@ export function change(item, c) {
     ifEmpty: item.due ? undefined : 'Without a time, it is not sent.',
   });
   const files = new FilesField(item);
+  const sent = new SentMeanwhile(item, [files.element, time.element]);
   const fields = [
+    sent.notice,
     !isStatusEnd(item) && textField('Text', textOf(item), false),
     isMessage(item) && files.element,
     time.element,
@@ -238,7 +206,8 @@ export function change(item, c) {
 
   /** @param {import('../../lib/dom.js').Values} values */
   async function submit({ text = textOf(item) }) {
-    const { due, repeat } = time.value();
+    const wasSent = sent.isFound();
+    const { due, repeat } = wasSent ? item : time.value();
     const isReworded = text.trim() !== textOf(item).replaceAll('\r', '').trim();
     const words = isReworded ? await reword(text.trimEnd()) : textOf(item);
     if (words === null) return;
@@ -257,7 +226,12 @@ export function change(item, c) {
       return runOn([item.id, ...ids], { changeScheduled: changes });
     };
     if (hasText) checkSize(withFiles(words, files.names()), isOwnReminder(item));
-    if (hasText || hasTime) await files.save(run);
+    try {
+      if (wasSent && isReworded) await sent.edit(words);
+      else if (!wasSent && (hasText || hasTime)) await files.save(run);
+    } catch (error) {
+      return sent.explain(/** @type {Error} */ (error));
+    }
     if (node.isConnected) end();
   }
 
@@ -270,7 +244,8 @@ export async function statusEndField() {
   await readItems(askNow);
   const time = new TimeField('Clear the status', {
     initial: allItems().find(isStatusEnd),
-    ifEmpty: 'Never. Or say when: in 1 hour, tomorrow 9:00, mon 8am',
+    isEnd: true,
+    ifEmpty: 'Never. Or say when: in 1 hour, today, mon 8am',
   });
   return {
     element: time.element,

@@ -1,8 +1,12 @@
 // Sending later, reminders, and the end of a status. This file starts once the page runs.
 //
 //   times.js, time_field.js   reading and showing times
+//   time_words.js             the vocabulary of times
+//   reminder_line.js          finding the time in a typed reminder
 //   items.js                  what the cluster has scheduled for the account
 //   forms.js, files_field.js  the dialogs
+//   new_reminder.js           the form for a reminder, and /remind
+//   sent_meanwhile.js         editing a message that was sent while its form was open
 //   list.js                   the list Later, and the buttons at a reminder
 //   send_later.js             what composers get
 
@@ -12,6 +16,7 @@ import { refreshItems } from './items.js';
 import { SendLater } from './send_later.js';
 
 export { remindOf, scheduleAgain, statusEndField } from './forms.js';
+export { parseReminder, remind } from './new_reminder.js';
 export { drawAtMessage, showList } from './list.js';
 
 function joinComposers() {

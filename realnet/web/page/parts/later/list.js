@@ -19,7 +19,7 @@ import { headingOf, titleOf } from '../../chat/people.js';
 import { linkToMessage, linkToThread } from '../../chat/places.js';
 import { renderOrigin } from '../../chat/row.js';
 import { renderText, timeOf } from '../../chat/text.js';
-import { agree, change, newReminder, putOff, resume } from './forms.js';
+import { agree, change, putOff, resume } from './forms.js';
 import {
   allItems,
   hasItems,
@@ -33,6 +33,7 @@ import {
   onItems,
   readItems,
 } from './items.js';
+import { newReminder } from './new_reminder.js';
 import { dueText, repeatText } from './time_field.js';
 
 const ROWS = 50; // so many are added at a time

@@ -1,20 +1,49 @@
 // Choosing a time: a field that says what it has understood, and buttons for usual times.
 
-import { button, el, field, fill, textFields } from '../../lib/dom.js';
+/** @import { Context, Zone } from './times.js' */
+import { supports } from '../../lib/capabilities.js';
+import { button, el, field, fill, reconcile, textFields } from '../../lib/dom.js';
 import { explain } from '../../net/refusals.js';
-import { dateFormat, listed } from '../../chat/text.js';
-import { EVERY_DAY, WEEKDAYS, WORK_DAYS, parseTime } from './times.js';
+import { dateFormat } from '../../chat/text.js';
+import { MONTHS, WEEKDAYS } from './time_words.js';
+import { EVERY_DAY, WORK_DAYS, parseTime, readTime, readingsOf } from './times.js';
 
 /** @typedef {{due: number, repeat?: Received.Repeat | null}} When */
 
 const MAX_AHEAD_MS = 366 * 86400000; // maxAheadMs in core/chat
 const TICK_MS = 1000;
-const EXAMPLES = ['in 1 hour', 'tomorrow 9:00', 'every weekday 9:00', 'every mon 10:00', 'every month on the 1st'];
+const EXAMPLES = [
+  'in 1 hour',
+  'tomorrow 9:00',
+  'every weekday 9:00',
+  'every other mon 10:00',
+  'every month on the 1st',
+];
 
 const zone = () => new Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 /** @param {number} date */
 const offsetAt = (date) => -new Date(date).getTimezoneOffset() * 60000;
+
+/** findZone is undefined if the browser does not know the zone. @param {string} name @returns {Zone | undefined} */
+function findZone(name) {
+  try {
+    const format = new Intl.DateTimeFormat('en', { timeZone: name, timeZoneName: 'longOffset' });
+    const { timeZone } = format.resolvedOptions(); // it corrects the case of a name, but may prefer an older name
+    return {
+      name: timeZone.toLowerCase() === name.toLowerCase() ? timeZone : name,
+      offsetAt(date) {
+        const [, sign = '+', hours = 0, minutes = 0] = format.format(date).match(/GMT([+-])(\d+):(\d+)/) ?? [];
+        return Number(`${sign}60000`) * (Number(hours) * 60 + Number(minutes));
+      },
+    };
+  } catch {
+    return undefined;
+  }
+}
+
+/** hereAndNow is for a time that is typed now, in the browser's zone. @returns {Context} */
+export const hereAndNow = () => ({ now: Date.now(), zone: { name: zone(), offsetAt }, findZone });
 
 /** wallTime is "2027-03-01 09:00", in the browser's zone. @param {number} date */
 const wallTime = (date) => new Date(date + offsetAt(date)).toISOString().slice(0, 16).replace('T', ' ');
@@ -32,16 +61,26 @@ export const dueText = (date) =>
 /** @param {number} days */
 const namesOf = (days) => WEEKDAYS.filter((_, i) => days & (1 << i));
 
-/** repeatText is "Every weekday at 09:00 (Europe/Berlin)". @param {Received.Repeat} repeat */
-export function repeatText({ zone: name, minute, days, monthDay }) {
-  const monthly = monthDay === 31 ? 'month on its last day' : `month on day ${monthDay}`;
-  const weekly = days === EVERY_DAY ? 'day' : days === WORK_DAYS ? 'weekday' : listed(namesOf(days));
-  return `Every ${monthDay ? monthly : weekly} at ${wallClock(minute * 60000)} (${name})`;
+/** daysText is what follows "every". parseTime can read it. @param {Received.Repeat} repeat */
+function daysText({ days, monthDay, interval, phase }) {
+  const isYearly = interval === 12 && new Date(Date.UTC(2000, phase, monthDay)).getUTCDate() === monthDay;
+  if (isYearly) return `year on ${monthDay} ${MONTHS[phase]}`;
+  const suffix = { 1: 'st', 2: 'nd', 3: 'rd' }[monthDay > 20 ? monthDay % 10 : monthDay] ?? 'th';
+  const day = monthDay === 31 ? 'last day' : monthDay + suffix;
+  if (monthDay) return `${interval ? `${interval} months` : 'month'} on the ${day}`;
+  if (interval) return `${interval} weeks on ${namesOf(days).join(', ')}`;
+  return days === EVERY_DAY ? 'day' : days === WORK_DAYS ? 'weekday' : namesOf(days).join(', ');
 }
 
+/** repeatText is "Every weekday at 09:00 (Europe/Berlin)". @param {Received.Repeat} repeat */
+export const repeatText = (repeat) =>
+  `Every ${daysText(repeat)} at ${wallClock(repeat.minute * 60000)} (${repeat.zone})`;
+
 /** whenText is all that a user must know of a time before agreeing to it. @param {When} when */
-export const whenText = ({ due, repeat }) =>
-  repeat ? `${repeatText(repeat)}, next on ${withYear(due)}` : `${withYear(due)} (${zone()})`;
+export function whenText({ due, repeat }) {
+  const local = repeat?.zone === zone() ? withYear(due) : `${withYear(due)} (${zone()})`;
+  return repeat ? `${repeatText(repeat)}, next on ${local}` : local;
+}
 
 /** @param {Sent.Schedule} schedule @returns {When} */
 export const whenOf = ({ due, repeat }) => ({ due: Number(due), repeat: /** @type {Received.Repeat} */ (repeat) });
@@ -49,17 +88,38 @@ export const whenOf = ({ due, repeat }) => ({ due: Number(due), repeat: /** @typ
 /** asTyped is a text that parseTime reads as this time. @param {When} when */
 function asTyped({ due, repeat }) {
   if (!repeat) return due ? wallTime(due) : '';
-  const { days, monthDay, minute } = repeat;
-  const weekly = days === EVERY_DAY ? 'day' : days === WORK_DAYS ? 'weekday' : namesOf(days).join(', ');
-  return `every ${monthDay ? `month on the ${monthDay}` : weekly} ${new Date(minute * 60000).toISOString().slice(11, 16)}`;
+  return `every ${daysText(repeat)} ${new Date(repeat.minute * 60000).toISOString().slice(11, 16)}`;
 }
 
-/** @param {string} typed @param {boolean} [mayRepeat] @returns {When} */
-function understand(typed, mayRepeat) {
-  const { due, every } = parseTime(typed, Date.now(), offsetAt);
-  if (every && !mayRepeat) throw new Error('This cannot repeat. Name one time, such as “mon 2pm”.');
+/**
+ * @typedef {{mayRepeat?: boolean, initial?: When, isEnd?: boolean, ifEmpty?: string | (() => string)}} Options
+ *   isEnd: "today" means the end of the day; ifEmpty: what an empty field means, if it may be empty
+ */
+
+/**
+ * understand throws an Error, which has readings if the user must choose between morning and afternoon.
+ * A repeat that is being changed keeps its zone, unless the text names another.
+ * @param {string} typed @param {Options} options @returns {When}
+ */
+export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
+  const text = isEnd && /^(today|end of (today|day|the day))$/i.test(typed.trim()) ? 'midnight' : typed;
+  const here = hereAndNow();
+  const was = initial?.repeat;
+  const there = { ...here, was, zone: (was && findZone(was.zone)) ?? here.zone };
+  const context = was && readTime(text, there).time?.repeat ? there : here;
+  const readings = readingsOf(text, context).filter((reading) => !readTime(reading, context).error);
+  if (readings.length > 0) {
+    const reason = 'That time may be in the morning or in the afternoon. Do you mean:';
+    throw Object.assign(new Error(reason), { readings });
+  }
+  const { due, repeat } = parseTime(text, context);
+  if (repeat && !mayRepeat) throw new Error('This cannot repeat. Name one time, such as “mon 2pm”.');
+  if (repeat?.interval && !supports('repeatIntervals'))
+    throw new Error(
+      'This schedule needs upgraded servers. Until then, write “every mon 10:00” or “every month on the 1st”.',
+    );
   if (due > Date.now() + MAX_AHEAD_MS) throw new Error(explain('E_BAD_TIME', { result: { label: 'max-ahead=366d' } }));
-  return { due, repeat: every && { ...every, zone: zone() } };
+  return { due, repeat };
 }
 
 /**
@@ -69,6 +129,7 @@ function understand(typed, mayRepeat) {
 function keepCurrent(node, draw) {
   const timer = setInterval(() => (node.closest('dialog[open]') ? draw() : clearInterval(timer)), TICK_MS);
   draw();
+  return timer;
 }
 
 /** @param {Element} node @param {string} text */
@@ -76,17 +137,16 @@ const show = (node, text) => node.textContent === text || fill(node, text);
 
 export class TimeField {
   #understood = el('p.understood', { role: 'status', id: 'understood' });
+  #readings = el('div.buttons.readings');
   #picker = el('input', { type: 'datetime-local', ariaLabel: 'Pick a date and time' });
   #input;
   #options;
   #firstText;
-  /** @type {When | Error | null} what the user is shown. null: the field is empty */
+  #timer = 0;
+  /** @type {When | (Error & {readings?: string[]}) | null} what the user is shown. null: the field is empty */
   #shown = null;
 
-  /**
-   * @param {string} label
-   * @param {{mayRepeat?: boolean, initial?: When, ifEmpty?: string}} options ifEmpty: what an empty field means, if it may be empty
-   */
+  /** @param {string} label @param {Options} options */
   constructor(label, options = {}) {
     const { initial, ifEmpty } = options;
     this.#options = options;
@@ -95,43 +155,56 @@ export class TimeField {
     [this.#input] = textFields(typed);
     this.#input.setAttribute('aria-describedby', 'understood');
     this.#input.oninput = () => this.#read();
-    this.#picker.oninput = () => this.#type(this.#picker.value.replace('T', ' '));
+    this.#picker.oninput = () => this.type(this.#picker.value.replace('T', ' '));
     this.#picker.setAttribute('form', ''); // one that is half filled must not stop the form
-    this.element = el('div.when', el('div', typed, this.#picker), this.#understood);
-    keepCurrent(this.element, () => this.#read());
+    this.element = el('div.when', el('div', typed, this.#picker), this.#understood, this.#readings);
+    this.watch();
+  }
+
+  // watch must be called again if the field is shown later than it was made.
+  watch() {
+    clearInterval(this.#timer);
+    this.#timer = keepCurrent(this.element, this.refresh);
   }
 
   // isChanged is false while the field has the time that it began with. That may be of another zone, or have seconds.
   isChanged = () => this.#input.value !== this.#firstText;
 
+  refresh = () => this.#read();
+
   // examples are buttons that fill in the field, so that people learn how to write a repeat.
   examples = () =>
     el(
       'div.buttons.examples',
-      EXAMPLES.map((text) => button(text, () => this.#type(text))),
+      EXAMPLES.map((text) => button(text, () => this.type(text))),
     );
 
+  isEmpty = () => !this.#input.value.trim();
+
   /** @param {string} text */
-  #type(text) {
+  type(text) {
     this.#input.value = text;
     this.#read();
   }
 
   #read() {
-    const {
-      mayRepeat,
-      initial,
-      ifEmpty = 'For example: in 20 minutes, tomorrow 9:00, mon 2pm, 1 March',
-    } = this.#options;
+    const { initial, ifEmpty = 'For example: in 20 minutes, tomorrow 9:00, mon 2pm, 1 March' } = this.#options;
     try {
       if (initial?.due && !this.isChanged()) this.#shown = initial;
-      else this.#shown = this.#input.value.trim() ? understand(this.#input.value, mayRepeat) : null;
+      else this.#shown = this.isEmpty() ? null : understand(this.#input.value, this.#options);
     } catch (error) {
       this.#shown = /** @type {Error} */ (error);
     }
     const shown = this.#shown;
-    show(this.#understood, shown instanceof Error ? shown.message : shown ? whenText(shown) : ifEmpty);
+    if (shown) show(this.#understood, shown instanceof Error ? shown.message : whenText(shown));
+    else show(this.#understood, typeof ifEmpty === 'string' ? ifEmpty : ifEmpty());
     this.#understood.classList.toggle('hint', !shown || shown instanceof Error);
+    reconcile(this.#readings, shown && 'readings' in shown ? (shown.readings ?? []) : [], String, (text) =>
+      button(text, () => {
+        this.type(text);
+        this.#input.focus();
+      }),
+    );
     this.#updatePicker();
   }
 
@@ -147,6 +220,7 @@ export class TimeField {
   /** value gives the time that the user is shown, or throws why there is none. An empty field gives the date 0. @returns {When} */
   value() {
     const shown = this.#shown ?? (this.#options.ifEmpty ? { due: 0 } : new Error('Say when.'));
+    if ('readings' in shown) throw new Error('Choose one of the suggested times, or add “am” or “pm”.');
     if (shown instanceof Error) throw Object.assign(shown, { field: 'when' });
     return shown;
   }

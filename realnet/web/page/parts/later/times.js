@@ -1,44 +1,62 @@
 // Reads the times that people type, such as "in 20 minutes" or "every mon 9:00". It ignores no word that it does not
-// know. The terminal has the same grammar, and the table in internal/whentest tests both.
+// know. The terminal has the same grammar in cmd/parley/internal/when, whose tests compare the two.
 //
 // A wall time is what a clock in the user's zone shows, as if that were UTC. So each of its days has 24 hours.
 
-/** @typedef {Omit<Received.Repeat, 'zone'>} Every */
-/** @typedef {{due: number, every?: Every}} Time due: the instant, which for a repeat is the first one */
+import { MONTHS, TERMS, WEEKDAYS, ZONE_WORDS, named, normalize, pattern, reorder } from './time_words.js';
+
 /** @typedef {(date: number) => number} OffsetAt by how many ms a zone is ahead of UTC at a date */
+/** @typedef {{name: string, offsetAt: OffsetAt}} Zone name: empty for a fixed offset */
+/**
+ * @typedef {{now: number, zone: Zone, findZone: (name: string) => Zone | undefined, was?: Received.Repeat | null}} Context
+ *   was: the item that is being changed stays in the same weeks or months, unless the text says when to start
+ */
+/** @typedef {{due: number, repeat?: Received.Repeat}} Time due: the instant, which for a repeat is the first one */
+/** @typedef {{reader: Reader, time?: Time, error?: Error}} Reading */
 
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60000, 3600000, 86400000];
 const MAX_LENGTH = 200;
 const FIRST_PLAIN_HOUR = 7; // nobody can tell whether "at 3" is at night
 const LONGEST_LEAP_GAP = 8; // years
+const MOST_APART = { week: 52, month: 12 }; // chat.MaxWeeksApart and chat.MaxMonthsApart
 
 export const EVERY_DAY = 127;
 export const WORK_DAYS = 62;
-export const WEEKDAYS = 'Sunday Monday Tuesday Wednesday Thursday Friday Saturday'.split(' ');
-const MONTHS = 'January February March April May June July August September October November December'.split(' ');
+
+// The hour that each word means by itself, and the first and last hour that can go with it.
+/** @type {Record<string, number[]>} */
+const PARTS_OF_DAY = { morning: [9, 0, 11], afternoon: [15, 12, 18], evening: [18, 16, 23], night: [20, 18, 23] };
 
 const INSTANT = /^(\d{4}-\d\d-\d\d)[t ](\d\d:\d\d:\d\d)(\.\d+)?(?:z|([+-])(\d\d):(\d\d))$/;
 const ISO_DATE = /^(\d{4})-(\d\d)-(\d\d)$/;
 // A bare number is a time of day only after "at".
 const CLOCK = / (?:at |(?=\d\d?(?::| ?[ap]m )))(\d\d?)(?::(\d\d)(?::(\d\d))?)?(?: ?([ap])m)? /;
 const DELAY =
-  /(\d{1,5} ?|an? )(?:(s|secs?|seconds?)|(m|mins?|minutes?)|(h|hrs?|hours?)|(d|days?)|(w|weeks?)|months?)(?![a-z]) ?/gy;
+  /(\d{1,5} ?|an? )(?:(s|secs?|seconds?)|(m|mins?|minutes?)|(h|hrs?|hours?)|(d|days?)|(w|weeks?)|(years?)|months?)(?![a-z]) ?/gy;
 const DATE = /^(?:([a-z]+) )??(?:(\d\d?)(?:st|nd|rd|th)? ([a-z]+)|([a-z]+) (\d\d?)(?:st|nd|rd|th)?)(?: (\d{4}))?$/;
+const MONTH_DAY = /^(\d\d?)(?:st|nd|rd|th)?$/;
+const YEAR_DAY = pattern(/^DATE$/);
+const WEEKDAY = pattern(/^(?:(this|next) )?(WEEKDAY)(?: (this|next) week)?$/);
+const WEEKDAY_RANGE = pattern(/^WEEKDAY-WEEKDAY\b/);
+const PART_OF_DAY = pattern(/ in the (PART) /);
+const ON_THE_NTH = pattern(/ on the NTH /);
+const NEAR_DAY = pattern(/\b(?:NEAR|this PART)\b/i);
+// A zone is never the first word. The groups are an IANA name, a place before "time", and an abbreviation.
+const ZONE = pattern(/ (?:in )?\(?(?:(REGION\/[a-z_/-]+)|OFFSET|(PLACE) time|(ZONE))\)? /i);
+const EARLY_HOUR =
+  /(?:^|[\s,@])[1-6]:\d\d\b|(?:\bat\s+|\baround\s+|@\s*)(?:[1-6](?::\d\d)?|one|two|three|four|five|six)\b/i;
+
+const EXAMPLES = 'Write “in 20 minutes”, “mon 2pm” or “1 March 9:00”.';
+const ZONE_EXAMPLES = 'Write “friday 9:00 America/Chicago” or “1 March 2pm UTC”.';
+const REPEAT_EXAMPLES = 'Write “every weekday 9:00”, “every other tue 10:00” or “every month on the 1st”.';
 
 /** @param {'past' | 'ambiguous' | 'impossible' | 'unknown'} cause @param {string} text */
-const refusal = (cause, text) => new Error(text, { cause });
+export const refusal = (cause, text) => new Error(text, { cause });
 
 /** @param {string} what */
-const impossible = (what) => refusal('impossible', `There is no such ${what}.`);
+const impossible = (what) => refusal('impossible', `There is no such ${what}. ${EXAMPLES}`);
 
-const unknown = () =>
-  refusal('unknown', 'Parley does not know this time. Write “in 20 minutes”, “mon 2pm” or “1 March 9:00”.');
-
-/**
- * named is the index of the name that begins with word, or -1. Three letters tell all days and all months apart.
- * @param {string[]} names @param {string} word
- */
-const named = (names, word) => names.findIndex((name) => word.length >= 3 && name.toLowerCase().startsWith(word));
+const unknown = (examples = EXAMPLES) => refusal('unknown', `Parley does not know this time. ${examples}`);
 
 /** @param {number} wall */
 const weekdayOf = (wall) => new Date(wall).getUTCDay();
@@ -74,30 +92,145 @@ function readInstant([, date, clock, fraction = '0', sign, hours = '0', minutes 
   return wall + Math.floor(Number(fraction) * SECOND) + (sign === '-' ? offset : -offset);
 }
 
-/** readClock gives the ms since midnight. @param {string[]} parts of CLOCK */
-function readClock([, hours, minutes, seconds, half]) {
+/**
+ * readClock gives the ms since midnight.
+ * @param {string[]} parts of CLOCK @param {number[]} [partOfDay]
+ */
+function readClock([, hours, minutes, seconds, half], partOfDay) {
   const [h, m, s] = [hours, minutes ?? 0, seconds ?? 0].map(Number);
+  const [, first, last] = partOfDay ?? [0, 0, 23];
   if (h > 23 || m > 59 || s > 59 || (half && (h < 1 || h > 12))) throw impossible('time of day');
-  if (!minutes && !half && h > 0 && h < FIRST_PLAIN_HOUR)
-    throw refusal('ambiguous', `That may be at night or in the afternoon. Write “${h}pm” or “${h}:00”.`);
-  return (half ? (h % 12) + (half === 'p' ? 12 : 0) : h) * HOUR + m * MINUTE + s * SECOND;
+  const isBare = !minutes && !half && !partOfDay;
+  if (isBare && h > 0 && h < FIRST_PLAIN_HOUR)
+    throw refusal('ambiguous', `That may be at night or in the afternoon. Write “${h}pm” or “${h}am”.`);
+  const hour = half === 'a' ? h % 12 : half === 'p' || (first >= 12 && h < 12) ? (h % 12) + 12 : h;
+  if (hour < first || hour > last)
+    throw refusal('ambiguous', 'That hour is not in that part of the day. Write “tomorrow 1am” or “tomorrow 8pm”.');
+  return hour * HOUR + m * MINUTE + s * SECOND;
 }
 
-// A Reader reads a text whose time of day has been taken out.
+/**
+ * zoneNamed finds a zone by one of ZONE_WORDS, its IANA name or its city. hours is the offset that the name implies.
+ * @param {string} name @param {Context} context @returns {(Zone & {hours?: string}) | undefined}
+ */
+export function zoneNamed(name, { findZone }) {
+  const lower = name.toLowerCase();
+  for (const [zoneName, ...words] of ZONE_WORDS) {
+    const word = words.map((text) => text.split('=')).find(([text]) => text === lower);
+    const zone = word && findZone(zoneName);
+    if (zone) return { ...zone, hours: word[1] };
+  }
+  /** @param {string} text */
+  const capitalize = (text) => text.replace(/(^|[/_-])[a-z]/g, (start) => start.toUpperCase());
+  const candidates = name.includes('/')
+    ? [capitalize(lower), name]
+    : TERMS.REGION.source.split('|').map((region) => capitalize(`${region}/${lower.replace(' ', '_')}`));
+  return candidates.map((candidate) => findZone(candidate)).find(Boolean);
+}
+
+/** fixedZone is undefined if no place has such an offset. @param {string[]} parts @returns {Zone | undefined} */
+function fixedZone([, sign, hours, minutes = '0']) {
+  const offset = Number(`${sign}1`) * (Number(hours) * HOUR + Number(minutes) * MINUTE);
+  return Number(hours) > 14 || Number(minutes) > 59 ? undefined : { name: '', offsetAt: () => offset };
+}
+
+/** phaseOf follows chat.Repeat.Including. @param {Received.Repeat} repeat @param {number} day */
+function phaseOf({ monthDay, interval }, day) {
+  const month = (new Date(day).getUTCFullYear() - 1970) * 12 + new Date(day).getUTCMonth();
+  return (monthDay ? month : Math.floor((day / DAY + 3) / 7)) % (interval || 1);
+}
+
+// A Reader reads one text, and then knows which parts the text had.
 class Reader {
-  /** @param {number} now @param {OffsetAt} offsetAt @param {number} [clock] the time of day, if one was typed */
-  constructor(now, offsetAt, clock) {
-    this.now = now;
-    this.offsetAt = offsetAt;
-    this.hasClock = clock !== undefined;
-    this.clock = clock ?? 9 * HOUR;
-    this.wall = now + offsetAt(now);
-    this.today = this.wall - (this.wall % DAY);
+  clock = 9 * HOUR;
+  hasClock = false;
+  hasDay = false; // the text has more than a time of day
+  impliesDay = false; // it is a repeat such as "every month", which takes its day from today
+  isOnTheNth = false; // a bare "15th" is a date only after "on the"
+
+  /** @param {Context} context */
+  constructor(context) {
+    this.context = context;
+    this.now = context.now;
+    /** @type {Zone & {hours?: string}} */
+    this.zone = context.zone;
+  }
+
+  get wall() {
+    return this.now + this.zone.offsetAt(this.now);
+  }
+
+  get today() {
+    return this.wall - (this.wall % DAY);
+  }
+
+  /** @param {string} typed with single spaces and without commas @returns {Time} */
+  read(typed) {
+    const instant = typed.toLowerCase().match(INSTANT);
+    if (instant) {
+      this.hasClock = true;
+      this.hasDay = true;
+      return { due: readInstant(instant) };
+    }
+    const words = normalize(this.takeZone(typed));
+    const numeric = words.split(' ').find((word) => /^\d+[/.-]\d+([/.-]\d*)?$/.test(word) && !ISO_DATE.test(word));
+    if (numeric) throw refusal('ambiguous', `Countries read ${numeric} in different ways. Write “4 March” or “9:30”.`);
+    this.isOnTheNth = ON_THE_NTH.test(words);
+    const text = reorder(this.takeClock(words));
+    const isMidnight = words.includes(' midnight ');
+    this.hasDay = text !== '';
+    if (isMidnight && text && text !== 'every day')
+      throw refusal('ambiguous', 'Midnight may begin that day or end it. Write “0:00” or “23:59”.');
+    if (text.startsWith('every ') || (this.hasClock && WEEKDAY_RANGE.test(text)))
+      return this.repeat(text.replace(/^every /, ''));
+    return { due: this.delay(text.replace(/^in /, '')) ?? this.on(this.day(isMidnight ? 'tomorrow' : text)) };
+  }
+
+  /** takeZone returns the text without its time zone, in which the rest is then read. @param {string} text */
+  takeZone(text) {
+    const [whole, name, place, abbreviation] = `${text} `.match(ZONE) ?? [];
+    if (!whole) return text;
+    const offset = whole.match(/([+-])(\d\d?):?(\d\d)?\)? $/);
+    const zone = offset ? fixedZone(offset) : zoneNamed(name ?? place ?? abbreviation, this.context);
+    if (!zone && abbreviation)
+      throw refusal('ambiguous', `Several time zones are called ${abbreviation}. ${ZONE_EXAMPLES}`);
+    if (!zone) throw unknown(ZONE_EXAMPLES);
+    const { today } = this;
+    this.zone = zone;
+    if (this.today !== today && NEAR_DAY.test(text))
+      throw refusal('ambiguous', `It is ${WEEKDAYS[weekdayOf(this.today)]} in that time zone. ${ZONE_EXAMPLES}`);
+    return `${text} `.replace(whole, ' ').trim();
+  }
+
+  /** takeClock returns the text without its first time of day. @param {string} words */
+  takeClock(words) {
+    const partOfDay = PARTS_OF_DAY[words.match(PART_OF_DAY)?.[1] ?? ''];
+    const text = words.replace(PART_OF_DAY, ' ').replace(' noon ', ' 12:00 ').replace(' midnight ', ' 0:00 ');
+    const clock = text.match(CLOCK);
+    this.hasClock = Boolean(clock || partOfDay);
+    if (clock) this.clock = readClock(clock, partOfDay);
+    else if (partOfDay) this.clock = partOfDay[0] * HOUR;
+    return text.replace(CLOCK, ' ');
+  }
+
+  /** check throws if a time has passed, or does not fit its zone. @param {Time} time */
+  check({ due, repeat }) {
+    const { name, hours, offsetAt } = this.zone;
+    if (this.zone !== this.context.zone && !this.hasClock)
+      throw refusal('unknown', `A time zone needs a time of day. ${ZONE_EXAMPLES}`);
+    if (hours && Number(hours) * HOUR !== offsetAt(due))
+      throw refusal('ambiguous', `${name} uses another offset on that date. Write “friday 9:00 ${name}”.`);
+    if (repeat && !name)
+      throw refusal(
+        'ambiguous',
+        'An offset does not say when daylight saving time begins. Write “every day 9:00 Europe/Berlin”.',
+      );
+    if (due <= this.now) throw refusal('past', 'That time has passed. Name a later one, such as “tomorrow 9:00”.');
   }
 
   /** on is the instant of the time of day. @param {number} day */
   on(day) {
-    return instantOf(day + this.clock, this.offsetAt);
+    return instantOf(day + this.clock, this.zone.offsetAt);
   }
 
   /**
@@ -108,27 +241,26 @@ class Reader {
     const parts = [...text.matchAll(DELAY)];
     if (!text || parts.map(([part]) => part).join('') !== text) return null;
     let [elapsed, days, months] = [0, 0, 0];
-    for (const [, amount, s, m, h, d, w] of parts) {
+    for (const [, amount, s, m, h, d, w, y] of parts) {
       const n = amount[0] === 'a' ? 1 : Number(amount);
       if (s || m || h) elapsed += n * (s ? SECOND : m ? MINUTE : HOUR);
       else if (d || w) days += w ? 7 * n : n;
-      else months += n;
+      else months += y ? 12 * n : n;
     }
     const day = dayOfMonth(this.today, months, new Date(this.today).getUTCDate()) + days * DAY;
     if (this.hasClock) return elapsed ? null : this.on(day);
-    return elapsed + (day === this.today ? this.now : instantOf(day + this.wall - this.today, this.offsetAt));
+    return elapsed + (day === this.today ? this.now : instantOf(day + this.wall - this.today, this.zone.offsetAt));
   }
 
   /** day reads all that names one day. @param {string} text */
   day(text) {
-    const near = ['yesterday', 'today', 'tomorrow'].indexOf(text || (this.hasClock ? 'today' : ''));
+    const near = ['yesterday', 'today', 'tomorrow', 'day after tomorrow'].indexOf(
+      text || (this.hasClock ? 'today' : ''),
+    );
     if (near >= 0) return this.today + (near - 1) * DAY;
-    const name = text === 'next week' ? 'monday' : text.replace(/^next /, '');
-    if (named(WEEKDAYS, name) >= 0) {
-      const isLaterToday = this.hasClock && name === text && this.on(this.today) > this.now;
-      const ahead = (named(WEEKDAYS, name) - weekdayOf(this.today) + 7) % 7;
-      return this.today + (ahead || (isLaterToday ? 0 : 7)) * DAY;
-    }
+    if (this.isOnTheNth && MONTH_DAY.test(text)) return this.nextMonthDay(parseInt(text));
+    const dayOfWeek = (text === 'next week' ? 'next monday' : text).match(WEEKDAY);
+    if (dayOfWeek) return this.weekday(dayOfWeek);
     const iso = text.match(ISO_DATE);
     if (iso) return this.date(iso[1], Number(iso[2]) - 1, Number(iso[3]));
     const [, weekday, first, monthAfter, monthBefore, second, year] = text.match(DATE) ?? [];
@@ -136,8 +268,27 @@ class Reader {
     if (month < 0 || (weekday && named(WEEKDAYS, weekday) < 0)) throw unknown();
     const day = this.date(year, month, Number(first ?? second));
     if (weekday && named(WEEKDAYS, weekday) !== weekdayOf(day))
-      throw refusal('ambiguous', `That date is a ${WEEKDAYS[weekdayOf(day)]}. Correct the one or the other.`);
+      throw refusal(
+        'ambiguous',
+        `That date is a ${WEEKDAYS[weekdayOf(day)]}. Write “${first ?? second} ${MONTHS[month]}” or “${weekday}”.`,
+      );
     return day;
+  }
+
+  /** weekday reads "friday", "this friday" or "friday next week". @param {string[]} parts of WEEKDAY */
+  weekday([, which, name, week]) {
+    const [today, wanted] = [weekdayOf(this.today), named(WEEKDAYS, name)];
+    if (week && !(today && wanted))
+      throw refusal('ambiguous', 'A week may begin on Sunday or on Monday. Write “sunday” or “1 March”.');
+    if (week) return this.today + (wanted - today + (week === 'next' ? 7 : 0)) * DAY;
+    const mayBeToday = which === 'this' || (!which && this.hasClock && this.on(this.today) > this.now);
+    return this.today + ((wanted - today + 7) % 7 || (mayBeToday ? 0 : 7)) * DAY;
+  }
+
+  /** nextMonthDay finds the first such day of a month that has not passed. @param {number} n */
+  nextMonthDay(n) {
+    if (n < 1 || n > 31) throw impossible('day of a month');
+    for (let day = this.today; ; day += DAY) if (new Date(day).getUTCDate() === n) return day;
   }
 
   /**
@@ -156,65 +307,109 @@ class Reader {
 
   /** repeat reads what follows "every". @param {string} text @returns {Time} */
   repeat(text) {
-    const monthly = text.match(/^month (\d\d?)(?:st|nd|rd|th)?$/);
-    const monthDay = Number(monthly?.[1] ?? 0);
-    if (monthly && (monthDay < 1 || monthDay > 31)) throw impossible('day of a month');
-    const days = monthly ? 0 : daysNamed(text.replace(/^week /, ''));
-    if (!(days || monthDay) || this.clock % MINUTE)
-      throw refusal('unknown', 'Write “every weekday 9:00”, “every mon and thu 10:00” or “every month on the 1st”.');
-    for (let day = this.today; ; day += DAY) {
-      const fits = monthly ? day === dayOfMonth(day, 0, monthDay) : days & (1 << weekdayOf(day));
-      if (fits && this.on(day) > this.now)
-        return { due: this.on(day), every: { minute: this.clock / MINUTE, days, monthDay } };
+    const [, days = text, startText] = text.match(/^(.*?) starting (.*)$/) ?? [];
+    const start = startText ? this.day(startText) : this.today;
+    const { cycle, anchor } = this.cycle(days, start);
+    if (this.clock % MINUTE) throw unknown(REPEAT_EXAMPLES);
+    const repeat = { ...cycle, zone: this.zone.name, minute: this.clock / MINUTE, phase: 0 };
+    const { was } = this.context;
+    const keepsCycle = was?.interval === repeat.interval && !was.monthDay === !repeat.monthDay;
+    // Otherwise the first matching day decides which weeks or months count.
+    if (keepsCycle && !startText && !anchor) repeat.phase = was.phase;
+    else repeat.phase = phaseOf(repeat, anchor || this.nextDay({ ...repeat, interval: 0 }, start));
+    return { due: this.on(this.nextDay(repeat, start)), repeat };
+  }
+
+  /** nextDay is the day of the first occurrence that lies ahead. @param {Received.Repeat} repeat @param {number} start */
+  nextDay(repeat, start) {
+    const { days, monthDay, phase } = repeat;
+    for (let day = Math.max(start, this.today); ; day += DAY) {
+      const fits = monthDay ? day === dayOfMonth(day, 0, monthDay) : days & (1 << weekdayOf(day));
+      if (fits && phaseOf(repeat, day) === phase && this.on(day) > this.now) return day;
     }
+  }
+
+  /**
+   * cycle reads the days and the interval of a repeat. If the text implies one of its dates, anchor is that date.
+   * @param {string} text @param {number} start
+   */
+  cycle(text, start) {
+    const [, count = '1', period, rest] = text.match(/^(?:(\d\d?) )?(week|month|year)s?(?: (.*))?$/) ?? [
+      '',
+      '1',
+      'week',
+      text,
+    ];
+    const n = Number(count) * (period === 'year' ? 12 : 1);
+    this.impliesDay = !rest;
+    const isDate = period === 'year' && rest && YEAR_DAY.test(rest);
+    const anchor = isDate ? this.day(rest) : rest ? 0 : start;
+    let days = 0;
+    let monthDay = 0;
+    if (period === 'week') {
+      const [, wanted = rest, unwanted] = rest?.match(/^(.*?) except (.*)$/) ?? [];
+      days = wanted ? daysNamed(wanted) : 1 << weekdayOf(start);
+      if (unwanted) days &= ~(daysNamed(unwanted) || EVERY_DAY);
+    } else if (anchor) monthDay = new Date(anchor).getUTCDate();
+    else if (period === 'month' && MONTH_DAY.test(rest)) {
+      monthDay = parseInt(rest);
+      if (monthDay < 1 || monthDay > 31) throw impossible('day of a month');
+    }
+    if (!(days || monthDay) || n < 1 || n > MOST_APART[days ? 'week' : 'month']) throw unknown(REPEAT_EXAMPLES);
+    return { cycle: { days, monthDay, interval: n > 1 ? n : 0 }, anchor };
   }
 }
 
-/** daysNamed gives 0 unless it knows every word. @param {string} text */
+/** daysNamed gives 0 unless it knows every word. A range such as fri-mon may include the weekend. @param {string} text */
 function daysNamed(text) {
   let days = 0;
   for (const word of text.split(' ')) {
+    const [, from = word, to = word] = word.match(/^(.*?)-(.*)$/) ?? [];
+    const [first, last] = [named(WEEKDAYS, from), named(WEEKDAYS, to)];
     if (word === 'day') days |= EVERY_DAY;
     else if (word === 'weekday') days |= WORK_DAYS;
-    else if (named(WEEKDAYS, word) >= 0) days |= 1 << named(WEEKDAYS, word);
-    else return 0;
+    else if (word === 'weekend') days |= EVERY_DAY - WORK_DAYS;
+    else if (first < 0 || last < 0) return 0;
+    else for (let i = 0; i <= (last - first + 7) % 7; i++) days |= 1 << ((first + i) % 7);
   }
   return days;
 }
 
-/** @param {string[]} words in lower case @param {number} now @param {OffsetAt} offsetAt @returns {Time} */
-function readWords(words, now, offsetAt) {
-  const numeric = words.find((word) => /^\d+[/.-]\d+([/.-]\d*)?$/.test(word) && !ISO_DATE.test(word));
-  if (numeric) throw refusal('ambiguous', `Countries read ${numeric} in different ways. Write “4 March” or “9:30”.`);
-  const spaced = ` ${words.join(' ')} `.replace(' noon ', ' 12:00 ').replace(' midnight ', ' 0:00 ');
-  const clock = spaced.match(CLOCK);
-  const reader = new Reader(now, offsetAt, clock ? readClock(clock) : undefined);
-  const text = spaced
-    .replace(CLOCK, ' ')
-    .replace(/ (at|on|the|of|and)(?= )/g, '')
-    .trim();
-  const isMidnight = words.includes('midnight');
-  if (isMidnight && text && text !== 'every day')
-    throw refusal('ambiguous', 'Midnight may begin that day or end it. Write “0:00” or “23:59”.');
-  if (text.startsWith('every ')) return reader.repeat(text.slice('every '.length));
-  return { due: reader.delay(text.replace(/^in /, '')) ?? reader.on(reader.day(isMidnight ? 'tomorrow' : text)) };
+/**
+ * readTime returns an Error with a cause if the text means no time that lies ahead.
+ * @param {string} typed @param {Context} context @returns {Reading}
+ */
+export function readTime(typed, context) {
+  const reader = new Reader(context);
+  /** @type {Time | undefined} */
+  let time;
+  try {
+    if (typed.length > MAX_LENGTH) throw unknown();
+    const words = typed.replace(/[\s,]+/g, ' ').trim();
+    time = reader.read(words.replace(/[.:;!]+$/, ''));
+    reader.check(time);
+    return { reader, time };
+  } catch (error) {
+    if (!(error instanceof Error && error.cause)) throw error;
+    return { reader, time, error };
+  }
+}
+
+/** parseTime is readTime, but throws its error. @param {string} typed @param {Context} context */
+export function parseTime(typed, context) {
+  const { time, error } = readTime(typed, context);
+  if (error || !time) throw error;
+  return time;
 }
 
 /**
- * parseTime throws an Error with a cause if the text means no time that lies ahead.
- * @param {string} typed @param {number} now @param {OffsetAt} offsetAt
+ * readingsOf returns a text such as "friday at 4:30" with am and with pm, if it has an early hour that could be either.
+ * @param {string} typed @param {Context} context
  */
-export function parseTime(typed, now, offsetAt) {
-  if (typed.length > MAX_LENGTH) throw unknown();
-  const text = typed
-    .toLowerCase()
-    .replace(/[\s,]+/g, ' ')
-    .trim();
-  const instant = text.match(INSTANT);
-  /** @type {Time} */
-  const time = instant
-    ? { due: readInstant(instant) }
-    : readWords(text.replace(/^(\d{4}-\d\d-\d\d)t ?/, '$1 ').split(' '), now, offsetAt);
-  if (time.due <= now) throw refusal('past', 'That time has passed. Name a later one, such as “tomorrow 9:00”.');
-  return time;
+export function readingsOf(typed, context) {
+  if (!EARLY_HOUR.test(typed)) return [];
+  const readings = ['am', 'pm'].map((half) =>
+    typed.replace(EARLY_HOUR, (hour) => hour + (/\d$/.test(hour) ? '' : ' ') + half),
+  );
+  return readings.every((text) => (readTime(text, context).error?.cause ?? 'past') === 'past') ? readings : [];
 }

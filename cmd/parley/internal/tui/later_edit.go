@@ -1,0 +1,76 @@
+package tui
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/textinput"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// askForText edits the text of an item. If that is refused, it asks again, so that the new text is not lost.
+func (m *model) askForText(one chat.Scheduled, text string) {
+	const rows = 5
+	d := &dialog{title: "The new text", fieldRows: rows, enterDoes: "save"}
+	d.field.Set(text)
+	d.entered = func(text string) {
+		m.close(d)
+		c := linemode.Command{Place: m.active.forShell(), Line: fmt.Sprintf("/later edit %d -- %s", one.ID, text)}
+		m.commandWithText(c, func() {
+			m.askForText(one, text)
+			m.offerToEditSent(one, m.dialog())
+		})
+	}
+	m.push(d)
+}
+
+// offerToEditSent looks for the message of an item that may have been sent while its text was being edited. If the
+// message exists, the open dialog edits that instead.
+func (m *model) offerToEditSent(one chat.Scheduled, d *dialog) {
+	const latest = 200
+	if one.To == "" || m.scheduled(one).Repeats() {
+		return
+	}
+	q := replica.History{With: one.To, Latest: true, Limit: latest}
+	if one.Placement != chat.InConversation {
+		q.Root = one.ReplyTo
+	}
+	lead := ""
+	if one.Kind == chat.Reminder {
+		lead = "Reminder: "
+	}
+	ask(m, func() (cluster.Page, error) { return m.backend.page(q) }, func(p cluster.Page, _ error) {
+		waits := slices.ContainsFunc(m.later.items, func(item chat.Scheduled) bool {
+			return item.ID == one.ID && item.State != chat.SentLate
+		})
+		i := slices.IndexFunc(p.Messages, func(e event.Event) bool {
+			return e.Own() && e.Body == lead+one.Body && e.Date >= one.Created
+		})
+		if waits || i < 0 {
+			return
+		}
+		d.title = "It was sent meanwhile. Edit the sent message?"
+		d.entered = func(text string) {
+			if err := textinput.CheckBody(text); err != nil { // an empty text would delete the message
+				m.refuseText(text, err)
+				return
+			}
+			m.close(d)
+			m.editSent(one.To, p.Messages[i].Seq, lead+text, func() { m.push(d) })
+		}
+	})
+}
+
+func (m *model) editSent(in string, seq uint64, text string, askAgain func()) {
+	m.output = output{}
+	m.do(func() error { return m.backend.revise(in, seq, text) }, func(err error) {
+		if err != nil {
+			m.fail(err)
+			askAgain()
+		}
+	})
+}

@@ -1,0 +1,77 @@
+package tui
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/when"
+	"parley/core/chat"
+)
+
+// What askForTime offers before anything is typed.
+var (
+	timesToSend   = []string{"in 1 hour", "tomorrow 9:00", "monday 9:00"}
+	timesToRemind = []string{"in 20 minutes", "in 1 hour", "in 3 hours", "tomorrow 9:00", "next week"}
+)
+
+// askForTime shows what it understands while the person types. of is the item that gets the time: only its Kind and its
+// Repeat count. then gets a TIME for a verb that means just what was shown.
+func (m *model) askForTime(title string, offers []string, of chat.Scheduled, then func(at string)) {
+	_, noZone := m.later.zone()
+	m.fail(noZone)
+	d := &dialog{title: title, height: len(offers)}
+	d.filter = func(typed string) (items []item) {
+		texts := []string{typed}
+		if strings.TrimSpace(typed) == "" {
+			texts = offers
+		} else if readings := when.Readings(typed, m.now); readings != nil {
+			texts = []string{readings[1], readings[0]} // the afternoon is more likely
+		}
+		d.note = ""
+		for _, text := range texts {
+			if of.Kind == chat.StatusEnd {
+				text = when.OfStatusEnd(text)
+			}
+			if due, refusal := m.readTime(text, of); refusal == "" {
+				items = append(items, m.timeItem(text, due, len(texts) > 1, then))
+			} else if len(items) == 0 {
+				d.note = refusal
+			}
+		}
+		return items
+	}
+	m.push(d)
+}
+
+// timeItem counts a delay from the moment of Enter, and keeps any other time as it was shown.
+func (m *model) timeItem(text string, due when.Time, isOffer bool, then func(at string)) item {
+	it := item{left: safe.Text(due.String()), choose: func() { then(text) }}
+	aMinuteAgo, _ := when.Parse(text, m.now.Add(-time.Minute).In(due.At.Location()))
+	if isDelay := due.At.Sub(aMinuteAgo.At) == time.Minute; !isDelay && !due.Repeats() {
+		it.choose = func() { then(due.At.Format(time.RFC3339)) }
+	}
+	if isOffer {
+		it.right = faint(it.left)
+		it.left = safe.Text(text)
+	}
+	return it
+}
+
+// readTime gives a refusal as safe words. A reminder that repeats keeps its zone, as it does in later move.
+func (m *model) readTime(text string, of chat.Scheduled) (_ when.Time, refusal string) {
+	zone, keepsZone := cluster.LoadZone(of.Repeat.Zone)
+	if !keepsZone {
+		zone, _ = m.later.zone() // askForTime has said what is wrong, and each time is shown with its zone
+	}
+	due, err := when.ParseChange(text, m.now.In(zone), of.Repeat)
+	if e, refused := errors.AsType[*when.Error](err); refused {
+		return due, safe.Text(e.Msg) + "\n" + faint("Try "+e.Example+".")
+	}
+	if due.Repeats() && of.Kind != chat.Reminder {
+		return due, "This needs a single time. /remind sets reminders that repeat."
+	}
+	return due, ""
+}

@@ -1,0 +1,136 @@
+package when
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+)
+
+var (
+	periodPattern   = pattern(`^(?:(\d\d?) )?(week|month|year)s?(?: (.*))?$`)
+	monthDayPattern = pattern(`^` + nth + `$`)
+	yearDayPattern  = pattern(`^DATE$`)
+)
+
+// repeat reads what follows "every".
+func (p *parser) repeat(text string) (Time, error) {
+	text, startText, hasStart := strings.Cut(text, " starting ")
+	start := p.today
+	after := p.now.UnixMilli()
+	if hasStart {
+		var err error
+		if start, err = p.day(startText); err != nil {
+			return Time{}, err
+		}
+		after = max(after, instant(start, p.now.Location()).UnixMilli()-1)
+	}
+	every, anchor, err := p.cycle(text, start)
+	if err != nil {
+		return Time{}, err
+	}
+	every.Zone = p.now.Location().String()
+	every.Minute = int(p.clock / time.Minute)
+	if p.clock%time.Minute != 0 {
+		return Time{}, p.unknownRepeat()
+	}
+	keepsCycle := every.Interval == p.was.Interval && (every.MonthDay == 0) == (p.was.MonthDay == 0)
+	switch {
+	case !anchor.IsZero():
+		every = every.Including(anchor)
+	case keepsCycle && !hasStart:
+		every.Phase = p.was.Phase
+	default: // the first matching day decides which weeks or months count
+		always := every
+		always.Interval = 0
+		every = every.Including(p.next(always, after))
+	}
+	return Time{At: p.next(every, after), Every: every}, nil
+}
+
+// next is the first occurrence after a date.
+func (p *parser) next(r chat.Repeat, after int64) time.Time {
+	zone := p.now.Location()
+	r.Zone = "UTC" // any valid name, because the zone may have none
+	return time.UnixMilli(r.Next(after, func(date int64) int { return offsetAt(time.UnixMilli(date), zone) })).In(zone)
+}
+
+// cycle reads the days and the interval of a repeat. If the text implies one of its dates, anchor is that date.
+func (p *parser) cycle(text string, start time.Time) (r chat.Repeat, anchor time.Time, _ error) {
+	m := periodPattern().FindStringSubmatch(text)
+	if m == nil {
+		m = []string{text, "", "week", text}
+	}
+	n := number(cmp.Or(m[1], "1"))
+	period := m[2]
+	days := m[3]
+	p.impliesDay = days == ""
+	if p.impliesDay {
+		anchor = start
+	}
+	most := chat.MaxMonthsApart
+	switch {
+	case period == "week":
+		most = chat.MaxWeeksApart
+		wanted, unwanted, hasExcept := strings.Cut(cmp.Or(days, weekdays[start.Weekday()]), " except ")
+		if !hasExcept || daysNamed(unwanted) != 0 {
+			r.Days = daysNamed(wanted) &^ daysNamed(unwanted)
+		}
+	case p.impliesDay:
+		r.MonthDay = start.Day()
+	case period == "month" && monthDayPattern().MatchString(days):
+		r.MonthDay = number(monthDayPattern().FindStringSubmatch(days)[1])
+		if r.MonthDay < 1 || r.MonthDay > 31 {
+			return r, anchor, p.impossible("day of a month")
+		}
+	case period == "year" && yearDayPattern().MatchString(days):
+		var err error
+		if anchor, err = p.day(days); err != nil {
+			return r, anchor, err
+		}
+		r.MonthDay = anchor.Day()
+	}
+	if period == "year" {
+		n *= 12
+	}
+	if (r.Days == 0 && r.MonthDay == 0) || n < 1 || n > most {
+		return r, anchor, p.unknownRepeat()
+	}
+	if n > 1 {
+		r.Interval = uint8(n)
+	}
+	return r, anchor, nil
+}
+
+// daysNamed returns 0 unless it knows every word. A range such as fri-mon may include the weekend.
+func daysNamed(text string) (days chat.Weekdays) {
+	for word := range strings.FieldsSeq(text) {
+		from, to, isRange := strings.Cut(word, "-")
+		if !isRange {
+			to = from
+		}
+		first := named(weekdays, from)
+		last := named(weekdays, to)
+		switch {
+		case word == "day":
+			days |= chat.EveryDay
+		case word == "weekday":
+			days |= chat.WorkDays
+		case word == "weekend":
+			days |= chat.EveryDay &^ chat.WorkDays
+		case first < 0 || last < 0:
+			return 0
+		default:
+			for i := range (last-first+7)%7 + 1 {
+				days |= 1 << ((first + i) % 7)
+			}
+		}
+	}
+	return days
+}
+
+func (p *parser) unknownRepeat() error {
+	return &Error{Unknown, fmt.Sprintf("%q is not a repeat that Parley knows", p.typed), repeatExamples}
+}

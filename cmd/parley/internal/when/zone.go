@@ -1,0 +1,118 @@
+package when
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// zoneWords lists, for each zone, the words that name it. A word that is only right in summer or in winter has its
+// offset in hours. CST and IST are missing because each is in use on several continents.
+var zoneWords = []string{
+	"UTC utc gmt",
+	"America/New_York et eastern est=-5 edt=-4",
+	"America/Chicago ct central cdt=-5",
+	"America/Denver mt mountain mst=-7 mdt=-6",
+	"America/Los_Angeles pt pacific pst=-8 pdt=-7",
+	"Europe/London uk bst=1",
+	"Europe/Berlin german cet=1 cest=2",
+	"Europe/Athens eet=2 eest=3",
+	"Europe/Moscow msk",
+	"Asia/Kolkata india",
+	"Asia/Singapore sgt",
+	"Asia/Hong_Kong hkt",
+	"Asia/Shanghai china",
+	"Asia/Seoul kst",
+	"Asia/Tokyo japan jst",
+	"Australia/Sydney aest=10 aedt=11",
+	"Pacific/Auckland nzst=12 nzdt=13",
+}
+
+// zonePattern finds a zone, which is never the first word. Its groups are an IANA name, a place before "time", and
+// an abbreviation.
+var zonePattern = pattern(`(?i) (?:in )?\(?(?:(REGION/[a-z_/-]+)|OFFSET|(PLACE) time|(ZONE))\)? `)
+
+var (
+	wordStartPattern = regexp.MustCompile(`(?:^|[/_-])[a-z]`)
+	offsetPattern    = regexp.MustCompile(`([+-])(\d\d?):?(\d\d)?\)? $`)
+	nearDayPattern   = pattern(`\b(?:NEAR|this PART)\b`)
+)
+
+// takeZone returns the text without its time zone, and makes that the zone in which the rest is read.
+func (p *parser) takeZone(text string) (string, error) {
+	m := zonePattern().FindStringSubmatch(text + " ")
+	if m == nil {
+		return text, nil
+	}
+	zone, hours := zoneNamed(m[1] + m[2] + m[3])
+	if offset := offsetPattern.FindStringSubmatch(m[0]); offset != nil {
+		zone = fixedZone(offset[1], number(offset[2]), number(offset[3]))
+	}
+	switch {
+	case zone == nil && m[3] != "":
+		return "", p.ambiguous("several time zones are called "+m[3], zoneExamples)
+	case zone == nil:
+		return "", &Error{Unknown, fmt.Sprintf("%q is not a time that Parley knows", p.typed), zoneExamples}
+	}
+	there := p.now.In(zone)
+	if !dayOf(there).Equal(p.today) && nearDayPattern().MatchString(strings.ToLower(text)) {
+		return "", p.ambiguous(there.Format("it is Monday in that time zone"), zoneExamples)
+	}
+	p.now = there
+	p.today = dayOf(there)
+	p.hasZone = true
+	p.zoneHours = hours
+	return strings.TrimSpace(strings.Replace(text+" ", m[0], " ", 1)), nil
+}
+
+// zoneNamed finds a zone by one of zoneWords, its IANA name or its city. hours is the offset that the name implies.
+func zoneNamed(name string) (_ *time.Location, hours string) {
+	lower := strings.ToLower(name)
+	for _, line := range zoneWords {
+		words := strings.Fields(line)
+		for _, word := range words[1:] {
+			if word, hours, _ := strings.Cut(word, "="); word == lower {
+				zone, _ := time.LoadLocation(words[0])
+				return zone, hours
+			}
+		}
+	}
+	capitalize := func(name string) string { return wordStartPattern.ReplaceAllStringFunc(name, strings.ToUpper) }
+	candidates := []string{capitalize(lower), name} // most names have a capital letter at the start of each word
+	if !strings.Contains(name, "/") {
+		candidates = nil
+		for region := range strings.SplitSeq(terms["REGION"], "|") {
+			candidates = append(candidates, capitalize(region+"/"+strings.ReplaceAll(lower, " ", "_")))
+		}
+	}
+	for _, candidate := range candidates {
+		if zone, err := time.LoadLocation(candidate); err == nil {
+			return zone, ""
+		}
+	}
+	return nil, ""
+}
+
+// fixedZone has no name. It is nil if no place has such an offset.
+func fixedZone(sign string, hours, minutes int) *time.Location {
+	if hours > 14 || minutes > 59 {
+		return nil
+	}
+	return time.FixedZone("", number(sign+"1")*(hours*3600+minutes*60))
+}
+
+// checkZone refuses a zone that does not fit the result. "PST" in July may mean the local time or an hour later.
+func (p *parser) checkZone(t Time) error {
+	zone := t.At.Location()
+	switch {
+	case p.hasZone && !p.hasClock:
+		return &Error{Unknown, fmt.Sprintf("%q has a time zone, but no time of day", p.typed), zoneExamples}
+	case p.zoneHours != "" && number(p.zoneHours)*3600 != offsetAt(t.At, zone):
+		return p.ambiguous(fmt.Sprintf("%s uses another offset on that date", zone),
+			fmt.Sprintf(`"%s %s"`, t.At.Format("Monday 15:04"), zone))
+	case t.Repeats() && p.hasZone && t.Every.Zone == "":
+		return p.ambiguous("an offset does not say when daylight saving time begins", `"every day 9:00 Europe/Berlin"`)
+	}
+	return nil
+}

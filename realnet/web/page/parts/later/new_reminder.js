@@ -1,0 +1,129 @@
+// Setting a reminder, from the form or from a line such as "/remind me to water the plants in 2 hours".
+
+/** @import { Conversation } from '../../chat/conversations.js' */
+import { dialog, el, form, showError } from '../../lib/dom.js';
+import { isRoom, state } from '../../lib/state.js';
+import { showLater } from '../../chat/activity_lists.js';
+import { findPerson, isWritable, joined } from '../../chat/conversations.js';
+import { titleOf } from '../../chat/people.js';
+import { asOthersRead, checkSize, ending, postReminder, textField } from './forms.js';
+import { splitReminder } from './reminder_line.js';
+import { TimeField, hereAndNow, understand, whenText } from './time_field.js';
+import { readTime } from './times.js';
+
+const HINT = 'Enter a time here, or in the text: “water the plants in 2 hours”.';
+
+/** @param {string} line */
+const withoutCommand = (line) => line.replace(/^\s*\/remind(?!\S)/i, '').trim();
+
+/** partsOf throws unless it finds a text and a time, although that time may still be refused. @param {string} line */
+function partsOf(line) {
+  const [, to = '', rest = ''] = withoutCommand(line).match(/^(?:me\s+|([#@]\S+)\s+)?([\s\S]*)$/i) ?? [];
+  const context = hereAndNow();
+  const { at, text, doubt } = splitReminder(rest, context);
+  if (doubt) throw doubt;
+  if (!text.trim() || readTime(at, context).error?.cause === 'unknown')
+    throw new Error('A reminder needs a text and a time that Parley knows, as in “water the plants in 2 hours”.');
+  return { to, at, text: text.trim() };
+}
+
+/**
+ * parseReminder reads a whole line, with or without /remind. to is "#room", "@name", or empty for the user.
+ * It throws an Error whose message shows a form that works.
+ * @param {string} line
+ */
+export function parseReminder(line) {
+  const { to, at, text } = partsOf(line);
+  return { to, text, ...understand(at, { mayRepeat: true }) };
+}
+
+class ReminderForm {
+  #end = ending();
+  /** @type {Conversation[]} */
+  #targets = joined()
+    .filter((c) => (isRoom(c) || c.group) && isWritable(c) && !c.repliesOnly)
+    .sort((a, b) => a.name.localeCompare(b.name));
+  #whom = el(
+    'select',
+    el('option', 'Only me'),
+    this.#targets.map((c) => el('option', titleOf(c))),
+  );
+  #text;
+  #time;
+  #node;
+
+  /** @param {string} line */
+  constructor(line) {
+    const text = textField('Text', line, true);
+    this.#text = /** @type {HTMLTextAreaElement} */ (text.querySelector('textarea'));
+    this.#time = new TimeField('When', { mayRepeat: true, ifEmpty: () => this.#preview() });
+    this.#text.oninput = this.#time.refresh;
+    const fields = [text, el('label.field', 'For', this.#whom), this.#time.element, this.#time.examples()];
+    this.#node = form(fields, 'Set reminder', () => this.submit());
+  }
+
+  show() {
+    dialog('New reminder', this.#node);
+    this.#time.watch();
+    this.#text.focus();
+  }
+
+  // preview says what will be set if the user enters no separate time.
+  #preview() {
+    try {
+      const { to, text, ...when } = parseReminder(this.#text.value);
+      return `${whenText(when)}${to && `, for ${to}`}: “${text}”`;
+    } catch {
+      return HINT;
+    }
+  }
+
+  // spread moves the time and the recipient from the text into their own fields.
+  async #spread() {
+    const { to, at, text } = partsOf(this.#text.value);
+    if (to) this.#whom.selectedIndex = await this.#optionFor(to);
+    this.#text.value = text;
+    this.#time.type(at);
+  }
+
+  /** @param {string} to "#room" or "@name" */
+  async #optionFor(to) {
+    const known = this.#targets.findIndex((c) => c.name.toLowerCase() === to.toLowerCase());
+    if (known >= 0) return known + 1;
+    const c = to.startsWith('@') && (await findPerson(to.slice(1)));
+    if (!c) throw new Error(`You cannot post in ${to}. Check the name, or join the room first.`);
+    if (c.partner === state.me.uid) return 0;
+    this.#whom.append(el('option', titleOf(c)));
+    return this.#targets.push(c);
+  }
+
+  // submit says whether the reminder was set.
+  async submit() {
+    if (this.#time.isEmpty()) await this.#spread();
+    const when = this.#time.value();
+    const target = this.#targets[this.#whom.selectedIndex - 1];
+    const typed = this.#text.value.trim();
+    const body = target ? await asOthersRead(typed, target, () => this.show()) : typed;
+    if (body === null) return false;
+    if (!body) throw new Error('Write what the reminder is to say.');
+    checkSize(body, !target);
+    await postReminder(when, { body }, target);
+    if (this.#node.closest('dialog[open]')) this.#end();
+    return true;
+  }
+}
+
+export const newReminder = () => new ReminderForm('').show();
+
+/** remind sets the reminder of a typed line. If that fails, it opens the form, so the line is never lost. @param {string} line */
+export async function remind(line) {
+  const typed = withoutCommand(line);
+  if (typed === 'list') return showLater();
+  const reminder = new ReminderForm(typed);
+  try {
+    if (!typed || !(await reminder.submit())) reminder.show();
+  } catch (error) {
+    reminder.show();
+    showError(/** @type {Error} */ (error));
+  }
+}

@@ -1,0 +1,216 @@
+// Separates the time of a typed reminder from its text. It follows cut.go and split.go in cmd/parley/internal/when,
+// which explain the patterns.
+
+/** @import { Context, Reading } from './times.js' */
+import { pattern } from './time_words.js';
+import { readTime, readingsOf, refusal, zoneNamed } from './times.js';
+
+const MOST_TIME_WORDS = 20;
+const WORD = /[^\s,]+/g;
+const SEPARATOR = /^([^\n]*?)(?:^| )--(?: |\n|$)/;
+
+const OPENER = /^(at|on|the|of|and|in|an?|every|next|this|around|@)$/i;
+const PART_OF_TIME = pattern(
+  /^(?:\d|(?:utc|gmt)[+-]\d|[+-]\d\d:?\d\d$|REGION\/)/,
+  /^(?:NEAR|PLURAL|WEEKDAY|weds|weekday|DAY(?:[-–—/&]DAY)+|MONTH)$/,
+  /^(?:PART|noon|midnight|[ap]m|o'clock|half|@CLOCK|@\d\d?)$/,
+  /^(?:[smdw]|secs?|seconds?|mins?|minutes?|HOURS|days?|weeks?|months?)$/,
+  /^(?:utc|gmt|[bij]st|[ce]es?t|msk|ae[sd]t|[ecmp][sd]t)$/,
+);
+
+// These see the words of a line with ‸ before the word in question. The time extends to the end of the match, except
+// for a group at its end.
+const CONTINUATION = pattern(
+  /^ (?:on |at )?‸(?:OFTEN|each|weekends|midday) /,
+  / ‸OFTEN ((?:to|at|on|starting) )/,
+  / (?:DAY|DAY\S*-DAY) ‸(?:RANGE|\+|\/|plus) (?:on |next |this )?DAY /,
+  / ‸[&+] DAY /,
+  / ‸(?:\((?:ZONE|OFFSET|REGION\/\S+)\)|ZONE (?:at |on |@)?(?:CLOCK|DAY)) /,
+  / CLOCK ‸RANGE (?:at )?CLOCK /,
+  / (?:CLOCK|PART) ‸(?:to|through|thru|till|until) (?:DATE|last PART) /,
+  / (?:DATE|\d{4}) ‸RANGE (?:DATE|NTH) /,
+  / MONTH (?:NTH|\d\d?) ‸RANGE \d\d? /,
+  / (?:at|around|@) ‸(?:NUMBER|midday|about (?:\d\S*|NUMBER|noon)) /,
+  / ‸(?:at )?(?:a )?quarter (?:past|to) /,
+  / (?:at \d\d?|NUMBER) ‸(?:fifteen|twenty|thirty|forty|forty-five|fifty|o['’]? ?clock) /,
+  / \d\d? ‸o['’]? ?clock /,
+  / ‸NUMBER (?:[ap]m|o['’]?clock) /,
+  / (?:in|every|each|and) ‸(?:about |around )?(?:\d\S*|NUMBER|an?|half an) ?(?:and a half )?UNIT /,
+  / (?:next|this|every|each|other) ‸(?:years?|fortnight|quarter|weekends?) /,
+  / on ‸weekends | REPEAT .*and ‸weekends? /,
+  / DAY ‸(?:mornings|afternoons|evenings|nights) /,
+  / (?:every|each) ‸(?:other|first|third|fourth|last|work ?day|working day|business day)s? /,
+  / ‸(?:each (?:other|UNIT|DAY|MONTH|PART|\d\S*|NUMBER)|(?:work ?|working |business )days) /,
+  /(?:^| months?| monthly) (?:on )?the ‸(?:first|last) | of ‸last LONG | every .*month.* ‸last day /,
+  / REPEAT .*‸(?:except|excluding|unless)(?: for| on)? \S+ /,
+  / REPEAT .*‸(?:but|but not|not|without|apart from|other than|skip|skipping) (?:on )?DAY /,
+  / REPEAT .*‸(?:starting|beginning|from|until|till|through|ending) (?:(?:from|on|in|the|next|this) )*(?:DAY|MONTH|LONG|\d\S*) /,
+  / REPEAT .*‸for (?:the next )?AMOUNT(?:LONG|times) /,
+  / \d*UNIT ‸(?:ago|earlier|from now|(?:from|after|before) (?:next |this |the )?(?:DAY|DATE)) /,
+  /^ AMOUNT(?:UNIT) ‸(?:before|after|later) /,
+  / DAY ‸(?:after next|last week) /,
+  / ‸[+-]\d+ ?UNIT /,
+  / (?:@?CLOCK|(?:at |@)\d\d?|at NUMBER|PART|tonight) (?:.* )?‸\(?(?:ZONE(?: time)?|OFFSET|REGION\/\S+)\)? /,
+  /^ (?:at )?CLOCK ‸[-–—∙·] (?:DAY|DATE) /,
+);
+// These apply only while the time has no time of day.
+const CLOCK_CONTINUATION = pattern(
+  / ‸(?:after|before|by|from|between|until|till|about|[-–—]) (?:CLOCK|\d\d? (?:RANGE|and) \d\S*) /,
+  / ‸(?:midday|lunchtime|eod|cob|(?:by )?end of (?:the )?day|(?:early|late) (?:in the )?PART) /,
+);
+const PLACE_TIME = pattern(/‸(PLACE) time /);
+
+// The end of such a time may be the beginning of the text: "2pm CT scan", "5pm on the 3rd floor".
+const ZONE_OR_TEXT = pattern(/ (?:[cmp]t|central|mountain) $/);
+const DAY_OR_TEXT = pattern(/ the NTH $/);
+const HAS_MONTH = pattern(/ (?:MONTH|REPEAT) /);
+const DELAY_PART = pattern(/(\d+ *|\ban? +)(UNIT)(?![a-z])/g);
+
+const ADJECTIVE = pattern(/^ OFTEN $/);
+// The first word of such a time belongs to the text: "turn it on tomorrow", "rest for a week".
+const BAD_START = pattern(
+  /^ (?:and|of|&|\+|the (?:DAY|MONTH|CLOCK|OFTEN|next|every|at|on|in)) /,
+  /^ (?:on|at|in) (?:on|at|in|every|each|next|this|NEAR|OFTEN) /,
+);
+const BARE_DELAY = pattern(/^ (?:half )?AMOUNT(?:and a half )?UNIT(?:\b|\d)/);
+
+// A text before a time may contain the rest of that time, or another time.
+const ANOTHER_TIME = pattern(
+  / (?:NEAR|(?:on|next|this|last) (?:DAY|DATE)|(?:next|this|last) (?:LONG|PART)|in the PART) /,
+  / (?:(?:at|around) CLOCK|@ ?CLOCK|in (?:\S+ ){1,3}LONG|in (?:half )?AMOUNT(?:UNIT)|on the NTH of) /,
+  / (?:every|each) (?:other|\d\S*|NUMBER|UNIT|DAY\S*|MONTH|PART|first|third|fourth|last|quarter|fortnight) /,
+  /^ (?:every|(?:in|at|on) \d\S*|DAY|DATE|CLOCK) /,
+  / (?:DAY|CLOCK|DATE(?: \d{4})?|AMOUNT(?:LONG)|OFTEN|\(?(?:ZONE|OFFSET|REGION\/\S+)\)?|NTH|\d+[.-]\d+[.-]\d{4})(?: [-–—])? $/,
+  / (?:(?:at|on|around|@) ?(?:\d\S*|NUMBER)|(?:in|of|next) (?:MONTH|\d{4})|MONTH (?:\S+(?:st|nd|rd|th)|\d{4})) $/,
+  / (?:by|before|after|till?|until|from|since|last|past|for|within|between|through|thru|to|of|the|an?|than) $/,
+  / (?:and|or|&|except|but|not|other|each|every|next|early|late|half|first|second|third|fourth|\S*\d ?[-–—]) $/,
+  / (?:\S*\d ?MONTH|in PLACE time) $/,
+);
+const DAY_MENTION = pattern(
+  / (?:(?:sun|mon|tues|wednes|thurs|fri|satur)day|PLURAL|DATE|in MONTH|on the (?:first|last|\S+(?:st|nd|rd|th))) /,
+);
+const CLOCK_MENTION = pattern(/ (?:CLOCK|at (?:\d\d?|NUMBER)) /);
+const REPEAT_MENTION = pattern(/^ OFTEN /);
+// A number at the end of the text may belong to the time, unless the time clearly begins after it.
+const LAST_NUMBER = pattern(/ (?:\d\d?|20\d\d) $/);
+const CLEAR_START = pattern(/^ (?:every|each|on|in (?:\d\S*|NUMBER|an?|half)|at (?:\d\S*|NUMBER|noon)) /);
+
+/** @typedef {{at: string, text: string, doubt?: Error}} Split doubt: why the split is uncertain */
+
+/** plain returns the words of a text as the patterns expect them. @param {string} text */
+const plain = (text) =>
+  ` ${(text.toLowerCase().match(WORD) ?? []).map((word) => word.replace(/([^.:;!])[.:;!]+$/, '$1')).join(' ')} `
+    .replace(/([ap])\.m/g, '$1m')
+    .replace(/‸/g, '^');
+
+/**
+ * continuation is the number of words from words[i] on that continue the time before them.
+ * @param {string[]} words @param {number} i @param {Context} context
+ */
+function continuation(words, i, context) {
+  const before = ['', ...words.slice(0, i), ''].join(' ');
+  const text = `${before}‸${words.slice(i, i + MOST_TIME_WORDS).join(' ')} `;
+  const place = i > 0 && text.match(PLACE_TIME);
+  const [match = '', ...groups] =
+    text.match(CONTINUATION) ||
+    (i > 0 && !CLOCK_MENTION.test(before) && text.match(CLOCK_CONTINUATION)) ||
+    (place && zoneNamed(place[1], context) ? [place[0]] : []);
+  return match.slice(match.indexOf('‸') + 1, match.length - groups.join('').length).match(WORD)?.length ?? 0;
+}
+
+/**
+ * cutFirst splits a line into the time that it begins with and the text. The time ends at a -- in the first line, or
+ * else with the last word that can belong to one, so a mistake in the time never becomes text.
+ * @param {string} line @param {Context} context @returns {Split}
+ */
+function cutFirst(line, context) {
+  const separated = line.match(SEPARATOR);
+  if (separated) return { at: separated[1].trim(), text: line.slice(separated[0].length) };
+  const [first] = line.split('\n');
+  const typed = [...first.matchAll(WORD)].slice(0, 2 * MOST_TIME_WORDS);
+  const words = plain(first).trim().split(' ');
+  let end = 0;
+  for (let i = 0; i < typed.length; i++) {
+    const n = continuation(words, i, context);
+    if (n > 0) i = Math.min(i + n, typed.length) - 1;
+    else if (OPENER.test(typed[i][0])) continue;
+    const isPart = n > 0 || PART_OF_TIME.test(words[i]);
+    if (isPart || !end) end = typed[i].index + typed[i][0].length;
+    if (!isPart) break;
+  }
+  return { at: line.slice(0, end).trim(), text: line.slice(end).replace(/^,?\s?/, '') };
+}
+
+/** isOutOfOrder finds "in 1h 2 days left" and "in 20 minutes a second look". @param {string} delay */
+function isOutOfOrder(delay) {
+  const parts = [...delay.matchAll(DELAY_PART)];
+  const ranks = parts.map(([, , unit]) => 'smhdwMy'.indexOf(unit.startsWith('mo') ? 'M' : unit[0]));
+  return parts.some(([part], i) => i > 0 && (ranks[i] >= ranks[i - 1] || part[0] === 'a'));
+}
+
+/** @param {string} at */
+function mayHoldText(at) {
+  const words = plain(at);
+  return (DAY_OR_TEXT.test(words) && !HAS_MONTH.test(words)) || ZONE_OR_TEXT.test(words) || isOutOfOrder(words);
+}
+
+/** @param {string} at */
+const uncertain = (at) =>
+  refusal('ambiguous', `It is not clear whether “${at}” is the whole time. Write it as “tomorrow 9:00 -- your text”.`);
+
+/** @param {string} at */
+function startsInText(at) {
+  const words = plain(at);
+  return (BARE_DELAY.test(words) && !words.includes(' from now ')) || BAD_START.test(words);
+}
+
+/**
+ * isUncertainAfter says whether a text may contain part of the time after it.
+ * @param {string} text @param {string} at @param {Reading} reading
+ */
+function isUncertainAfter(text, at, { reader, time }) {
+  const words = plain(text);
+  if ((!reader.hasDay || reader.impliesDay) && DAY_MENTION.test(words)) return true;
+  if (!reader.hasClock && CLOCK_MENTION.test(words)) return true;
+  if (LAST_NUMBER.test(words) && !CLEAR_START.test(plain(at))) return true;
+  return (!time?.repeat && REPEAT_MENTION.test(words)) || ANOTHER_TIME.test(words);
+}
+
+/**
+ * cutLast finds the longest time at the end of a line. If there is none, it prefers one with a specific error.
+ * @param {string} whole @param {Context} context @returns {Split | undefined}
+ */
+function cutLast(whole, context) {
+  const line = whole.replace(/^\s*(to\s+)?/i, '');
+  const quoted = line.match(/^["“]([\s\S]+)["”],?\s+([^"”]+)$/);
+  if (quoted && readTime(quoted[2], context).error?.cause !== 'unknown')
+    return { at: quoted[2].trim(), text: quoted[1] };
+  /** @type {Split | undefined} */
+  let doubtful;
+  for (const { index } of [...line.matchAll(WORD)].slice(1).slice(-MOST_TIME_WORDS)) {
+    const [text, at] = [line.slice(0, index), line.slice(index).trim()];
+    const reading = readTime(at, context);
+    const { error } = reading;
+    if (error?.cause === 'unknown' || startsInText(at)) continue;
+    const isWhole = !error || error.cause === 'past' || readingsOf(at, context).length > 0;
+    if (isWhole && !isUncertainAfter(text, at, reading)) return { at, text: text.replace(/(\s+[-–—])?[\s,]*$/, '') };
+    doubtful ??= { at, text, doubt: error ?? uncertain(at) };
+    if (isWhole) break;
+  }
+  return doubtful;
+}
+
+/**
+ * splitReminder finds the time before or after the text. If the line has no time, parseTime refuses at.
+ * @param {string} line @param {Context} context @returns {Split}
+ */
+export function splitReminder(line, context) {
+  const first = cutFirst(line, context);
+  if (!first.text || SEPARATOR.test(line)) return first;
+  const { reader, error } = readTime(first.at, context);
+  // as in "weekly report on friday"
+  const isIncomplete = ADJECTIVE.test(plain(first.at)) || (reader.impliesDay && DAY_MENTION.test(plain(first.text)));
+  const doubtful = { ...first, doubt: uncertain(first.at) };
+  if (error?.cause !== 'unknown' && !isIncomplete) return mayHoldText(first.at) ? doubtful : first;
+  return cutLast(line, context) ?? (isIncomplete ? doubtful : first);
+}

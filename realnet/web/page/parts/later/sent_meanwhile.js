@@ -1,0 +1,79 @@
+// A scheduled message can be sent while its author is editing it. The form then edits the sent message instead.
+
+/** @import { Message } from '../../chat/conversations.js' */
+/** @import { Item } from './items.js' */
+import { el, fill } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { Refusal } from '../../net/refusals.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
+import { withFiles } from '../../chat/attachments.js';
+import { threadMessages } from '../../chat/conversations.js';
+import { clock } from '../../chat/text.js';
+import { allItems, isMessage, onItems } from './items.js';
+
+const LATEST = 200; // how many messages are searched
+
+/** @type {SentMeanwhile | undefined} that of the latest form */
+let current;
+
+onItems(() => current?.check());
+
+export class SentMeanwhile {
+  notice = el('p.trouble', { role: 'alert', hidden: true });
+  #item;
+  #others;
+  /** @type {Message | undefined} */
+  #message;
+
+  /** @param {Item} item @param {HTMLElement[]} others the parts of the form that do not apply to a sent message */
+  constructor(item, others) {
+    this.#item = item;
+    this.#others = others;
+    current = this;
+  }
+
+  isFound = () => Boolean(this.#message);
+
+  /** @param {string} text */
+  #asSent = (text) => (isMessage(this.#item) ? text : `Reminder: ${text}`);
+
+  // check looks for the message once the item has left the list. If that fails, Save looks again.
+  check() {
+    const waits = allItems().some(({ id, body }) => id === this.#item.id && body);
+    if (!waits && this.notice.closest('dialog[open]')) this.#find().catch(() => {});
+  }
+
+  async #find() {
+    const { id, to, body } = this.#item;
+    if (this.#message || !to) return;
+    const { thread } = await askNow({ history: { with: to, latest: true, limit: LATEST } });
+    const sent = threadMessages(thread).findLast(
+      (m) => m.author === state.me.uid && m.index > id && m.body === this.#asSent(body),
+    );
+    if (!sent) return;
+    this.#message = sent;
+    this.notice.hidden = false;
+    fill(
+      this.notice,
+      `This message was sent at ${clock(sent.date)}, while you were editing it. Save now edits the sent message.`,
+    );
+    for (const part of this.#others) part.remove();
+  }
+
+  /** explain shows the offer to edit if a change came too late. Otherwise it throws. @param {Error} error */
+  async explain(error) {
+    if (!(error instanceof Refusal && error.code === 'E_GONE')) throw error;
+    await this.#find();
+    if (!this.#message)
+      throw new Error('This was delivered or deleted while you were editing it. Copy your text to keep it.');
+  }
+
+  /** @param {string} words */
+  async edit(words) {
+    const m = /** @type {Message} */ (this.#message);
+    const names = this.#item.files.map((f) => f.name);
+    const body = withFiles(this.#asSent(words), names);
+    await runNow({ edit: { in: { id: m.conversation }, seq: m.seq, body } }, null, aboutMessage(m));
+  }
+}
