@@ -24,6 +24,7 @@ type document struct {
 	author       chat.UID // an edit has neither this …
 	date         int64    // … nor this
 	inThread     bool     // it is a reply, or has replies. With edited, that is all that may have changed
+	keepsFiles   bool     // it has files that its edited text no longer names
 	reminds      chat.UID // the account to which the servers have written it; 0: it is no reminder or notice of theirs
 }
 
@@ -156,10 +157,15 @@ func (b *batch) addWithPresentTexts(rows Rows, documents []document) error {
 	for _, e := range newest {
 		texts[e.Message] = e.Body
 	}
+	if err != nil {
+		return err
+	}
+	withFiles, err := editedWithFiles(rows, newest)
 	for _, d := range documents {
 		if text, edited := texts[d.entry]; edited {
 			d.body = text
 		}
+		d.keepsFiles = withFiles[d.entry]
 		b.add(d)
 	}
 	return err

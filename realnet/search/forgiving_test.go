@@ -6,6 +6,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/row"
 )
 
 // A word finds its longer forms, unless it is short, a number or in quotes. A minus leaves out what the
@@ -156,6 +157,25 @@ func TestTraits(t *testing.T) {
 	}
 	if _, err := queryOf(&replica.Match{Filter: replica.Filter{Without: knownTraits + 1}}); err == nil {
 		t.Error("an unknown trait is ignored")
+	}
+}
+
+// A message keeps its files when an edit removes the lines that name them, so has:file still finds it.
+func TestHasFileAfterEdit(t *testing.T) {
+	f := newFixture(t, "ada")
+	shared := f.say("ada", "ada", chat.WithFiles("plan", "plan.pdf"))
+	plain := f.say("ada", "ada", "plan")
+	listed := row.Row{Table: chat.FileList(chat.Summary{}).Table,
+		Values: []row.Value{{Int: int64(shared.Conversation)}, {Int: int64(shared.Seq)}, {Int: int64(shared.Index)}}}
+	f.store([]row.Effect{{Op: row.Put, Row: listed}})
+	f.filter = replica.Filter{With: replica.HasFile}
+	f.finds("ada", "plan", shared)
+	for _, m := range []*chat.Message{shared, plain} {
+		f.do("ada", chat.Edit{In: chat.Where{Name: "ada"}, Seq: m.Seq, Body: "new plan"}, m)
+	}
+	for range 2 { // incrementally, and after a rebuild
+		f.finds("ada", "plan", shared)
+		_ = f.discard(errBroken)
 	}
 }
 

@@ -30,7 +30,7 @@ func (d *document) traits() (traits replica.Traits) {
 	if hasLink(d.body) {
 		traits |= replica.HasLink
 	}
-	if namesFile(d.body) {
+	if d.keepsFiles || namesFile(d.body) {
 		traits |= replica.HasFile
 	}
 	if d.inThread {
@@ -52,6 +52,28 @@ func hasLink(body string) bool {
 // The replica checks that the file is there.
 func namesFile(body string) bool {
 	return strings.HasPrefix(body, "[file: ") || strings.Contains(body, "\n[file: ")
+}
+
+// editedWithFiles returns the entries of the messages that have files although their edited text names none.
+func editedWithFiles(rows Rows, edits []chat.Revision) (map[uint64]bool, error) {
+	var ranges []row.Range
+	for _, e := range edits {
+		if e.Body != "" && !namesFile(e.Body) {
+			listed := chat.FileList(chat.Summary{ID: e.Conversation, First: e.Seq})
+			listed.To = listed.From
+			ranges = append(ranges, listed)
+		}
+	}
+	if len(ranges) == 0 {
+		return nil, nil
+	}
+	view, err := rows(ranges)
+	entries := map[uint64]bool{}
+	for _, r := range slices.Concat(view.Sets...) {
+		_, entry := chat.Listed(r)
+		entries[entry] = true
+	}
+	return entries, err
 }
 
 // place is how a reply names its root.
