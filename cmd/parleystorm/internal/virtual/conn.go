@@ -21,6 +21,8 @@ type conn struct {
 	ackWithin   time.Duration // see host.Network
 	uninspected bool          // see Network.Inspect
 	unaccepted  bool          // it waits in a listener's queue
+	number      int           // counts the dialers' ends of TCP connections from 1; 0: it is another end
+	silenced    LinkState     // see Connection.Silence
 
 	changed     sync.Cond // of anything that Read or Write waits for
 	writeEnded  sync.Cond

@@ -131,6 +131,8 @@ func (p *Process) establish(to net.Addr, ackWithin time.Duration) (*conn, error)
 		dialer.local = net.TCPAddrFromAddrPort(netip.AddrPortFrom(p.machine.sourceFor(ipOf(tcp)), p.machine.nextPort()))
 		dialer.ackWithin = ackWithin
 		dialer.uninspected = true
+		n.dialed++
+		dialer.number = n.dialed
 	}
 	dialer.peer = newConn(l.process, to)
 	dialer.peer.peer = dialer

@@ -28,6 +28,7 @@ type Network struct {
 	names     map[string][]*Machine
 	machines  map[netip.Addr]*Machine
 	addresses int // that were handed out
+	dialed    int // TCP connections so far
 	ends      map[*conn]struct{}
 	busyUntil map[route]time.Time          // when the queue of each Path.Bottleneck is empty
 	shape     func(from, to *Machine) Link // nil: all links are well

@@ -71,6 +71,8 @@ func (c *conn) link() Link {
 	switch {
 	case from != to && (from.ip != c.ip || to.ip != c.peer.ip):
 		link.State = Dropping
+	case c.silenced != Open:
+		link.State = max(link.State, c.silenced)
 	case link.State == Open && (c.process.frozen || c.peer.process.frozen):
 		link.State = Holding
 	}
