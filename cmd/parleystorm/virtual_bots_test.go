@@ -39,9 +39,10 @@ const (
 
 // bots is the company of the bot and its boss.
 type bots struct {
-	c    *machines
-	bot  *socketbot.Bot // nil until join
-	boss *person
+	c     *machines
+	bot   *socketbot.Bot // nil until join
+	boss  *person
+	token string // the bot's
 
 	places  map[int]place // of the messages to the bot, by number. One worker at a time acts for the boss, and owns it
 	flooded bool          // the bot has had its long backlog
@@ -64,6 +65,7 @@ func (b *bots) join(c *machines) error {
 	if err != nil {
 		return err
 	}
+	b.token = token
 	b.bot = socketbot.Start(c.ctx, socketbot.Config{Token: token, Transport: c.transport(botName), Fail: b.fail,
 		Servers: func() []string { return *c.team.webs.Load() },
 		Count:   b.count, DiskIsFull: c.team.someDiskFull.Load})

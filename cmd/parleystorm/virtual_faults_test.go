@@ -63,6 +63,7 @@ var ownKinds = []kind{
 	{fault: fault{name: "stuck-upload", mild: true}, ownBegin: (*machines).stuckUpload, target: onePerson},
 	{fault: fault{name: "sleep", mild: true}, ownBegin: (*machines).sleepingClient, target: oneClient},
 	{fault: fault{name: "unanswered-envelopes", mild: true}, ownBegin: (*machines).leaveEnvelopes},
+	{fault: fault{name: connectionsFault, mild: true}, ownBegin: (*machines).breakConnections}, // in every plan
 	{fault: fault{name: degradedFault}}, // a separate run instead of a round: see drawPlans
 }
 

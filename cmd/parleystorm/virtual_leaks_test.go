@@ -36,6 +36,9 @@ func (c *machines) calmHoldings() (holdings, error) {
 	most := holdings{}
 	for _, v := range c.members() {
 		held, err := c.holdingsOf(v)
+		if err == nil {
+			err = c.addDiskHoldings(v, held)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -56,6 +59,7 @@ func (c *machines) holdingsOf(v *server) (holdings, error) {
 			held["sockets of clients"] += int64(n)
 		}
 	}
+	maps.Copy(held, c.byServer[v].memoryHoldings())
 	status, err := c.statusOf(v)
 	held["sessions"] = int64(status.GetSessions())
 	held["feeds"] = int64(status.GetFeeds())
@@ -67,25 +71,41 @@ func (c *machines) holdingsOf(v *server) (holdings, error) {
 
 // checkLeaks is for a cluster whose clients have all left.
 func (c *machines) checkLeaks(before holdings) error {
-	var excess []string
-	for calm := time.Now(); time.Since(calm) < calmFor; {
-		if err := c.pause(5 * time.Second); err != nil {
+	calm := time.Now()
+	c.watchers.Wait()
+	onDisk := func(v *server) (holdings, error) {
+		held := holdings{}
+		return held, c.addDiskHoldings(v, held)
+	}
+	for _, count := range []func(*server) (holdings, error){c.holdingsOf, onDisk} {
+		if err := c.awaitBaseline(before, calm.Add(calmFor), count); err != nil {
 			return err
 		}
-		excess = nil
+	}
+	return nil
+}
+
+func (c *machines) awaitBaseline(before holdings, deadline time.Time, count func(*server) (holdings, error)) error {
+	for {
+		var excess []string
 		for _, v := range c.members() {
-			held, err := c.holdingsOf(v)
+			held, err := count(v)
 			if err != nil {
 				return err
 			}
 			excess = append(excess, held.beyond(before, v.String())...)
 		}
 		if len(excess) == 0 {
-			return nil
+			return c.check()
+		}
+		if time.Now().After(deadline) {
+			return checkError{nothingLeaks, fmt.Errorf("%v after the last client has left,\n  %s",
+				calmFor, strings.Join(excess, "\n  "))}
+		}
+		if err := c.pause(10 * time.Second); err != nil {
+			return err
 		}
 	}
-	return checkError{nothingLeaks, fmt.Errorf("%v after the last client has left,\n  %s",
-		calmFor, strings.Join(excess, "\n  "))}
 }
 
 // beyond describes each thing of which there is more than before.

@@ -53,6 +53,7 @@ type machines struct {
 	accepted atomic.Int64
 	outbox   io.Closer // nil: nobody has one yet
 	bots     *bots     // nil until they have joined
+	audit
 
 	slowestReturn time.Duration // from a fault's end to a clean status
 
@@ -277,6 +278,7 @@ func (c *machines) close() error {
 	for _, d := range c.devices {
 		d.Exit()
 	}
+	c.watchers.Wait()
 	if c.outbox != nil {
 		err = errors.Join(err, c.outbox.Close())
 	}

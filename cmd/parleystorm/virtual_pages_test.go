@@ -55,6 +55,7 @@ var fetchWorkload = forPages(slices.Concat(
 		{"picture", 4, (*person).previewPicture},
 		{"highlight", 4, (*person).highlight},
 		{"load", 3, (*person).loadPage},
+		{"cancel", 3, (*person).cancelTransfer},
 	},
 ))
 
@@ -119,8 +120,9 @@ func (u *pageUser) newBrowser(c *machines, number int, visible bool) *page.Page 
 		Seed: u.random.Uint64()}
 	cfg.Transport.TLSHandshakeTimeout = 30 * time.Second // as in Chromium. A handshake outlives its request
 	copy(cfg.Alias[:], fmt.Sprint(u.name, number))
+	record := c.ledger.observer(u.name, u.record)
 	cfg.Record = func(o client.Observation) {
-		u.record(o)
+		record(o)
 		if o.Kind == client.Pushed {
 			u.event.Store(o.N)
 			u.count(u.events, pagePush)

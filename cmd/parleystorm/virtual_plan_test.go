@@ -71,9 +71,10 @@ func drawPlan(seed uint64, kinds []kind) plan {
 	isRemove := func(k kind) bool { return k.name == removeFault }
 	drawn := slices.DeleteFunc(slices.Clone(kinds), isRemove) // it follows add
 	drawn = slices.DeleteFunc(drawn, isDegraded)
+	drawn = slices.DeleteFunc(drawn, breaksConnections)
 	random.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
 	drawn = drawn[:min(len(drawn), 2+random.IntN(mostKinds-1))]
-	for range random.IntN(3) {
+	for range random.IntN(3) * min(len(drawn), 1) {
 		drawn = append(drawn, drawn[random.IntN(len(drawn))])
 	}
 	grown := false
@@ -93,6 +94,7 @@ func drawPlan(seed uint64, kinds []kind) plan {
 	for i := range p.rounds {
 		p.rounds[i].drawOverlap(kinds)
 	}
+	p.addConnectionsRound(seed, kinds)
 	return p
 }
 

@@ -187,13 +187,13 @@ func (d *degradedRun) forEachUser(what string, do func(*person)) error {
 }
 
 // awaitCall limits how long a blocking call may take. The call must return when the team stops.
-func (d *degradedRun) awaitCall(what string, call func()) error {
+func (c *machines) awaitCall(what string, call func()) error {
 	done := make(chan struct{})
-	d.team.done.Go(func() {
+	c.team.done.Go(func() {
 		defer close(done)
 		call()
 	})
-	return d.await(what, func() error {
+	return c.await(what, func() error {
 		select {
 		case <-done:
 			return nil

@@ -22,6 +22,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/disk/platter"
 	"parley/internal/host"
+	"parley/realnet"
 )
 
 // machine is that of one server, with a supervisor that follows the shipped systemd unit. The server's store is on a
@@ -59,6 +60,7 @@ type life struct {
 	dead      context.Context // ends when the process can no longer act
 	die       context.CancelFunc
 	killed    atomic.Bool
+	server    atomic.Pointer[realnet.Server] // the last one that the process has opened
 }
 
 type exit struct {
@@ -145,7 +147,7 @@ func (m *machine) live(service context.Context) (code int, err error) {
 	mirror.Adopt(smallFiles...)
 	ctx := host.With(service,
 		host.Host{Network: l.sockets, Disk: mirror.Process(m.storeDir()), Date: date, SharesProcess: true})
-	ctx, l.terminate = context.WithCancel(ctx)
+	ctx, l.terminate = context.WithCancel(parleydtest.OnOpened(ctx, l.server.Store))
 	l.dead, l.die = context.WithCancel(context.Background())
 	m.life.Store(l)
 	m.server.starts.Add(1)

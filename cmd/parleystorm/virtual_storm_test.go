@@ -44,8 +44,16 @@ type company interface {
 	close()
 }
 
+// roundWatcher is a company that also acts during each round. Its progress check tells it that the round is over.
+type roundWatcher interface {
+	// beginRound is called just before the fault begins, and must not wait.
+	beginRound(r *round, k kind)
+}
+
 // newCompany returns the clients of one run.
-func newCompany() []company { return []company{&pages{}, &bots{}} }
+func newCompany() []company {
+	return []company{&pages{}, &roamer{}, &archivist{}, &flakyLinks{}, &stalls{}, &bots{}}
+}
 
 // clientNames are the devices that a fault can hit.
 func clientNames() []string { return slices.Concat(names, pageNames, []string{botName}) }
@@ -71,6 +79,9 @@ func (c *machines) run() error {
 	c.figure("bounds", "the slowest promised answer took %v, and the slowest return after a fault %v",
 		c.team.promise.slowestAnswer().Round(time.Millisecond), c.slowestReturn.Round(time.Second))
 	c.figure("glitches", "%d single file operations failed", c.glitches.Load())
+	if err := c.checkCopies(); err != nil {
+		return err
+	}
 	if err := c.checkLeaks(before); err != nil {
 		return err
 	}
@@ -98,6 +109,7 @@ func total(byName map[string]int) string {
 // equip puts a client on its own machine. The first person keeps its outbox in a file, as the terminal does.
 func (c *machines) equip(name string, cfg *client.Config) error {
 	cfg.Network = c.device(name).Process
+	cfg.Record = c.ledger.observer(name, cfg.Record)
 	if name != names[0] {
 		return nil
 	}
@@ -138,6 +150,11 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 	r := p.round
 	r.fault = new(p.kind.fault)
 	r.fault.begin = func(_ *storm, r *round) (func() error, error) {
+		for _, clients := range others {
+			if watcher, is := clients.(roundWatcher); is {
+				watcher.beginRound(r, p.kind)
+			}
+		}
 		end, err := p.kind.beginOn(c, r)
 		return func() error { return c.endRound(r, end, p) }, err
 	}

@@ -355,6 +355,6 @@ func (a *tally) lacks(kinds []kind) error {
 	operations := operationNames(workloadAt(chat.NewestLevel), erasingWorkload, fileWorkload,
 		moderatorWorkload, senderWorkload,
 		pageWorkload, fetchWorkload, plannerWorkload, groupKeeperWorkload)
-	return tooLittle(slices.Concat(operations, botOperations()), a.succeeded,
+	return tooLittle(slices.Concat(operations, botOperations(), auditOperations()), a.succeeded,
 		slices.Concat(expectedEvents, []string{pagePush}), a.events)
 }

@@ -344,7 +344,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/program", ours: inParleyd("cli status setup admin storage slack serve") +
 		"cmd/internal/suggest realnet realnet/progress",
 		modules: "github.com/spf13", tests: "cmd/internal/hinttest"},
-	{name: "cmd/parleyd/parleydtest", ours: inParleyd("cli program")},
+	{name: "cmd/parleyd/parleydtest", ours: inParleyd("cli program serve") + "realnet"},
 	{name: "cmd/parleyd", ours: inParleyd("program")},
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
@@ -372,6 +372,7 @@ var rooms = []room{
 		"realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire",
 		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/virtual internal/disk/platter " +
+			"realnet/backup google.golang.org/grpc " +
 			"cmd/parleystorm/internal/socketbot"},
 	{name: "cmd/parleystorm/internal/page", ours: "core/chat core/replica core/session internal/pagerules realnet/client realnet/wire",
 		modules: websocket + " google.golang.org/protobuf"},

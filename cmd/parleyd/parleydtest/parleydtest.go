@@ -11,9 +11,16 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/program"
+	"parley/cmd/parleyd/internal/serve"
+	"parley/realnet"
 )
 
 // Run runs a command of parleyd on the host of ctx, and returns its exit code. The end of ctx stands for SIGTERM.
 func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return program.Run(ctx, args, cli.Stdio{In: stdin, Out: stdout, Err: stderr})
+}
+
+// OnOpened returns a context in which parleyd serve passes each server that it opens to opened.
+func OnOpened(ctx context.Context, opened func(*realnet.Server)) context.Context {
+	return serve.OnOpened(ctx, opened)
 }

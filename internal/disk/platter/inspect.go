@@ -19,6 +19,16 @@ func (p *Platter) Bits(name string) int {
 	return 8 * len(p.state.nodes[at].seen)
 }
 
+// OpenFiles counts the distinct files that processes have open.
+func (p *Platter) OpenFiles() (count int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, handles := range p.opened {
+		count += min(handles, 1)
+	}
+	return count
+}
+
 // Lose removes a file behind everyone's back.
 func (p *Platter) Lose(name string) {
 	p.mu.Lock()

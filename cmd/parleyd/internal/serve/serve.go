@@ -324,6 +324,7 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	if err := f.web.domain.Request(f.data); err != nil {
 		logger.Error("the domain stays as it is", "err", err)
 	}
+	notifyOpened(ctx, server)
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
 	defer background(ctx, func(ctx context.Context) { f.backups.Run(ctx, f.data, server, logger) })()

@@ -161,7 +161,7 @@ func (p *Page) dial(address string) *socket {
 // serve returns when a socket has ended. An inquiry may become the page's socket meanwhile.
 func (p *Page) serve(s *socket) {
 	options := &websocket.DialOptions{HTTPClient: p.browser, HTTPHeader: http.Header{"Origin": {p.cfg.URL}}}
-	ws, _, err := websocket.Dial(s.ctx, s.address+"/api/socket?device="+p.device, options)
+	ws, _, err := websocket.Dial(s.ctx, s.address+p.SocketPath(), options)
 	if err != nil {
 		return
 	}

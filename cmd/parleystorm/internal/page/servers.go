@@ -78,6 +78,22 @@ func (p *Page) exchange(ctx context.Context, address string, r Request, within t
 	return a, err
 }
 
+// Header returns the origin and cookies that the page would send to a server, or nil if it has no cookie for it yet.
+func (p *Page) Header(address string) http.Header {
+	host, err := url.Parse(address)
+	if err != nil || len(p.browser.Jar.Cookies(host)) == 0 {
+		return nil
+	}
+	request := http.Request{Header: http.Header{"Origin": {p.cfg.URL}}}
+	for _, cookie := range p.browser.Jar.Cookies(host) {
+		request.AddCookie(cookie)
+	}
+	return request.Header
+}
+
+// SocketPath returns the path and query of the page's WebSocket.
+func (p *Page) SocketPath() string { return "/api/socket?device=" + p.device }
+
 // errOffline is the cause of a request that the page has not made, because it has no server.
 var errOffline = errors.New("the page is offline")
 
