@@ -72,6 +72,8 @@ func checkHead(path string, header []byte) error {
 	case string(header[:16]) != "SQLite format 3\x00" || binary.BigEndian.Uint32(header[68:]) != applicationID:
 		return &Refused{Reason: Foreign, Text: fmt.Sprintf("%q is not a database of Parley's", path),
 			Hint: "is this the right directory? If it is, the file is damaged: " + hints[LostTail]}
+	case header[18] > 2: // SQLite would open it read-only, which looks like a temporary disk error
+		return damaged("%q has the unknown write version %d", path, header[18])
 	}
 	return nil
 }

@@ -258,3 +258,26 @@ func TestAReadErrorIsNoDamage(t *testing.T) {
 		q.Kill()
 	}
 }
+
+// A flipped bit in the database's header never passes for a temporary disk error, which the server would retry forever.
+func TestCorruptHeaderIsNotTemporary(t *testing.T) {
+	tier.Slow(t)
+	const headerBits = 800
+	dir := closed(t)
+	sound, err := platter.Load(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for bit := range headerBits {
+		p := sound.Rotten("node.db", bit)
+		s, err := sqlite.MendOn(p.Process(dir), dir, identity, tables)
+		if err == nil {
+			if err := s.Close(); err != nil {
+				t.Errorf("bit %d of byte %d: close: %v", bit%8, bit/8, err)
+			}
+		} else if !errors.As(err, new(*sqlite.Refused)) {
+			t.Errorf("bit %d of byte %d: %v", bit%8, bit/8, err)
+		}
+		p.Kill()
+	}
+}
