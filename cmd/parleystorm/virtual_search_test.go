@@ -61,10 +61,10 @@ type searcher struct {
 	hits     *int
 }
 
-// checkIndex has each user search for their own messages, and for those of two other authors.
+// checkIndex has each user search for all messages, and by prefix for their own and for one other kind.
 func (c *machines) checkIndex(v *server, hits *int) error {
-	others := append(slices.Clone(pageNames), "post")
-	for i, name := range names {
+	others := slices.Concat([]string{"chatter", "post"}, pageNames)
+	for i, name := range slices.Concat([]string{bossName}, names, []string{roamerName}) {
 		cfg := client.Config{Servers: []string{v.advertised}, Secret: secretOf(name), Network: c.device(name).Process,
 			Keys: trust.NewKeyring(c.team.keys.Load().Invitation(nil).ClusterKeys(), nil)}
 		copy(cfg.Device[:], name)
@@ -73,7 +73,7 @@ func (c *machines) checkIndex(v *server, hits *int) error {
 			return notRunError{err}
 		}
 		s := &searcher{machines: c, client: reader, address: v.advertised, hits: hits}
-		err = s.check(name, names[(i+1)%len(names)], others[i%len(others)])
+		err = s.check(name, others[i%len(others)])
 		if err := errors.Join(err, reader.Close()); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -98,6 +98,7 @@ func (s *searcher) check(prefixes ...string) error {
 	}
 	own := prefixes[0]
 	return errors.Join(
+		s.wantAll(replica.Search{Since: 1}, func(*entry, string) bool { return true }),
 		s.wantAll(replica.Search{From: own, With: replica.HasFile}, func(e *entry, _ string) bool {
 			return e.author == own && e.hasFile
 		}),
