@@ -18,7 +18,7 @@ func TestTUIKeysInTmux(t *testing.T) {
 	w.write("ada/tui-keys", "\ufeffgo-to = f2\r\nserach = f4\r\n")
 	w.write("xdg-open", "#!/bin/sh\ncat \"$1\" >shown\n")
 	w.line("PATH=$PWD:$PATH SSH_CONNECTION= ./tui")
-	w.see(`line 2: there is no action "serach"`)
+	w.see(`line 2: unknown action "serach"`)
 	w.see("F2 go to")
 	w.see("No messages yet")
 	w.press("-l", "\x1b[1072;5u") // Ctrl+F in a Russian layout
@@ -67,7 +67,7 @@ func (w window) asksBeforeEndingAccess() {
 	w.see("Message #ops")
 	w.as("ada", "room", "invite", "ops", "bob")
 	for _, c := range [][2]string{
-		{"/kick bob", "/remove bob"}, {"/part", "Leave it?"}, {"/remove bob", "Take bob out of #ops?"},
+		{"/kick bob", "/remove bob"}, {"/part", "Leave the room?"}, {"/remove bob", "Remove bob from #ops?"},
 	} {
 		w.line(c[0])
 		w.see(c[1])
@@ -76,7 +76,7 @@ func (w window) asksBeforeEndingAccess() {
 	}
 	w.as("bob", "send", "#ops", "still here")
 	w.line("/remove bob")
-	w.see("Type y and Enter")
+	w.see("Type y and press Enter")
 	w.line("y")
 	w.see("bob is removed")
 	w.press("M-o")

@@ -24,20 +24,20 @@ func TestLostDevicesAndGuests(t *testing.T) {
 	bob := open(t, c.url)
 	bob.click("Sign in")
 	bob.submit("name", "rob", "password", password)
-	bob.sees(".error", "That name or password is wrong")
+	bob.sees(".error", "Incorrect account name or password")
 	bob.submit("name", "bob", "password", password)
-	bob.sees("h1", "too many devices")
+	bob.sees("h1", "device limit")
 	bob.look("too-many-devices")
 	bob.click("Sign in here")
 	bob.sees("#title", "#general")
 	bob.clicks("Details", "Add people", "gil")
-	bob.sees("p", "all that was ever said in #general")
+	bob.sees("p", "the entire history of #general")
 	bob.look("add-guest")
-	bob.click("Add the guest")
-	ada.sees(".guests", "1 guest reads here")
+	bob.click("Add guest")
+	ada.sees(".guests", "1 guest in this conversation")
 	ada.look("guest-reads")
 	bob.click("Remove")
-	bob.sees("p", "cannot read the room any more")
+	bob.sees("p", "no longer be able to read the room")
 	bob.click("Remove")
 	ada.seesNo(".guests button")
 }
@@ -54,19 +54,19 @@ func TestPageTellsConsequences(t *testing.T) {
 	other.do(chat.CreateHook{Room: board, Name: "alerts", Hash: chat.InviteHash{1}})
 	other.do(chat.CreateInvite{Hash: chat.InviteHash{2}, Uses: 50, LifeNs: chat.FirstInviteLifeNs})
 	ada.openConversation("#board")
-	for label, text := range map[string]string{"Archive": "will be refused: alerts", "Leave": "You are its last member",
-		"Add people": "do not see earlier messages"} {
+	for label, text := range map[string]string{"Archive": "will be rejected: alerts", "Leave": "You are the last member",
+		"Add people": "cannot see earlier messages"} {
 		ada.clicks("Details", label)
 		ada.sees("p", text)
 		ada.click("Close")
 	}
 	ada.clicks("Settings", "Change password")
-	ada.sees("p", "ends 1 open invite")
+	ada.sees("p", "revokes 1 active invite")
 	ada.click("Close")
 
 	other.do(chat.SetNotify{Parts: chat.NotifyQuiet,
 		Settings: chat.NotifySettings{QuietFrom: 60, QuietTo: 120, Zone: "Asia/Kathmandu", OffsetMin: 345}})
-	ada.sees(".offer", "follow the time in Asia/Kathmandu")
+	ada.sees(".offer", "use the Asia/Kathmandu time zone")
 	ada.look("quiet-hours-elsewhere")
 	ada.click("Use local time")
 	ada.seesNo(".offer")

@@ -51,7 +51,7 @@ func TestLooksOfAdministration(t *testing.T) {
 	ada.openConversation("#parley")
 	ada.until("all('.warning').length === 2 && all('.resolved').length === 1")
 	ada.look("warnings")
-	ada.click("Look at the cluster")
+	ada.click("View cluster")
 	ada.sees(".entries", "No server makes backups")
 	ada.look("admin-cluster")
 	const answerCluster = "((real) => window.fetch = (url, options) => url.endsWith('/api/cluster') ? new Response($[0]) : real(url, options))(fetch)"
@@ -59,8 +59,8 @@ func TestLooksOfAdministration(t *testing.T) {
 		fmt.Sprintf(troubledCluster, now.Add(70*24*time.Hour).UnixMilli(), now.Add(40*24*time.Hour).UnixMilli()))
 	for _, text := range []string{"3 hours old. One is due every 24 hours", "no space left", "<i>no such host</i>",
 		"Create the A record", "Valid until",
-		"1,200 files (4.7 GiB) stored", "2 files lost", "lacks 3 files (3 MiB)", "1 damaged copy", "no room",
-		"has 900 files", "n1: access denied", "12 more files"} {
+		"1,200 files (4.7 GiB) stored", "2 files lost", "missing 3 files (3 MiB)", "1 corrupt copy", "No disk space",
+		"contains 900 files", "n1: access denied", "12 more files"} {
 		ada.sees(".entries", text)
 	}
 	ada.until("all('.entries')[0].scrollIntoView(), true")
@@ -73,7 +73,7 @@ func TestLooksOfAdministration(t *testing.T) {
 	ada.sees(".health", "No disk space: nothing can be sent")
 
 	for section, text := range map[string]string{
-		"Invites": "For 10 members", "Rooms": "#lunch", "Settings": "Shortest password",
+		"Invites": "For 10 members", "Rooms": "#lunch", "Settings": "Minimum password length",
 	} {
 		ada.click(section)
 		ada.sees(".entries", text)
@@ -81,10 +81,10 @@ func TestLooksOfAdministration(t *testing.T) {
 	}
 	ada.click("Settings")
 	ada.lookBehind("admin-choice", "Invited people", "Who can sign up")
-	ada.click("Longest message")
+	ada.click("Maximum message size")
 	ada.submit("value", "big")
 	ada.lookBehind("admin-range", "must be a size from 1 byte to 64 KiB")
-	ada.lookBehind("admin-room", "Its owners", "Rooms", "#lunch Public")
+	ada.lookBehind("admin-room", "its owners", "Rooms", "#lunch Public")
 	ada.click("Accounts")
 	ada.sees(".entries", "Suspended")
 	ada.look("admin-accounts")

@@ -42,7 +42,7 @@ func TestReleasedPageServerLacksAdministration(t *testing.T) {
 	ada.clicks("Details", "Reset password", "Create a reset link")
 	ada.sees(".error", "older version")
 	ada.clicks("Close", "Details", "Suspend", "Suspend")
-	ada.sees("#toast", "bob is suspended")
+	ada.sees("#toast", "bob was suspended")
 }
 
 // During an upgrade, today's server shows the lists. What needs the new level is refused, also while a server of 0.2
@@ -59,7 +59,7 @@ func TestReleasedPageLeaderLacksAdministration(t *testing.T) {
 	ada := open(t, c.restart(follower).AwaitMatch(`in a browser" .*url=(\S+) `)).signIn("ada", password)
 	ada.clicks("Administration", "bob", "Reset password", "Create a reset link")
 	ada.sees(".error", "parleyd upgrade")
-	ada.clicks("Close", "Settings", "Shortest password")
+	ada.clicks("Close", "Settings", "Minimum password length")
 	ada.submit("value", "12")
 	ada.sees(".error", "parleyd upgrade")
 	ada.click("Close")

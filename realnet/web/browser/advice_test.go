@@ -31,7 +31,7 @@ func TestUnclaimedAccountIsPointedOut(t *testing.T) {
 	ada.openConversation("#general")
 	ada.say("@bob are you there?")
 	ada.sees("#toast", "has not signed in yet")
-	ada.lookBehind("unclaimed-directory", "not here yet", "Directory")
+	ada.lookBehind("unclaimed-directory", "invited", "Directory")
 
 	bob := open(t, c.url)
 	bob.submit("name", "Bob Okafor", "password", password)
@@ -54,11 +54,11 @@ func TestUnclaimedAccountIsPointedOut(t *testing.T) {
 	bob.click("Create an account")
 	bob.until("((e) => (e.value = $[0], setTimeout(() => e.dispatchEvent(new Event('input')), 50)))(all('[name=code]')[0])",
 		"parley://a:1/reset#keys."+code)
-	bob.sees(".card", "are here already")
+	bob.sees(".card", "are ready")
 	bob.submit("password", password)
 	bob.sees(".body", "are you there?")
 	ada.click("Directory")
-	ada.until("texts('.person').filter((text) => text.includes('not here yet')).join() === 'cy not here yet'")
+	ada.until("texts('.person').filter((text) => text.includes('invited')).join() === 'cy invited'")
 }
 
 // Somebody who uses the provider before linking, or before opening their personal invite, is led back to
@@ -73,29 +73,29 @@ func TestSecondAccountLeadsBackToTheFirst(t *testing.T) {
 	ada := open(t, c.url)
 	ada.continueAs("Continue with Acme", "ada")
 	ada.isProposed("ada2")
-	ada.click("I have an account already")
-	ada.sees(".card", "No new account was made")
+	ada.click("I already have an account")
+	ada.sees(".card", "No new account was created")
 	ada.look("second-account")
 	ada.clicks("Back", "Start chatting")
 	ada.sees("#account", "ada")
 	ada.isOnline(true)
 
 	first.reloadAndWait()
-	first.clicks("Set it up", "Link your company account")
+	first.clicks("Set it up", "Link your SSO account")
 	first.submit("password", password)
 	first.continueAs("Continue with Acme", "ada")
-	first.sees("p", "has made a second account")
+	first.sees("p", "created a second account")
 
 	ada.clicks("Settings", "Delete account")
 	ada.sees("p", "cannot be undone")
 	ada.follow("button", "Delete account")
 	ada.continueAs("Continue with Acme", "ada")
-	ada.clicks("I have an account already", "Continue")
+	ada.clicks("I already have an account", "Continue")
 	ada.clickAmong(".primary", "Use a password")
 	ada.submit("name", "ada", "password", password)
 	ada.sees(".reminder", "Link this account first")
 	ada.look("link-offer")
-	ada.clicks("Set it up", "Link your company account")
+	ada.clicks("Set it up", "Link your SSO account")
 	ada.submit("password", password)
 	ada.continueAs("Continue with Acme", "ada")
 	ada.sees("p", "have no password here")
@@ -131,7 +131,7 @@ func TestComingAndGoingWithCompanySignIn(t *testing.T) {
 	code, hash := newLinkCode()
 	c.give(chat.CreateInvite{Hash: hash, Uses: 1, LifeNs: 3600e9, Guest: true})
 	gus := open(t, c.url+"/join#"+code)
-	gus.sees(".card", "No account at Acme?")
+	gus.sees(".card", "No Acme account?")
 	gus.click("Use a password")
 	gus.submit("name", "gus", "password", password)
 	gus.until("localStorage.unlinked")
@@ -164,9 +164,9 @@ func TestMentionAmongManyUnread(t *testing.T) {
 	bob.fill("#ops", 60)
 	ada.sees(".badge", "≤121")
 	ada.openConversation("#ops")
-	ada.sees("#hidden-mentions", "bob mentioned you further down")
+	ada.sees("#hidden-mentions", "bob mentioned you in a newer message")
 	ada.look("mention-further-down")
-	ada.click("Show it")
+	ada.click("View message")
 	ada.sees(".body", "can you decide?")
 	ada.seesNo("#hidden-mentions p")
 }
@@ -193,9 +193,9 @@ func TestRestoreNoticeOffersAllLostMessages(t *testing.T) {
 	bob.sees("#notice", "Repeat any recent sign-out")
 	bob.clicks("Delete 2", "Delete")
 	ada.sees("#notice", "Repeat any recent offboarding")
-	ada.sees("button", "Send 3 again")
+	ada.sees("button", "Resend 3")
 	ada.look("restored")
-	ada.click("Send 3 again")
+	ada.click("Resend 3")
 	bob.shows("one", "two", "three")
 }
 
@@ -254,7 +254,7 @@ func TestFurtherDownLeavesOutThreads(t *testing.T) {
 	ada.is("await importFile('chat/hidden_mentions.js').then((m) => m.hiddenMentions(m.state.open))")
 	ada.seesNo("#hidden-mentions p")
 	bob.fill("#general", 25)
-	ada.until("texts('#hidden-mentions p').join() === 'bob mentioned you further down. Show it'")
+	ada.until("texts('#hidden-mentions p').join() === 'bob mentioned you in a newer message. View message'")
 }
 
 // At an address to which the provider does not return, the page names the right one, and has a way back

@@ -246,7 +246,7 @@ func TestFileCardsListAndSearch(t *testing.T) {
 	tier.Nightly(t, "page")
 	_, ada := startSharing(t, 1)
 	ada.click("Files")
-	ada.sees(".hint", "Nobody has shared a file in #general")
+	ada.sees(".hint", "No files have been shared in #general")
 	ada.click("Close")
 	const html = "<script>window.pwned = 1</script>"
 	hostile := []sample{{`"><img src=x onerror=alert(1)> *a* @ada ` + "`b`.txt", "'a'"},
@@ -265,9 +265,9 @@ func TestFileCardsListAndSearch(t *testing.T) {
 		const { scrollWidth, clientWidth } = quote.querySelector(':scope > bdi');
 		return quote.style.width = '', scrollWidth <= clientWidth;
 	})(all('.quote')[0])`)
-	ada.sees(".file", "cat.png 33 bytes · Cannot be shown as a picture")
-	ada.sees(".file", "huge.png 33 bytes · Too many pixels")
-	ada.sees(".file", "cut.png 100 bytes · Cannot be shown as a picture")
+	ada.sees(".file", "cat.png 33 bytes · No preview available")
+	ada.sees(".file", "huge.png 33 bytes · Too large to preview")
+	ada.sees(".file", "cut.png 100 bytes · No preview available")
 	for _, f := range named {
 		ada.until("texts('.file bdi').includes($[0])", f.Name)
 	}
@@ -321,11 +321,11 @@ func TestLostFileAndAdministrationOfFiles(t *testing.T) {
 	ada.until("texts('.listed .missing')[0].includes('Lost') && all('.listed .file-action').length === 1")
 	ada.click("Close")
 
-	ada.clicks("Administration", "Settings", "Largest file")
+	ada.clicks("Administration", "Settings", "Maximum file size")
 	ada.submit("value", "2GiB")
 	ada.sees(".row", "2 GiB")
 	ada.click("Cluster")
-	for _, text := range []string{"1 file (1.5 KiB) stored", "1 file lost", "It holds 1 file (1.5 KiB)"} {
+	for _, text := range []string{"1 file (1.5 KiB) stored", "1 file lost", "Stores 1 file (1.5 KiB)"} {
 		ada.sees(".entries", text)
 	}
 }
@@ -341,9 +341,9 @@ func TestPhotosAndFilesOutliveTheirServer(t *testing.T) {
 	ada.clickAmong("#account", "Settings")
 	ada.click("Edit profile")
 	ada.choosePhoto("'no picture'")
-	ada.sees(".error", "picture")
+	ada.sees(".error", "image")
 	ada.choosePhoto("hills(500, 300, 330)")
-	ada.sees(".photo", "Your photo is saved")
+	ada.sees(".photo", "Photo saved")
 	ada.seesPictures(".avatar img", 1)
 	ada.lookIfAsked("files-photo")
 	ada.click("Close")
@@ -368,7 +368,7 @@ func TestPhotosAndFilesOutliveTheirServer(t *testing.T) {
 
 	ada.clickAmong("#account", "Settings")
 	ada.clicks("Edit profile", "Remove")
-	ada.sees(".photo", "Your photo is removed")
+	ada.sees(".photo", "Photo removed")
 	ada.until("!document.querySelector('.avatar img') && texts('.avatar')[0] === 'A'")
 }
 

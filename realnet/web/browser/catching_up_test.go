@@ -104,11 +104,11 @@ func TestChoicesFollowTheAccount(t *testing.T) {
 	regretted := bob.say("ada", "regretted")
 	ada.openConversation("#ops")
 	ada.click("Star")
-	ada.act("for members", "Save for later")
+	ada.act("for members", "Save message")
 	ada.hasTitle("(2) #ops")
 	ada.openConversation("bob")
-	ada.act("to keep", "Save for later")
-	ada.act("regretted", "Save for later")
+	ada.act("to keep", "Save message")
+	ada.act("regretted", "Save message")
 	ada.hasTitle("bob")
 	ada.clicks("Details", "Close conversation")
 	ada.listsConversations("#ops #general")
@@ -131,7 +131,7 @@ func TestChoicesFollowTheAccount(t *testing.T) {
 		p.until("texts('.excerpt').join() === 'to keep'")
 	}
 	ada.click("Done")
-	other.sees(".hint", "Nothing is saved")
+	other.sees(".hint", "No saved messages")
 	other.until("(await import('/chat/choices.js')).savedMessages().length === 0")
 }
 
@@ -204,8 +204,8 @@ func TestGroupHeaderAndForcedSignOut(t *testing.T) {
 	run(t, program(t, "parleyd"), "user", "suspend", "ada", "--data", c.dir(1))
 	ada.sees(".card", "Sign in")
 	// The card shows its own errors. A toast can only come late from the account, so it stays out.
-	ada.is("await import('/lib/dom.js').then((dom) => { dom.toast('secret late answer'); dom.showError(new Error('No connection')); return true; })")
-	ada.sees("#signin .error", "No connection")
+	ada.is("await import('/lib/dom.js').then((dom) => { dom.toast('secret late answer'); dom.showError(new Error('You are offline')); return true; })")
+	ada.sees("#signin .error", "You are offline")
 	ada.is("!/secret|#general/i.test(document.documentElement.outerHTML)")
 }
 

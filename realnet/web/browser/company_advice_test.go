@@ -27,7 +27,7 @@ func TestNewcomerConfirmsTheName(t *testing.T) {
 	p.continueAs("Continue with Acme", "jm")
 	p.isProposed("jurgen.muller")
 	p.submit("name", "jürgen")
-	p.sees(".error", "cannot be used")
+	p.sees(".error", "not valid")
 	p.submit("name", "carl")
 	p.sees(".error", "carl is taken")
 	p.isProposed("carl2")
@@ -48,7 +48,7 @@ func TestProviderAsksAfterSignOut(t *testing.T) {
 	const asks = "location.search.includes('prompt=login') && all('#as-ada').length"
 	for _, end := range []func(){p.signOut, func() { open(t, c.url).takeOver("ada") }} {
 		end()
-		p.sees(".card a", "Sign out at Acme")
+		p.sees(".card a", "Sign out of Acme")
 		p.look("company-signed-out")
 		p.follow("button", "Continue with Acme")
 		p.until(asks)
@@ -70,10 +70,10 @@ func TestSignOutLinkEndsTheSession(t *testing.T) {
 	)
 	p := open(t, c.url).joinAs("ada")
 	p.signOut()
-	p.sees(".card a", "Sign out at Acme")
+	p.sees(".card a", "Sign out of Acme")
 	link := value[string](p, "all('.card a[target]')[0].href")
 	c.provider.SignInAs("ada")
-	for _, want := range []string{"ada is signed out", "Nobody is signed in"} {
+	for _, want := range []string{"ada is signed out", "You are signed out"} {
 		check(t, p.window.navigate(link))
 		p.sees("h1", want)
 	}
@@ -94,8 +94,8 @@ func TestOldSessionIsExplained(t *testing.T) {
 	p := open(t, c.url).joinAs("ada")
 	p.openWays("Create a single-use password")
 	p.continueAs("Continue with Acme", "ada")
-	p.sees(".error", "did not ask who you are")
-	p.sees("a", "Sign out at Acme")
+	p.sees(".error", "did not ask you to sign in again")
+	p.sees("a", "Sign out of Acme")
 	p.look("company-old-session")
 	// LOG
 	c.provider.Behave(oidctest.Behavior{})
@@ -112,20 +112,20 @@ func TestOnlyAPasskeyIsAskedFor(t *testing.T) {
 	ada.addAuthenticator()
 	ada.signUp("ada").openWays("Add a passkey")
 	ada.submit("password", password)
-	ada.click("Create the passkey")
+	ada.click("Create passkey")
 	recovery := ada.savedCodes()
 	ada.sees(".passkey", "")
 	ada.click("Close")
 	ada.signOut()
 	ada.submit("password", password)
 	ada.sees("h1", "Use your passkey")
-	ada.is("!/six digits/.test(texts('.card'))")
+	ada.is("!/six-digit/.test(texts('.card'))")
 	ada.look("only-passkey")
 
 	elsewhere := open(t, c.pageOf(1))
 	elsewhere.click("Sign in")
 	elsewhere.submit("name", "ada", "password", password)
-	elsewhere.sees(".card", "works only at localhost")
+	elsewhere.sees(".card", "only works at localhost")
 	elsewhere.submit("code", recovery[0])
 	elsewhere.sees("#title", "#general")
 }

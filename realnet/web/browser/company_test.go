@@ -187,12 +187,12 @@ func TestCompanyRefusalsInThePage(t *testing.T) {
 	p.until("all('[name=address]')[0].value.includes($[0])", oidctest.SecretPrefix)
 	p.look("company-trial")
 	check(t, p.window.navigate(answer+"x"))
-	p.sees("h1", "did not begin here")
+	p.sees("h1", "did not start here")
 	if c.provider.Requests(oidctest.TokenPath) != exchanges {
 		t.Error("a code was passed on with the wrong state")
 	}
 	check(t, p.window.navigate(strings.Replace(answer, "code=", "error=<b>no</b>&x=", 1)))
-	p.sees(".error", "cancelled or refused: <b>no</b>")
+	p.sees(".error", "cancelled or denied: <b>no</b>")
 	p.continueAs("Try again", "eve")
 	p.sees(".error", "not verified")
 	p.look("company-refused")
@@ -206,13 +206,13 @@ func TestCompanyRefusalsInThePage(t *testing.T) {
 	second.continueAs("Continue with Acme", "ada")
 	second.continueAs("Sign in here", "ada")
 	second.sees("#title", "#general")
-	p.sees(".card", "which ended this session")
+	p.sees(".card", "You were signed out because")
 
 	c.provider.Behave(oidctest.Behavior{
 		Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(http.StatusBadGateway, "", "")},
 	})
 	p.continueAs("Continue with Acme", "ada")
-	p.sees(".error", "does not work at present")
+	p.sees(".error", "is currently unavailable")
 	second.say("we talk on")
 	second.shows("we talk on")
 	link := regexp.MustCompile(`ada\.[\w-]{22}`).FindString(run(t, program(t, "parleyd"), "user", "rescue",
@@ -224,7 +224,7 @@ func TestCompanyRefusalsInThePage(t *testing.T) {
 	rescued.shows("we talk on")
 	again := p.another(c.url + "/rescue#" + link)
 	again.click("Sign in as ada")
-	again.sees(".error", "was used")
+	again.sees(".error", "been used")
 }
 
 // A team with passwords moves to its provider: by linking, by a reset link, and by an invite for somebody
@@ -238,17 +238,17 @@ func TestTeamMovesToItsProvider(t *testing.T) {
 	c.give(chat.Set{Name: "login-policy", Value: "multi"})
 	ada.clicks("Administration")
 	ada.clickAmong(".tabs a", "Settings")
-	ada.clicks("Company sign-in", "Required", "Save")
+	ada.clicks("Single sign-on (SSO)", "Required", "Save")
 	ada.sees(".error", "Link your own account first")
 	ada.click("Close")
-	ada.openWays("Link your company account")
+	ada.openWays("Link your SSO account")
 	ada.submit("password", password)
 	ada.sees("h2", "Link your account")
 	ada.look("link")
 	ada.continueAs("Continue with Acme", "ada")
 	ada.sees("p", "have no password here")
 	ada.look("ways-linked")
-	ada.clicks("Close", "Company sign-in", "Required", "Save")
+	ada.clicks("Close", "Single sign-on (SSO)", "Required", "Save")
 	ada.sees("#toast", "saved")
 
 	bob.until("dispatchEvent(new Event('focus')), texts('.absent').join().includes('Link your account')")
@@ -258,7 +258,7 @@ func TestTeamMovesToItsProvider(t *testing.T) {
 	bob.submit("name", "bob", "password", password)
 	bob.sees(".error", "not linked yet")
 	bob.submit("name", "ada", "password", password)
-	bob.sees(".error", "wrong")
+	bob.sees(".error", "Incorrect")
 	ada.clicks("Accounts")
 	ada.write("[name=find]", "unlinked")
 	ada.sees(".hint", "1 account · 1 with only a password")
@@ -272,7 +272,7 @@ func TestTeamMovesToItsProvider(t *testing.T) {
 	ada.write("[name=find]", "bob")
 	ada.clickAmong(".row", "bob")
 	ada.clicks("Unlink", "Unlink")
-	ada.sees("h2", "Reset the password of bob")
+	ada.sees("h2", "Reset password for bob")
 	bob.sees(".card", "signed out")
 
 	code, hash := newLinkCode()
@@ -282,13 +282,13 @@ func TestTeamMovesToItsProvider(t *testing.T) {
 	kim.forgetProof()
 	kim.clicks("Settings", "Delete account")
 	kim.continueAs("Continue with Acme", "ada")
-	kim.sees(".error", "does not belong to this account")
+	kim.sees(".error", "is not linked to this account")
 	kim.continueAs("Try again", "kim")
 	kim.sees("p", "cannot be undone")
 	kim.seesNo("[name=password]")
 	kim.follow("button", "Delete account")
 	kim.continueAs("Continue with Acme", "kim")
-	kim.sees(".error", "no access")
+	kim.sees(".error", "does not have access")
 }
 
 // Who is removed at the provider is signed out, and the administrator is led to offboarding. If it was a mistake, no
@@ -304,11 +304,11 @@ func TestRemovalAtTheProviderInThePage(t *testing.T) {
 	lea.sees("#pending", "not sent yet")
 	lea.write("textarea", "a draft")
 	c.provider.Remove("lea")
-	lea.sees(".card", "Not all of your messages were sent")
+	lea.sees(".card", "Some of your messages were not sent")
 	lea.look("removed")
 	c.provider.Add("lea", nil)
 	lea.continueAs("Continue with Acme", "lea")
-	lea.click("Send again")
+	lea.click("Resend")
 	ada.shows("not sent yet")
 	lea.hasDraft("a draft")
 
@@ -316,7 +316,7 @@ func TestRemovalAtTheProviderInThePage(t *testing.T) {
 	lea.sees(".card", "signed out by")
 	ada.until("dispatchEvent(new Event('focus')), all('#administration').length")
 	ada.click("Administration")
-	ada.sees(".hint", "1 removed at the provider")
+	ada.sees(".hint", "1 removed at the SSO provider")
 	ada.look("accounts-removed")
 	ada.clickAmong(".row", "Removed")
 	ada.sees(".caution", "If they have left")
@@ -324,7 +324,7 @@ func TestRemovalAtTheProviderInThePage(t *testing.T) {
 	ada.click("Offboard lea")
 	ada.sees("h2", "Offboard lea?")
 	ada.click("Offboard")
-	ada.sees("h2", "lea is offboarded")
+	ada.sees("h2", "lea was offboarded")
 
 	c.give(chat.Set{Name: "session-max", Value: "1s"})
 	ada.sees(".card", "time limit")
@@ -343,13 +343,13 @@ func TestOffboardedNameInThePage(t *testing.T) {
 	ada.click("Offboard")
 	ada.sees("h2", "Offboard lea?")
 	ada.click("Offboard")
-	ada.sees("h2", "lea is offboarded")
+	ada.sees("h2", "lea was offboarded")
 	ada.sees("p", "Remove lea at Acme too")
 	ada.lookIfAsked("offboarded-unlinked")
 
 	lea := open(t, c.url)
 	lea.continueAs("Continue with Acme", "lea")
-	lea.sees(".error", "A suspended account here has the same name")
+	lea.sees(".error", "A suspended account has the same name")
 	lea.lookIfAsked("suspended-name")
 }
 
@@ -366,7 +366,7 @@ func TestPageApprovesTerminals(t *testing.T) {
 	ada := open(t, c.url+"/approve")
 	ada.continueAs("Continue with Acme", "ada")
 	ada.click("Start chatting")
-	ada.sees(".caution", "Never enter a code that somebody else gave you")
+	ada.sees(".caution", "Never enter a code that someone else gave you")
 	ada.look("approve")
 	terminal := login(program(t, "parley"), "--browser")
 	code := terminal.AwaitMatch(`((?:[A-Z2-7]{4}-){3}[A-Z2-7]{4})`)

@@ -63,7 +63,7 @@ func (p person) addManyEmoji(n int) {
 // bytes] that may use makers.
 func (p *tab) chooseEmojiFiles(files string) {
 	p.t.Helper()
-	p.sees(".team-emoji button", "Add pictures")
+	p.sees(".team-emoji button", "Add images")
 	value[bool](p, `(() => { `+makers+`
 		const chosen = new DataTransfer();
 		for (const [name, bytes] of `+files+`) chosen.items.add(new File([bytes], name));
@@ -139,9 +139,9 @@ func TestManageCustomEmoji(t *testing.T) {
 	bob.chooseEmojiFiles(`[['dawn.png', hills(64, 64, 10)], ['High Noon.PNG', hills(128, 64, 130)], ['high_noon.png', hills(9, 9, 1)],
 		['.DS_Store', 'x'], ['<img src=x>.png', 'words'], ['cut.png', hills(64, 64, 1).slice(0, 99)],
 		['empty.png', ''], ['wide.png', hills(1025, 2, 1)]]`)
-	bob.sees(".team-emoji [role=status]", "Of 7 files, 1 added, 1 unchanged, 5 refused.")
+	bob.sees(".team-emoji [role=status]", "7 files: 1 added, 1 unchanged, 5 rejected.")
 	for _, cause := range []string{
-		"<img src=x>.pngThe file holds text", "cut off", "is empty", "Another picture", "1025×2 pixels",
+		"<img src=x>.pngThe file holds text", "cut off", "is empty", "Another emoji", "1025×2 pixels",
 	} {
 		bob.sees(".team-emoji li", cause)
 	}
@@ -163,7 +163,7 @@ func TestManageCustomEmoji(t *testing.T) {
 
 	c.give(chat.Set{Name: "add-emoji", Value: "admins"})
 	bob.clicks("Settings", "Custom emoji")
-	bob.sees(".team-emoji .hint", "Only administrators add emoji here.")
+	bob.sees(".team-emoji .hint", "Only administrators can add emoji.")
 }
 
 // A return visit draws pictures at once and asks nothing about them. The picker fetches only those in sight.

@@ -45,7 +45,7 @@ func TestResultsStandBeside(t *testing.T) {
 	ada.look("panel-search")
 
 	ada.click("Mentions")
-	ada.sees("#panel", "Nobody has mentioned you")
+	ada.sees("#panel", "No mentions yet")
 	mention := bob.say("#ops", "@ada look")
 	ada.hasTexts("#panel .excerpt", "@ada look")
 	ada.look("panel-mentions")
@@ -53,21 +53,21 @@ func TestResultsStandBeside(t *testing.T) {
 	ada.hasNoCopyOf("@ada look")
 
 	ada.click("Saved")
-	ada.sees("#panel", "Nothing is saved")
-	ada.act("agreed", "Save for later")
+	ada.sees("#panel", "No saved messages")
+	ada.act("agreed", "Save message")
 	ada.hasTexts("#panel .excerpt", "agreed")
 
 	ada.click("Files")
-	ada.sees("#panel", "Nobody has shared")
+	ada.sees("#panel", "No files have been shared")
 	ada.share("", sample{"notes.pdf", "'x'"})
 	ada.sees("#panel .file", "notes.pdf")
 
 	ada.click("Pinned messages")
-	ada.sees("#panel", "Nothing is pinned in #general")
+	ada.sees("#panel", "No pinned messages in #general")
 	bob.do(chat.Pin{In: general, Seq: plan.Seq})
 	ada.hasTexts("#panel .excerpt", "the plan")
 	ada.openConversation("#ops")
-	ada.sees("#panel", "Nothing is pinned in #ops")
+	ada.sees("#panel", "No pinned messages in #ops")
 	ada.keys(kb.F6 + kb.Escape)
 	ada.seesNo("#panel")
 	ada.hasFocusOn("#app *")
@@ -133,7 +133,7 @@ func TestForwardAndCopyText(t *testing.T) {
 	ada.click("Cancel")
 	ada.hasValue("comment", "/remind me")
 	ada.submit("comment", "for @cy")
-	ada.sees("#toast", "Cy Young is not there")
+	ada.sees("#toast", "Cy Young is not in that room")
 	ada.openConversation("#ops")
 	ada.sees(".linked", "the plan")
 	ada.sees(".absent", "Cy Young")
@@ -151,8 +151,8 @@ func TestTextFileOpensInPlace(t *testing.T) {
 		{"page.html", fmt.Sprintf("%q", html), html},
 		{"excel.csv", "Uint8Array.of(71, 114, 252, 110)", "Grün"},
 		{"NOTES", "Uint8Array.of(255, 254, 22, 4)", "Ж"},
-		{"program", "Uint8Array.of(127, 0, 1)", "not text"},
-		{"app.log.1", `'€€€\n'.repeat(30000)`, "\n€These are the first 256"},
+		{"program", "Uint8Array.of(127, 0, 1)", "not a text file"},
+		{"app.log.1", `'€€€\n'.repeat(30000)`, "\n€Showing the first 256"},
 	} {
 		sent, _ := ada.share("", sample{file.name, file.blob})
 		ada.click("Show " + file.name)
@@ -205,12 +205,12 @@ func TestListFoldsAndShowsStatus(t *testing.T) {
 	ada.listsPeople("Ábel", "ada", "Zed Okafor")
 	ada.look("members")
 	ada.clicks("Add people", "Back to the details", "Close", "Settings")
-	for _, page := range []string{"Edit profile", "Notifications", "Devices", "Signing in", "Change password",
+	for _, page := range []string{"Edit profile", "Notifications", "Devices", "Sign-in methods", "Change password",
 		"Blocked people", "Help", "Delete account"} {
 		ada.clicks(page, "Back to Settings")
 		ada.seesNo(".back")
 	}
-	ada.lookBehind("way-back", "nobody", "Blocked people")
+	ada.lookBehind("way-back", "not blocked", "Blocked people")
 	ada.click("Directory")
 	ada.seesNo(".back")
 }
@@ -261,7 +261,7 @@ func TestResultsEndWithTheSession(t *testing.T) {
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	ada.click("Mentions")
-	ada.sees("#panel", "Nobody has mentioned you")
+	ada.sees("#panel", "No mentions yet")
 	c.operate("user", "suspend", "ada")
 	ada.sees("#signin", "Sign in")
 	ada.is("(await import('/lib/dom.js')).$('panel').childElementCount === 0")

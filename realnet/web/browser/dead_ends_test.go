@@ -47,12 +47,12 @@ func TestLeavingThreadsWithoutConversation(t *testing.T) {
 	c.give(chat.CreateInvite{Hash: hash, Uses: 1, LifeNs: 3600e9, Guest: true})
 	gus := open(t, c.url+"/join#"+code)
 	gus.submit("name", "gus", "password", password)
-	gus.sees(".beginning", "You are a guest here")
+	gus.sees(".beginning", "You are a guest")
 	gus.click("Threads")
 	gus.sees("#title", "Threads")
-	gus.sees(".none", "no threads")
+	gus.sees(".none", "No threads")
 	gus.until("history.back(), true")
-	gus.sees(".beginning", "You are a guest here")
+	gus.sees(".beginning", "You are a guest")
 	gus.until("texts('#title')[0] === 'Parley' && document.title === 'Parley'")
 }
 

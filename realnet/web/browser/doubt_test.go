@@ -27,7 +27,7 @@ func TestDoubtInThePage(t *testing.T) {
 	ada.sees(".hint", "2 not confirmed")
 	ada.look("accounts-in-doubt")
 	ada.clickAmong(".row", "Member")
-	ada.sees(".caution", "does not confirm lea")
+	ada.sees(".caution", "is not confirming lea")
 	ada.look("account-in-doubt")
 	ada.clicks("Sign out lea", "Sign out")
 	lea.sees(".card", "signed out by")

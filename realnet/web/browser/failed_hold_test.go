@@ -51,7 +51,7 @@ func TestFailedHoldRevokesAllTokens(t *testing.T) {
 	lea.do(chat.CreateBot{Name: "deploy", Hash: chat.InviteHash{1}})
 	lea.do(chat.CreateBot{Name: "digest", Hash: chat.InviteHash{2}})
 	ada.failHolds()
-	ada.clicks("Administration", "Lea Brandt", "Suspend", "Revoke the tokens of these bots")
+	ada.clicks("Administration", "Lea Brandt", "Suspend", "Revoke these bots’ tokens")
 	ada.clickAmong("dialog label", "Hold scheduled messages")
 	ada.click("Suspend")
 	ada.sees("dialog .error", "scheduled messages may still be sent")

@@ -58,7 +58,7 @@ const watchQuestions = `((send, realFetch) => {
 		return answer;
 	};
 	new MutationObserver(() => trap.complaints.push(...[...document.querySelectorAll('.error, .problem, #toast, #banner')]
-		.filter((e) => e.id !== 'banner' || e.textContent.includes('Too few')).map((e) => e.textContent).filter(Boolean)))
+		.filter((e) => e.id !== 'banner' || e.textContent.includes('Not enough')).map((e) => e.textContent).filter(Boolean)))
 		.observe(document.body, { childList: true, subtree: true });
 	return true;
 })(WebSocket.prototype.send, fetch)`
@@ -125,13 +125,13 @@ var waysToAsk = map[string]struct {
 	"listActions":        {[]string{"#/admin/record"}, "login-policy"},
 	"listAllRooms":       {[]string{"#/admin/rooms"}, "lunch"},
 	"listBelongings":     {[]string{"#/admin/accounts", "Bob Berg", "Offboard"}, "lunch"},
-	"listBlocked":        {[]string{"Settings", "Blocked people"}, "nobody"},
+	"listBlocked":        {[]string{"Settings", "Blocked people"}, "not blocked"},
 	"listChoices":        {[]string{"askNow({ listChoices: {} })"}, ""},
-	"listConversations":  {[]string{"#/to/%23lunch"}, "without being a member"},
+	"listConversations":  {[]string{"#/to/%23lunch"}, "You are previewing"},
 	"listDevices":        {[]string{"Settings", "Devices"}, "This device"},
-	"listEmoji":          {[]string{"Settings", "Custom emoji"}, "no emoji of its own"},
+	"listEmoji":          {[]string{"Settings", "Custom emoji"}, "No custom emoji yet"},
 	"listErased":         {[]string{"#/admin/retention"}, ""},
-	"listFactors":        {[]string{"Settings", "Signing in"}, "Authenticator app"},
+	"listFactors":        {[]string{"Settings", "Sign-in methods"}, "Authenticator app"},
 	"listHooks":          {[]string{"#/admin/webhooks"}, ""},
 	"listInvites":        {[]string{"#/admin/invites"}, ""},
 	"listMembers":        {[]string{"Details"}, "2 members"},
@@ -142,10 +142,10 @@ var waysToAsk = map[string]struct {
 	"listScheduled":      {[]string{"Settings", "Edit profile"}, "Clear the status"},
 	"listSettings":       {[]string{"#/admin/settings"}, ""},
 	"listUserGroups":     {[]string{"Directory", "User groups"}, "0 user groups"},
-	"previewErasure":     {[]string{"#/admin/rooms", "lunch", "Delete room"}, "Its name becomes free"},
+	"previewErasure":     {[]string{"#/admin/rooms", "lunch", "Delete room"}, "Its name will become available"},
 	"search":             {[]string{"Search or jump", "search invoice"}, "the invoice is a zebra"},
 	"showNotify":         {[]string{"askNow({ showNotify: {} })"}, ""},
-	"whoami":             {[]string{"Settings", "Signing in"}, "Authenticator app"},
+	"whoami":             {[]string{"Settings", "Sign-in methods"}, "Authenticator app"},
 	"/api/session":       {[]string{"request('GET', '/api/session')"}, ""},
 	"/api/cluster":       {[]string{"#/admin/cluster"}, "leader"},
 	"/api/filters":       {[]string{"Search or jump", "search zebra from:bob"}, "the invoice is a zebra"},
@@ -264,7 +264,7 @@ func TestChangeSurvivesFailoverOnce(t *testing.T) {
 	ada.keys("\r")
 	ada.sees("dialog form [aria-busy]", "Create")
 	ada.clickAmong("dialog button", "Close")
-	ada.sees("#toast", "It was cancelled")
+	ada.sees("#toast", "was cancelled")
 	ada.is("trap.release()")
 	ada.isOnline(true)
 	ada.outboxIsEmpty()
@@ -286,12 +286,12 @@ func TestQuestionNamesTheOutage(t *testing.T) {
 	c.kill(1)
 	c.kill(2)
 	ada.click("Details")
-	ada.sees(".error", "Too few servers answer")
-	ada.until(bannerSays, "Too few servers answer")
+	ada.sees(".error", "Not enough servers are responding")
+	ada.until(bannerSays, "Not enough servers are responding")
 	c.kill(3)
-	ada.until(bannerSays, "does not answer")
+	ada.until(bannerSays, "is not responding")
 	ada.click("Try again")
-	ada.sees(".error", "no connection")
+	ada.sees(".error", "You are offline")
 }
 
 // A download goes on at the next server, where it has broken off.

@@ -65,7 +65,7 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.keys("bo")
 	ada.offers("*bob,bobsleigh,Search for “bo”")
 	ada.keys(kb.ArrowUp + "\r")
-	ada.sees(".results", "No message matches")
+	ada.sees(".results", "No messages found")
 	ada.write("[name=words]", "dev")
 	ada.offers("dev-ops,*Search for “dev”") // beside results, Enter searches again
 	ada.write("[name=words]", "#dev")
@@ -138,7 +138,7 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.keys(kb.Escape)
 	again()
 	ada.isOnline(true)
-	ada.sees("#spoken", "#dev-ops is marked as read")
+	ada.sees("#spoken", "Marked #dev-ops as read")
 	ada.seesNo("[aria-current] .badge")
 }
 

@@ -84,7 +84,7 @@ func TestForwardOffersACopy(t *testing.T) {
 	ada.sees(".audience", "nora cannot read it, because its conversation is private.")
 	ada.look("forward-private")
 	ada.keys("FYI\r")
-	ada.sees(".error", "Nobody there can read it")
+	ada.sees(".error", "No one there can read")
 	ada.tabTo("Send a copy")
 	ada.keys("\r")
 	nora.openConversation("ada")
@@ -97,7 +97,7 @@ func TestForwardOffersACopy(t *testing.T) {
 	ada.sees(".audience", "nora cannot read it")
 	ada.keys("\r")
 	nora.openConversation("#general")
-	nora.sees(".linked", "You cannot read this message")
+	nora.sees(".linked", "This message is private")
 	nora.hasNoCopyOf("zebra")
 	nora.look("forward-hidden")
 
@@ -107,5 +107,5 @@ func TestForwardOffersACopy(t *testing.T) {
 	bob.takeBack(slip)
 	ada.hasNoCopyOf("a slip")
 	ada.click("Send a copy")
-	ada.sees(".error", "nothing was sent")
+	ada.sees(".error", "Nothing was sent")
 }

@@ -15,7 +15,7 @@ func TestWrappedInviteAndHighlights(t *testing.T) {
 	c := startCluster(t, 1, "--registration", "invite")
 	cut := len(c.url) - 10
 	ada := open(t, c.url[:cut]) // what a click on the first line opens
-	ada.sees(".card", "The link is cut off")
+	ada.sees(".card", "This link is incomplete")
 	ada.submit("name", "ada", "password", password, "code", "> <"+c.url[:cut]+" > "+c.url[cut:]+">. See you")
 	const text = "👍 plan C or C++ in Łódź"
 	ada.say(text)

@@ -23,7 +23,7 @@ func TestInstalledPageSharesDownloads(t *testing.T) {
 	}})`)
 	ada.clicks("Download plan.txt", "Save or share")
 	ada.until("shared === 'plan.txt: the plan'")
-	ada.clicks("Administration", "Record", "Download as JSON")
+	ada.clicks("Administration", "Audit log", "Download as JSON")
 	ada.until("shared.includes('actions.json: [')")
 }
 
@@ -71,7 +71,7 @@ func TestLostDatabaseOffersReload(t *testing.T) {
 	ada.outboxIsEmpty()
 	ada.until("addEventListener('unhandledrejection', (e) => e.preventDefault()), window.allLost = window.isOld = true")
 	ada.say("two")
-	ada.sees("#toast", "cannot store")
+	ada.sees("#toast", "could not save")
 	ada.look("storage")
 	ada.click("Send") // the toast may have gone meanwhile
 	ada.click("Reload")

@@ -163,7 +163,7 @@ func TestScheduledReplyFails(t *testing.T) {
 	ada.look("later-failed")
 	ada.pressAtItem("I do", "Send now")
 	ada.clickAmong("dialog button", "Send now")
-	ada.sees(".error", "only for members")
+	ada.sees(".error", "Only members of the room")
 	ada.click("Cancel")
 
 	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#ops"}, User: "ada"})
@@ -299,7 +299,7 @@ func TestScheduledTextIsTreatedAsASentOne(t *testing.T) {
 	ada.seesNo("#later, .send-later")
 	ada.say("now")
 	ada.act("now", "More actions")
-	ada.is("texts('.sheet button').includes('Save for later') && !texts('.sheet button').includes('Remind me')")
+	ada.is("texts('.sheet button').includes('Save message') && !texts('.sheet button').includes('Remind me')")
 	ada.clicks("Close", "Settings", "Edit profile")
 	ada.until("all('[name=status]').length && !all('.when').length")
 }
@@ -353,7 +353,7 @@ func TestLaterOnAPhone(t *testing.T) {
 	ada.write("[name=when]", "in 2 hours")
 	ada.look("status-end")
 	ada.click("Save")
-	ada.sees("#toast", "Your profile is saved")
+	ada.sees("#toast", "Profile saved")
 	ada.clicks("Later", "New reminder")
 	ada.write("[name=text]", "Stand-up in five minutes")
 	ada.until("all('select')[0].selectedIndex = 1")

@@ -30,11 +30,11 @@ func TestPageLimitsAndCleaning(t *testing.T) {
 	ada.sees("#rooms", "junk")
 	ada.openConversation("general")
 	ada.say("hello")
-	ada.sees("body", "the setting daily-bytes")
+	ada.sees("body", "the daily-bytes setting")
 	for _, step := range []struct{ button, name, where, text string }{
 		{"Create a room", "mine", ".error",
-			"There are 3 active rooms here. Somebody must archive one first. The limit is the setting cluster-rooms"},
-		{"Leave many", "eve", "#toast", "You have left 2 rooms."},
+			"limit of 3 active rooms. Archive a room first. An operator can change this limit with the cluster-rooms"},
+		{"Leave multiple", "eve", "#toast", "You left 2 rooms."},
 		{"Clean up", "eve", "#toast", "Archived 2 rooms."},
 	} {
 		ada.until("document.querySelector('dialog[open]')?.close(), true")

@@ -167,7 +167,7 @@ func TestFileFailsToLoad(t *testing.T) {
 		file, says string
 		fault      http.HandlerFunc
 	}{
-		{"main.js", "could not load main.js: the server answers with error 502", badGateway},
+		{"main.js", "could not load main.js: the server returned error 502", badGateway},
 		{"outbox.js", "could not load net/outbox.js", badGateway},
 		{"page.css", "could not load page.css", half},
 		{"shared.js", "could not load shared.js", func(w http.ResponseWriter, r *http.Request) {
@@ -236,7 +236,7 @@ func TestBrowserCannotRunThePage(t *testing.T) {
 	})
 	t.Run("no reload loop", func(t *testing.T) {
 		p := openWith(t, c.url, ignoreErrors+quickRetries+"delete Element.prototype.before;")
-		p.sees("#loading", "before is not a function. Reloading has not helped")
+		p.sees("#loading", "before is not a function. Reloading did not help")
 	})
 }
 
@@ -363,7 +363,7 @@ func TestTabKeepsVersionAtProvidersAnswer(t *testing.T) {
 	f := startFileProxy(t, startCluster(t, 1))
 	f.answer(f.version("first"))
 	p := openWith(t, f.url+"/signin?state=unknown&code=unknown", "")
-	p.sees("#signin", "did not begin here")
+	p.sees("#signin", "did not start here")
 	f.answer(f.version("second"))
 	want := f.asked.Load() + 30 // more than two checks
 	realnettest.Until(t, "checks", func() bool { return value[bool](p, wakeUp) && f.asked.Load() > want })

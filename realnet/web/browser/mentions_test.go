@@ -75,7 +75,7 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 	ada.click("Close")
 
 	// A mention in a thread that Ada does not follow stays unread until she has seen it.
-	ada.click("Close the thread")
+	ada.click("Close thread")
 	ada.seesNo("#thread")
 	before := bob.reply("#general", other, "before")
 	bob.reply("#general", other, "@channel hidden")
@@ -86,7 +86,7 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 	ada.click("Mentions")
 	ada.until("texts('.listed a:has(.badge) .excerpt').join() === '@channel hidden'")
 	ada.click("Close")
-	ada.click("Show it")
+	ada.click("View message")
 	ada.sees("#thread article:focus", "@channel hidden")
 	ada.seesNo("#hidden-mentions a, #rooms a.unread")
 

@@ -28,8 +28,8 @@ func TestOffboarding(t *testing.T) {
 	url := strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/" + token
 
 	ada.clicks("Administration", "Lea Brandt", "Suspend")
-	ada.sees(".consequences", "until lea is resumed, or somebody takes them over: alerts in #ops")
-	ada.clicks("Revoke the tokens of these bots", "Suspend")
+	ada.sees(".consequences", "until lea is reactivated or someone takes them over: alerts in #ops")
+	ada.clicks("Revoke these bots’ tokens", "Suspend")
 	ada.sees(".row", "No token")
 	ada.click("Webhooks")
 	ada.sees(".stopped", "lea is suspended")
@@ -47,7 +47,7 @@ func TestOffboarding(t *testing.T) {
 	postTo(t, ada.shownSecret(), `{"text":"three"}`, http.StatusOK)
 	postTo(t, url, `{"text":"four"}`, http.StatusNotFound)
 	ada.until("location.hash = '#/to/lea'")
-	ada.sees(".composer", "is suspended, and cannot read")
+	ada.sees(".composer", "is suspended and cannot read")
 }
 
 // The webhook of a deleted account goes on until the page offboards that account.
@@ -65,14 +65,14 @@ func TestOffboardingDeletedAccount(t *testing.T) {
 
 	ada.clicks("Administration", "Offboard a deleted account")
 	ada.submit("name", "nobody")
-	ada.sees(".error", "No deleted account")
+	ada.sees(".error", "no deleted account")
 	ada.submit("name", "lea")
 	ada.sees(".error", "lea exists")
 	lea.do(chat.DeleteAccount{}, password)
 	postTo(t, url, `{"text":"one"}`, http.StatusOK)
 	ada.submit("name", "lea (deleted)")
 	ada.clicks("Revoke them instead", "Offboard")
-	ada.sees("#dialog-title", "lea is offboarded")
+	ada.sees("#dialog-title", "lea was offboarded")
 	postTo(t, url, `{"text":"two"}`, http.StatusNotFound)
 }
 
@@ -87,10 +87,10 @@ func TestOffboardingDialogClosesWaysBack(t *testing.T) {
 
 	ada.clicks("Administration", "Lea Brandt", "Offboard")
 	ada.sees("p", "ada is not a member of #ops")
-	ada.clicks("End the invite by an operator, with 49 uses left", "Offboard")
-	ada.sees("#dialog-title", "lea is offboarded")
+	ada.clicks("Revoke the invite from an operator, with 49 uses left", "Offboard")
+	ada.sees("#dialog-title", "lea was offboarded")
 	ada.clicks("Done", "Lea Brandt", "Offboard")
-	ada.sees("p", "stays suspended")
+	ada.sees("p", "will stay suspended")
 	ada.until("!document.getElementById('dialog').textContent.includes('49 uses')")
 }
 

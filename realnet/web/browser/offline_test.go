@@ -97,7 +97,7 @@ func TestPageStartsOnABadLine(t *testing.T) {
 // A page that has started without a connection learns what has happened to the cluster, or to its device.
 func TestOfflineStartMeetsAnotherCluster(t *testing.T) {
 	tier.Nightly(t, "page")
-	for _, told := range []string{"restored from a backup", "went back in time", "Sign in"} {
+	for _, told := range []string{"restored from a backup", "was rolled back", "Sign in"} {
 		t.Run(told, func(t *testing.T) {
 			c := startCluster(t, 1)
 			serveAgain := c.serveAlone()
@@ -120,7 +120,7 @@ func TestOfflineStartMeetsAnotherCluster(t *testing.T) {
 			switch told {
 			case "restored from a backup":
 				restore()
-			case "went back in time":
+			case "was rolled back":
 				c.data = image
 			}
 			serveAgain()

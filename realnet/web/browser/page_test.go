@@ -62,7 +62,7 @@ func TestReloadAndSecondTab(t *testing.T) {
 	ada.write("textarea", "a draft")
 	ada.do(chromedp.Reload())
 	ada.until("texts('.pending p').join() === 'one,two'")
-	ada.sees("#banner", "What you write is kept")
+	ada.sees("#banner", "will be sent when you reconnect")
 	c.restart(2)
 	ada.shows("one", "two")
 	ada.until("all('textarea')[0].value === 'a draft'")
@@ -133,7 +133,7 @@ func TestMarkupStaysText(t *testing.T) {
 		ada.until("!document.querySelector('body script, img[src=x]')")
 	}
 	ada.submit("name", markup, "account", markup, "password", password)
-	ada.sees(".error", "cannot be used")
+	ada.sees(".error", "not valid")
 	ada.signUp("ada").click("Find or create a room")
 	ada.click("Create a room")
 	ada.submit("name", "markup", "topic", markup)

@@ -131,7 +131,7 @@ func TestMentionsOfLostRoom(t *testing.T) {
 	ada.sees(".excerpt", "look")
 	bob.do(chat.ChangeRoom{Op: chat.RemoveMember, Room: secret, User: "ada"})
 	ada.seesNo(".excerpt")
-	ada.is("!texts('#panel p').join().includes('More unread')")
+	ada.is("!texts('#panel p').join().includes('more unread')")
 }
 
 // A conversation with a draft stays in the list, and Close says so.
@@ -170,10 +170,10 @@ func TestQuietDayKeepsTypedHours(t *testing.T) {
 	c := startCluster(t, 1)
 	c.awaitLevel()
 	ada := open(t, c.url).signUp("ada")
-	ada.clicks("Settings", "Notifications", "at certain hours")
+	ada.clicks("Settings", "Notifications", "during set hours")
 	ada.until("all('#notify-from')[0].value = '19:30'")
 	ada.until("all('#notify-day-' + new Date().getDay())[0].click(), true")
-	ada.sees("#notify-quiet", "It is quiet now")
+	ada.sees("#notify-quiet", "Quiet hours are active now")
 	ada.is("all('#notify-from')[0].value === '19:30'")
 	ada.look("parts-quiet")
 }
@@ -186,7 +186,7 @@ func TestFixedSettingShowsItsValue(t *testing.T) {
 	host := strings.Repeat("push", 12) + ".example"
 	c.give(chat.Set{Name: "push-hosts", Value: host})
 	ada.visit("#/admin/settings")
-	ada.click("More push services")
+	ada.click("Additional push services")
 	ada.sees("dialog p", host)
 	ada.look("parts-setting")
 }
@@ -237,6 +237,6 @@ func TestSuspensionAdviceBelowLevel8(t *testing.T) {
 	ada.sees("dialog button", "Offboard")
 	ada.is("Object.defineProperty((await import('/lib/state.js')).state.hello, 'levelInForce', {get: () => 7, set() {}})")
 	ada.click("Suspend")
-	ada.sees(".consequences", "until lea is resumed: alerts")
+	ada.sees(".consequences", "until lea is reactivated: alerts")
 	ada.look("parts-suspend")
 }

@@ -81,7 +81,7 @@ func TestPendingTextsStandInTheirPlace(t *testing.T) {
 	thread.waitsWith("They are in the folder")
 	room.waitsWith("Meeting at eleven,I do, but I am in a tunnel,Please begin without me")
 	ada.look("pending-thread")
-	thread.press("Close the thread")
+	thread.press("Close thread")
 	ada.sees("#leads", "Your pending reply in a thread")
 	ada.look("pending-room")
 	ada.until("document.getElementById('open-menu').click(), true")
@@ -189,7 +189,7 @@ func TestTextThatHasLeftIsNotCorrected(t *testing.T) {
 	ada.sees("#toast", "Not saved")
 	ada.waitsWith("old")
 	ada.is("window.isHealed = true")
-	ada.sees("#toast", "sent meanwhile")
+	ada.sees("#toast", "already have been sent")
 	ada.composes("new", "Editing")
 	ada.press("Save")
 	ada.shows("new")
@@ -208,7 +208,7 @@ func TestTextThatHasLeftIsNotCorrected(t *testing.T) {
 	ada.is("deliver(), true")
 	ada.sees(".body", "regretted")
 	ada.is("window.holdsVoid = false, true")
-	ada.sees("#toast", "It was sent meanwhile")
+	ada.sees("#toast", "has already been sent")
 	ada.outboxIsEmpty()
 	ada.shows("new", "regretted")
 }
@@ -267,7 +267,7 @@ func TestFailedTextIsFoundAndCorrected(t *testing.T) {
 	bob.fill("#general", 40)
 	ada.sees(".body", "message 40")
 	ada.scrollsUp(300)
-	ada.click("Jump to what was not sent")
+	ada.click("Jump to unsent messages")
 	ada.until("document.activeElement.querySelector('.body').textContent === 'early'")
 	ada.click("Jump to latest")
 
@@ -285,8 +285,8 @@ func TestFailedTextIsFoundAndCorrected(t *testing.T) {
 
 	ada.pressOn("red secret", "Edit")
 	ada.draft("corrected")
-	ada.pressOn("red secret", "Send again")
-	ada.sees("#toast", "Save now edits it")
+	ada.pressOn("red secret", "Resend")
+	ada.sees("#toast", "Saving now edits it")
 	ada.press("Save")
 	ada.sees(".body", "corrected")
 
@@ -331,7 +331,7 @@ func TestWriterIsToldWhenTextIsSent(t *testing.T) {
 	bob.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: chat.Where{Name: "#old"}})
 	unseen.Interrupt()
 	serveAgain()
-	for _, told := range []string{"Not sent to #old", "@nobody reached nobody", "Nora Vik is not"} {
+	for _, told := range []string{"Not sent to #old", "@nobody did not notify anyone", "Nora Vik is not"} {
 		ada.until("toasts.join().includes($[0])", told)
 	}
 	ada.sees("#rooms a", "1 not sent")
@@ -339,6 +339,6 @@ func TestWriterIsToldWhenTextIsSent(t *testing.T) {
 	ada.sees("#pending .failed", "too late")
 	ada.look("pending-failed")
 	ada.openConversation("#ops")
-	ada.sees(".absent", "Nora Vik is not here")
+	ada.sees(".absent", "Nora Vik is not in this room")
 	ada.until("!(await (await import('/net/sender.js')).readBox()).receipts.some((r) => 'untold' in r)")
 }

@@ -157,7 +157,7 @@ func TestReactionsByKeysAndByFinger(t *testing.T) {
 	ada.sees(".listed", markup)
 	ada.is("!document.querySelector('body script, img[src=x]') && all('.listed li').length === 1")
 	bob.do(chat.Unsend{In: general, Seq: plan.Seq})
-	ada.sees(".hint", "Nothing is pinned")
+	ada.sees(".hint", "No pinned messages")
 	ada.click("Close")
 	ada.seesNo(".reactions, .pinned")
 }

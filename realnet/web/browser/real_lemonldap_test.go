@@ -119,7 +119,7 @@ func TestTrialRemovalAtLemonLDAP(t *testing.T) {
 	trial := proctest.Start(t, cmd)
 	p := open(t, trial.AwaitMatch(`(http://\S+)\n`))
 	p.signInAtLemonLDAP("lea")
-	p.sees("body", "This is a trial sign-in")
+	p.sees("body", "This is a test sign-in")
 	fmt.Fprintln(typed, value[string](p, "all('[name=address]')[0].value"))
 	trial.AwaitMatch(`(?s)dead token: .*invalid_request.*press Enter`)
 	l.control("/remove?name=lea")

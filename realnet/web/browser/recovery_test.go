@@ -61,7 +61,7 @@ func TestPageGoesOnAfterARestore(t *testing.T) {
 	restore()
 	serveAgain()
 	ada.sees(".failed", "restored from a backup")
-	ada.click("Send again")
+	ada.click("Resend")
 	ada.shows("kept", "pending", "lost")
 	if status := c.operate("status"); strings.Contains(status, "back in time") {
 		t.Errorf("a restore is no rollback:\n%s", status)
@@ -97,8 +97,8 @@ func TestRestoreDoesNotHideARollback(t *testing.T) {
 	unseen.Interrupt()
 	restore()
 	serveAgain()
-	ada.sees(".failed", "older copy")
-	ada.click("Send again")
+	ada.sees(".failed", "older data")
+	ada.click("Resend")
 	ada.shows("kept", "lost")
 	ada.seesNo(".failed")
 }
@@ -132,7 +132,7 @@ func TestUploadsAfterARestore(t *testing.T) {
 	restore()
 	serveAgain()
 	ada.sees(".failed", "No longer in this browser")
-	ada.until("!texts('.failed button').includes('Send again')")
+	ada.until("!texts('.failed button').includes('Resend')")
 	ada.click("Remove \u2068lost.txt")
 	ada.hasSent(waiting.String())
 	// the new upload may get the old id, so the ids themselves tell nothing
@@ -176,14 +176,14 @@ func TestPageNoticesARollback(t *testing.T) {
 	unseen.Interrupt()
 	serveAgain()
 	for _, tab := range []*tab{ada, bob} {
-		tab.sees("#notice", "went back in time")
+		tab.sees("#notice", "was rolled back")
 		tab.until("texts('#talk .body').join() === 'kept,new'") // below them, ada is offered her lost text
 	}
-	ada.sees(".failed", "older copy")
+	ada.sees(".failed", "older data")
 	ada.until("/Not sent to #general.*not in a thread/.test(texts('#talk .failed')[1])")
-	room.press("Send again")
+	room.press("Resend")
 	bob.shows("kept", "new", "lost")
-	room.press("Send again")
+	room.press("Resend")
 	bob.shows("kept", "new", "lost", "reply")
 	bob.click("Dismiss")
 	bob.seesNo("#notice p")

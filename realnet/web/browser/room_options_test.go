@@ -23,9 +23,9 @@ func TestRoomOptionsTeamNameAndQuietDays(t *testing.T) {
 	ada.keys("\r")
 	ada.sees(".titles", "büro-news")
 	ada.clicks("Details", "Limit to owners")
-	ada.sees(".setting", "Only owners begin")
-	ada.click("Add newcomers")
-	ada.sees(".setting", "Every new member")
+	ada.sees(".setting", "Only owners can post")
+	ada.click("Make default")
+	ada.sees(".setting", "are added automatically")
 
 	bob := open(t, c.url).signUp("bob")
 	bob.sees("#sidebar a", "büro-news")

@@ -153,9 +153,9 @@ func TestSettingsHaveUnits(t *testing.T) {
 	ada.clickAmong(".tabs a", "Settings")
 	for _, s := range []struct{ name, title, shown, typed, stored string }{
 		{"daily-bytes", "Text per day", "64 MiB", "1.5 mb", "1572864"},
-		{"max-file", "Largest file", "100 MiB", "2 GiB", "2GiB"},
-		{"unconfirmed-max", "If company sign-in is down", "3 days", "12 hours", "12h"},
-		{"push-delay", "Time to read first", "10 seconds", "1 minute", "1m"},
+		{"max-file", "Maximum file size", "100 MiB", "2 GiB", "2GiB"},
+		{"unconfirmed-max", "SSO outage grace period", "3 days", "12 hours", "12h"},
+		{"push-delay", "Notification delay", "10 seconds", "1 minute", "1m"},
 	} {
 		ada.hasTexts("#setting-"+s.name+" .value", s.shown)
 		ada.click(s.title)

@@ -175,11 +175,11 @@ func TestDialogsAnswerWhileOffline(t *testing.T) {
 	ada.until("document.getElementById('banner').textContent")
 	ada.click("Make member")
 	ada.click("Make member")
-	ada.sees(".error", "no connection")
+	ada.sees(".error", "You are offline")
 	for _, label := range []string{"Find or create a room", "Write to somebody", "Details"} {
 		ada.click("Close")
 		ada.click(label)
-		ada.sees(".error", "no connection")
+		ada.sees(".error", "You are offline")
 	}
 	ada.click("Close")
 	again()

@@ -145,7 +145,7 @@ func TestLongThread(t *testing.T) {
 	ada.hasUnreadReplies(root, true, 0)
 	thread.draft("for the thread")
 	thread.press("Jump to latest")
-	thread.press("Close the thread")
+	thread.press("Close thread")
 	ada.until("!location.hash.includes('/t/')")
 	bob.reply("#general", root, "news")
 	ada.hasUnreadReplies(root, true, 1)
@@ -171,7 +171,7 @@ func TestLongThread(t *testing.T) {
 	room.composes("", "")
 	room.holds("root", "between", "other")
 	ada.visit("#/c/%d/t/9999", root.Conversation)
-	ada.sees("#thread .beginning", "cannot be shown")
+	ada.sees("#thread .beginning", "is unavailable")
 	ada.seesNo("#thread textarea")
 }
 
@@ -325,7 +325,7 @@ func TestReleasedPageServerLacksThreads(t *testing.T) {
 	ada.keys("\r")
 	ada.sees("#thread .failed", "parleyd upgrade")
 	ada.pasteFiles("early.txt")
-	ada.sees("#toast", "Files cannot be sent. The servers are not ready for this yet.")
+	ada.sees("#toast", "Files cannot be sent. This feature is not enabled yet.")
 	ada.say("still here")
 	ada.until("all('.scroller')[0].scrollTop = 1e9, texts('#talk .body').slice(-2).join() === 'message 120,still here'")
 	bob.say("#general", "@channel too early")
@@ -334,7 +334,7 @@ func TestReleasedPageServerLacksThreads(t *testing.T) {
 	run(t, program(t, "parleyd"), "upgrade", "--data", c.dir(1))
 	bob.say("#general", "@channel now")
 	ada.sees(".mentioned", "@channel now")
-	thread.press("Send again")
+	thread.press("Resend")
 	thread.holds("message 120", "too early")
 	room.endsWith("@channel now")
 }

@@ -21,16 +21,16 @@ func TestNamesInEveryScript(t *testing.T) {
 	const marked = "[...all('.body').at(-1).querySelectorAll('.named')].map((a) => a.dataset.name).join() === $[0]"
 	ada.say("＠田中さん、#designを見て #noneを見て @Иван @ghost!")
 	ada.sees("#toast", "Иван")
-	ada.sees("#toast", "@ghost reached nobody")
+	ada.sees("#toast", "@ghost did not notify anyone")
 	ada.until(marked, "@aiko,#design")
 	ada.sees(".body", "#designを見て #noneを見て")
 	ada.say("@Ольга, привет")
-	ada.sees("h2", "Whom do you mean?")
+	ada.sees("h2", "Who do you mean?")
 	ada.lookIfAsked("whom")
 	ada.click("@olga2")
 	ada.until(marked, "@olga2")
 	ada.say("@Ольга, пока")
-	ada.click("Leave as typed")
+	ada.click("Send as typed")
 	ada.sees("#toast", "Ольга")
 }
 
@@ -57,7 +57,7 @@ func TestSearchForgives(t *testing.T) {
 		ada.submit("words", e[0])
 		ada.findsInTheEnd("texts('.hits mark').join() === $[0]", e[1])
 	}
-	ada.sees(".results", "Try fewer")
+	ada.sees(".results", "Try using fewer")
 	ivan.say("#general", "@ivan signs")
 	ada.submit("words", "Петров signs")
 	ada.findsInTheEnd("texts('.hits a > bdi').join().includes('signs')")
@@ -68,5 +68,5 @@ func TestSearchForgives(t *testing.T) {
 	ada.submit("words", "invoice -draft")
 	ada.sees(".error", "older version")
 	ada.submit("words", "invoice")
-	ada.sees(".results", "finds only whole words")
+	ada.sees(".results", "only matches whole words")
 }

@@ -202,7 +202,7 @@ func TestSendFiles(t *testing.T) {
 	ada.act("two files", "Edit")
 	room.composes("two files", "Editing")
 	ada.pasteFiles("late.txt")
-	ada.sees("#toast", "An edit changes only the text")
+	ada.sees("#toast", "cannot attach files while editing")
 	ada.say("both files")
 	ada.sees(".body", "both files")
 
@@ -232,7 +232,7 @@ func TestRefusedFiles(t *testing.T) {
 	ada.until("window.requests = 0, ((send) => XMLHttpRequest.prototype.send = function (body) { requests++; send.call(this, body); })(XMLHttpRequest.prototype.send)")
 	room.drop(onDisk(t, "empty.txt", nil), large, diskFile{path: t.TempDir()})
 	for _, text := range []string{
-		"The file is empty", "It has 1.2 MiB. A file can have up to 1 MiB", "A folder cannot be sent",
+		"The file is empty", "It is 1.2 MiB. Files can be up to 1 MiB", "Folders cannot be attached",
 	} {
 		ada.sees(".problems", text)
 	}
@@ -245,7 +245,7 @@ func TestRefusedFiles(t *testing.T) {
 	set("max-file", "2MiB") // the page has not heard of this
 	set("file-quota", "1MiB")
 	room.choose(large)
-	ada.sees(".problems", "Your files can take 1 MiB in all")
+	ada.sees(".problems", "your storage limit of 1 MiB")
 	ada.say("too much")
 	ada.sees("#toast", "could not be uploaded")
 	ada.click("Remove \u2068large.bin")
@@ -259,10 +259,10 @@ func TestRefusedFiles(t *testing.T) {
 	room.press("Send")
 	ada.sees("#pending", "too much")
 	ada.limitUploads(-1)
-	ada.sees(".failed", "Your files can take 1 MiB in all")
+	ada.sees(".failed", "your storage limit of 1 MiB")
 	ada.click("Remove \u2068large.bin")
 	ada.sees(".failed", "You can send the rest")
-	ada.click("Send again")
+	ada.click("Resend")
 	ada.hasSent(fmt.Sprint("too much ", first, " ", second, " ", small))
 
 	// A stand-in gives the answers of a server with a full disk, of one without its bucket, and of a proxy.
@@ -288,7 +288,7 @@ func TestRefusedFiles(t *testing.T) {
 	ada.sees(".problems", "Ask an administrator to free disk space")
 	answers(slices.Repeat(answer(http.StatusFailedDependency, `{"code":"E_BUCKET","why":"access denied"}`), 2))
 	ada.click("Try again")
-	ada.sees(".problems", "does not work (access denied)")
+	ada.sees(".problems", "is unavailable (access denied)")
 	answers(answer(http.StatusRequestEntityTooLarge, "<html>"))
 	ada.click("Try again")
 	ada.sees(".problems", "A proxy in front of Parley")
@@ -296,7 +296,7 @@ func TestRefusedFiles(t *testing.T) {
 	answers(slices.Repeat(slices.Concat(answer(http.StatusNoContent, ""), busy), 4)) // each after the whole file
 	ada.click("Try again")
 	ada.sees(".tile", "Trying again: n2 is slow")
-	ada.sees(".problems", "do not store it (n2 is slow)")
+	ada.sees(".problems", "could not store the file (n2 is slow)")
 	answers(busy, full) // the page tries again by itself, also at a server that may have room
 	ada.click("Try again")
 	ada.hasStored(1)
@@ -372,7 +372,7 @@ func TestLooksOfUploads(t *testing.T) {
 	ada.sees("#thread .problems", "file-quota")
 	ada.look("upload-thread")
 
-	thread.press("Close the thread")
+	thread.press("Close thread")
 	ada.seesNo("#thread")
 	ada.until(`window.dragging = setInterval(() => all('#talk')[0].dispatchEvent(
 		((dataTransfer) => (dataTransfer.items.add(new File([], 'a')), new DragEvent('dragover', { dataTransfer, bubbles: true })))(new DataTransfer())), 100)`)

@@ -33,9 +33,9 @@ func TestPushWhileTheLeaderIsKilled(t *testing.T) {
 	page := firefox.open(t, c.url).signUp("bob")
 	page.click("Settings")
 	page.click("Notifications")
-	page.click("Also when Parley is closed") // this Firefox has allowed notifications already
-	page.sees("#notify-device", "also when Parley is closed")
-	page.sees("#notify-test", "has accepted") // turning them on sends a test
+	page.click("Even when Parley is closed") // this Firefox has allowed notifications already
+	page.sees("#notify-device", "even when Parley is closed")
+	page.sees("#notify-test", "Test notification sent") // turning them on sends a test
 	firefox.shown("reach this device")
 	firefox.close(page)
 

@@ -169,7 +169,7 @@ func TestTapOpensItsMessage(t *testing.T) {
 	tap := askWorker(fmt.Sprintf("{tap: 'c%d'}", m.Conversation))
 	refused := func() {
 		t.Helper()
-		p.sees("#toast", "for another account")
+		p.sees("#toast", "for a different account")
 		p.sees("#title", "#general")
 		p.until("!location.search && location.hash !== $[0]", link)
 	}
@@ -178,7 +178,7 @@ func TestTapOpensItsMessage(t *testing.T) {
 	p.until("window.isOld = true, document.querySelector('dialog[open]')")
 	p.deliver(others, "hello!")
 	value[any](p.tab, tap)
-	p.until("document.getElementById('toast').textContent.includes('for another account') && location.hash !== $[0]",
+	p.until("document.getElementById('toast').textContent.includes('for a different account') && location.hash !== $[0]",
 		link)
 	p.deliver(mine, "hello!")
 	value[any](p.tab, tap)
@@ -248,7 +248,7 @@ func TestWorkerIsKeptUpToDate(t *testing.T) {
 	}
 	p.until("window.told")
 	p.do(chromedp.Navigate(p.proxy.url + "/readyz"))
-	p.until(askWorker(change) + ".shown.some((n) => n.body.includes('go on getting notifications'))")
+	p.until(askWorker(change) + ".shown.some((n) => n.body.includes('keep receiving notifications'))")
 
 	p.proxy.answer(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, "<html><body>Sign in at the proxy</body></html>")

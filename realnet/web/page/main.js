@@ -46,13 +46,15 @@ function banner(text = '') {
 
 /** @param {string} why */
 const showOffline = (why) =>
-  banner(`${navigator.onLine ? `${why} Reconnecting…` : 'You are offline.'} What you write is kept, and sent once.`);
+  banner(
+    `${navigator.onLine ? `${why} Reconnecting…` : 'You are offline.'} Your messages will be sent when you reconnect.`,
+  );
 
 /** @param {string} code @param {string} [by] the device that took over, or who ended this one */
 function whyEnded(code, by) {
   if (!by) return explain(code);
   return code === 'E_FENCED'
-    ? `Your account was signed in on ${isolated(by)}, which ended this session.`
+    ? `You were signed out because your account signed in on ${isolated(by)}.`
     : `This browser was signed out by ${isolated(by)}.`;
 }
 
@@ -87,7 +89,7 @@ async function awaitSession() {
       session.code === 'E_FENCED' || session.why
         ? whyEnded(session.code, session.why)
         : signedIn
-          ? 'Parley needs a cookie. Allow cookies for this site.'
+          ? 'Parley needs cookies to keep you signed in. Allow cookies for this site.'
           : ways
             ? 'Sign in to approve your terminal.'
             : '',

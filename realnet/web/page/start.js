@@ -82,14 +82,14 @@ var Start = (() => {
   async function storageProblem() {
     const allow = 'Allow cookies and site data for this site, or leave private browsing.';
     if (!navigator.cookieEnabled)
-      return `This browser blocks cookies. Parley needs one to keep you signed in. ${allow}`;
+      return `This browser blocks cookies. Parley needs them to keep you signed in. ${allow}`;
     try {
       for (const storage of [localStorage, sessionStorage]) {
         if (!storage.length) storage.setItem('probe', ''); // one that is merely full passes
         storage.removeItem('probe');
       }
     } catch (_) {
-      return `This browser blocks local storage. Parley keeps your drafts there. ${allow}`;
+      return `This browser blocks local storage. Parley needs it to save your drafts. ${allow}`;
     }
     return new Promise((resolve, reject) => {
       const opening = indexedDB.open('probe');
@@ -98,9 +98,11 @@ var Start = (() => {
       setTimeout(
         resolve,
         10000,
-        'This browser’s storage (IndexedDB) does not answer. If this lasts, restart the browser.',
+        'This browser’s storage (IndexedDB) is not responding. If this continues, restart the browser.',
       );
-    }).catch(() => `This browser blocks IndexedDB. Parley keeps your messages there until they are sent. ${allow}`);
+    }).catch(
+      () => `This browser blocks IndexedDB. Parley needs it to store your messages until they are sent. ${allow}`,
+    );
   }
 
   /**
@@ -124,14 +126,14 @@ var Start = (() => {
    */
   async function fetchPage() {
     const silent = () =>
-      Promise.reject(new Error(navigator.onLine ? 'The server does not answer.' : 'You are offline.'));
+      Promise.reject(new Error(navigator.onLine ? 'The server is not responding.' : 'You are offline.'));
     const response = await get('/', { cache: 'no-cache', redirect: 'manual' }).catch(silent);
-    if (response.status > 403) throw new Error(`The server answers with error ${response.status}.`);
+    if (response.status > 403) throw new Error(`The server returned error ${response.status}.`);
     const html = await response.clone().text();
     const [, version = ''] = html.match(/<html [^>]*data-version="(\w+)"/) || [];
     if (response.ok && (version || !html.includes('<body')) && !html.trim().endsWith('</html>')) {
       await get('/', { cache: 'reload' }).catch(silent); // replaces what the browser has cached
-      throw new Error('The page arrives cut short.');
+      throw new Error('The page did not download completely.');
     }
     const links = version ? [...html.matchAll(/"(\/v\/[^"]+)" integrity="([^"]+)"/g)] : [];
     const template = html.search(/<template id="on-demand">\s|$/);
@@ -162,10 +164,10 @@ var Start = (() => {
       notLoaded(
         url,
         !answer
-          ? 'the server does not answer'
+          ? 'the server is not responding'
           : answer.ok
-            ? 'it arrives damaged'
-            : `the server answers with error ${answer.status}`,
+            ? 'the download is corrupt'
+            : `the server returned error ${answer.status}`,
       ),
     );
   }
@@ -213,7 +215,7 @@ var Start = (() => {
         reloads >= QUICK_RELOADS &&
         performance.now() < 60000 * 2 ** (reloads - QUICK_RELOADS)
       ) {
-        say(`${cause} Reloading has not helped. If this lasts, tell an administrator.`);
+        say(`${cause} Reloading did not help. If this continues, contact an administrator.`);
         return after(60000, retry);
       }
       if (window.caches) await caches.delete(CACHE).catch(() => {}); // the kept files may be the cause
@@ -287,7 +289,10 @@ var Start = (() => {
     document.head.append(...document.body.querySelectorAll('script')); // so that a script in the body is always a fault
     onRunning();
     say('Connecting…');
-    after(3000, () => document.querySelector('#banner:empty') && say('The server has not answered yet. Trying again…'));
+    after(
+      3000,
+      () => document.querySelector('#banner:empty') && say('The server has not responded yet. Trying again…'),
+    );
     new MutationObserver((_, observer) => {
       if (!isShown()) return;
       window.name = '';

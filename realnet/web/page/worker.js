@@ -192,7 +192,7 @@ async function onSubscriptionChange({ oldSubscription: old, newSubscription }) {
   if (open.some((tab) => tab.visibilityState === 'visible')) return; // a hidden one may be frozen
   const notice = {
     title: 'Parley',
-    body: 'Open Parley to go on getting notifications.',
+    body: 'Open Parley to keep receiving notifications.',
     tag: 'subscription',
     data: {},
   };

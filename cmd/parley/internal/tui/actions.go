@@ -126,7 +126,7 @@ func actionTable() []action {
 			when: selected(hasText), do: onSelected((*model).askForReaction)},
 		{name: "edit", keys: "ctrl+e", where: onMessage, help: "edit it", hint: says("edit"),
 			when: selected(hasOwnText), do: onSelected((*model).edit)},
-		{name: "take-back", keys: "ctrl+d delete", where: onMessage, help: "delete it", hint: says("take back"),
+		{name: "take-back", keys: "ctrl+d delete", where: onMessage, help: "delete it", hint: says("delete"),
 			when: selected(hasOwnText), do: onSelected((*model).takeBack)},
 		{name: "copy", keys: "ctrl+y", where: onMessage, help: "copy its text", hint: says("copy"),
 			when: selected(hasText), do: onSelected((*model).copyText)},
@@ -134,7 +134,7 @@ func actionTable() []action {
 			when: selected(hasText), do: onSelected((*model).togglePin)},
 		{name: "save-for-later", keys: "alt+b", where: onMessage, help: "save or unsave it",
 			when: selected(hasText), do: onSelected((*model).toggleSaved)},
-		{name: "remind", keys: "alt+r", where: onMessage, help: "set a reminder, or finish or snooze one",
+		{name: "remind", keys: "alt+r", where: onMessage, help: "set, complete or snooze a reminder",
 			hint: says("remind"), when: selected(hasText), do: onSelected((*model).remindOf)},
 		{name: "mark-unread", keys: "alt+m", where: onMessage, help: "mark it as unread",
 			when: selected(hasText), do: onSelected((*model).markUnread)},
@@ -198,13 +198,13 @@ func actionTable() []action {
 		editing("word-right", "alt+f ctrl+right alt+right", "a word right"),
 		editing("line-start", "ctrl+a home", "to the start"),
 		editing("line-end", "ctrl+e end", "to the end"),
-		editing("erase", "backspace shift+backspace ctrl+h", "erase a character"),
-		editing("delete", "delete ctrl+d", "erase the next character"),
+		editing("erase", "backspace shift+backspace ctrl+h", "delete the previous character"),
+		editing("delete", "delete ctrl+d", "delete the next character"),
 		editing("cut-to-space", "ctrl+w", "cut back to a space"),
 		editing("cut-word", "alt+backspace ctrl+backspace", "cut a word"),
 		editing("cut-next-word", "alt+d", "cut the next word"),
 		editing("cut-to-start", "ctrl+u", "cut back to the start"),
-		editing("put-back", "ctrl+y", "put back what was cut or cleared"),
+		editing("put-back", "ctrl+y", "paste the last text cut or cleared"),
 		editing("undo", "ctrl+_ ctrl+/ ctrl+shift+-", "undo"),
 	}
 }
@@ -313,7 +313,7 @@ func (m *model) upInField() {
 
 func (m *model) openPrevious() {
 	if len(m.recent) < 2 {
-		m.brief("No other conversation has been open.")
+		m.brief("No previous conversation.")
 		return
 	}
 	m.open(m.recent[1].in)

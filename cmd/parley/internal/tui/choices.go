@@ -65,7 +65,7 @@ func (m *model) toggleSaved(e event.Event) {
 func (m *model) showSaved() {
 	d := &dialog{kind: choice, title: "Saved"}
 	m.push(d)
-	m.fill(d, &hits{}, "Nothing is saved. Select a message, and press "+m.keys.spelled("save-for-later")+".",
+	m.fill(d, &hits{}, "No saved messages. Select a message and press "+m.keys.spelled("save-for-later")+".",
 		m.backend.savedMessages)
 }
 

@@ -59,14 +59,14 @@ func (m *model) askTextOrCommand(p *pane, d *draft) {
 	verb := m.verbBeforeLines(d.Text())
 	send := func() { m.sendText(p, d.Text()) }
 	if !m.backend.IsVerb(verb) || !m.backend.IsMultiline(verb) {
-		m.confirm("/"+verb+" takes only one line. Send these lines as a message?", send)
+		m.confirm("/"+verb+" only accepts one line. Send these lines as a message?", send)
 		return
 	}
 	// As for a dropped file, Enter twice or typing on sends the text.
-	m.push(&dialog{kind: choice, title: "These lines begin with /" +
+	m.push(&dialog{kind: choice, title: "These lines start with /" +
 		verb, height: 2, typingAccepts: true, items: []item{
 		{left: "send them as a message to " + p.in.label, choose: send},
-		{left: "do the command", choose: func() { m.typedCommand(d) }},
+		{left: "run the command", choose: func() { m.typedCommand(d) }},
 	}})
 }
 

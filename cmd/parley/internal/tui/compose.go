@@ -110,7 +110,7 @@ func (m *model) submit() {
 func (m *model) sendText(p *pane, text string) {
 	switch {
 	case p.in.Name == "":
-		m.brief("Choose a conversation first, with " + m.keys.spelled("go-to") + ".")
+		m.brief("Press " + m.keys.spelled("go-to") + " to choose a conversation first.")
 	case textinput.CheckBody(text) != nil:
 		m.output = output{}
 		m.refuseText(text, textinput.CheckBody(text))
@@ -140,7 +140,7 @@ func (m *model) confirmPartner(yes func()) {
 		yes()
 		return
 	}
-	m.confirm(m.paint.Recreated(c.Name, c.namesake)+". Write to the new account?", func() {
+	m.confirm(m.paint.Recreated(c.Name, c.namesake)+". Message the new account?", func() {
 		c.agreed = true
 		yes()
 	})
@@ -287,7 +287,7 @@ func (m *model) saveEdit(at place, d *draft) {
 	m.change(c, func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
 		if err != nil {
 			m.refuseText(text, err)
-			m.print("not saved, but " + m.keys.spelled("recall") + " brings it back: " + safe.Line(text, 40))
+			m.print("not saved (" + m.keys.spelled("recall") + " restores the text): " + safe.Line(text, 40))
 		}
 	})
 }
@@ -314,14 +314,14 @@ func (m *model) openEditor() {
 	m.cmds = append(m.cmds, m.backend.runEditor(at.saved(d.before), before, func(e profile.Edited, err error) tea.Msg {
 		return answer(func() {
 			m.saving.takeOver(e)
-			outcome := "the draft stays as it was"
+			outcome := "your draft is unchanged"
 			if text := cleanLines(e.Text); text != cleanLines(before) {
 				d.MoveTo(len(d.Text()))
 				d.Replace(0, text)
-				outcome = "the draft has what it saved, and " + m.keys.spelled("undo") + " undoes that"
+				outcome = "your draft contains the saved text, which " + m.keys.spelled("undo") + " undoes"
 			}
 			if m.drafts[at] != d { // a restore has closed its thread meanwhile
-				m.print("not sent, because messages may have other numbers now: " + safe.Text(d.Text()))
+				m.print("not sent, because message numbers may have changed: " + safe.Text(d.Text()))
 			}
 			if err != nil {
 				m.fail(fmt.Errorf("run $EDITOR: %w; %s", err, outcome))
@@ -332,7 +332,7 @@ func (m *model) openEditor() {
 
 func (m *model) askForFile() {
 	d := &dialog{title: "Send a file to " + m.main.in.label, completesAs: uploadVerb,
-		note: "Type its path, or drop it here. Tab completes. A text can follow behind --"}
+		note: "Type a path or drop a file here. Tab completes. Add a message after --"}
 	d.entered = func(text string) {
 		m.close(d)
 		m.active.toEnd()

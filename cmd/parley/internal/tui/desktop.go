@@ -112,7 +112,7 @@ func openOnDesktop(what string, getenv func(string) string) error {
 	hasDisplay := getenv("DISPLAY") != "" || getenv("WAYLAND_DISPLAY") != ""
 	switch {
 	case getenv("SSH_CONNECTION") != "" && !hasDisplay:
-		return errors.New("this is an ssh session without a display")
+		return errors.New("this SSH session has no display")
 	case runtime.GOOS == "darwin":
 		return launch([]string{"open", what})
 	case runtime.GOOS == "windows":

@@ -111,7 +111,7 @@ func (m *model) takesText() bool {
 		m.accept()
 	}
 	if d := m.dialog(); d != nil && (d.kind == choice || d.kind == yesOrNo) {
-		m.brief("Nothing can be typed here. " + m.keys.spelled("back") + " returns to the field.")
+		m.brief("You cannot type here. Press " + m.keys.spelled("back") + " to go back.")
 		return false
 	}
 	return true
@@ -177,7 +177,7 @@ func (m *model) drawDialog(d *dialog, width, height int) (s sheet) {
 	case choice:
 		lines = m.drawHeader(d, inner, height-2-len(d.items))
 	case secret:
-		lines = []string{accent("› ") + faint("(not shown)")}
+		lines = []string{accent("› ") + faint("(hidden)")}
 		s.cursor = &tea.Position{X: boxMargin + 2, Y: 1}
 	}
 	fixed := len(lines)

@@ -120,8 +120,8 @@ func (m *model) offerFiles() bool {
 	text, _ := m.parseDraft(d.Text())
 	// People press Enter twice out of habit, or type on. So only a deliberate choice uploads.
 	m.push(&dialog{kind: choice, title: "Send to " + p.in.label, height: 2, typingAccepts: true, items: []item{
-		{left: "its path, as text", choose: func() { m.sendText(p, text) }},
-		{left: "the file itself: " + files.label(), choose: func() { m.confirmPartner(upload) }},
+		{left: "the path as text", choose: func() { m.sendText(p, text) }},
+		{left: "the file: " + files.label(), choose: func() { m.confirmPartner(upload) }},
 	}})
 	return true
 }

@@ -159,7 +159,7 @@ func (m *model) restored() {
 	interrupted := m.active.root != 0 || m.draft().about != nil || len(m.dialogs) > 0
 	for at, d := range m.drafts {
 		if (at.root != 0 || d.editing) && d.Text() != "" {
-			m.print("not sent, because messages may have other numbers now: " + safe.Text(d.Text()))
+			m.print("not sent, because message numbers may have changed: " + safe.Text(d.Text()))
 		}
 		d.cancel()
 		if at.root != 0 {
@@ -188,6 +188,7 @@ func (m *model) restored() {
 	m.open(m.main.in)
 	m.reloadAll()
 	if interrupted { // what is being typed was not meant for the conversation itself
-		m.push(&dialog{title: "The cluster was restored. Press " + m.keys.spelled("back") + " to go on", kind: choice})
+		m.push(&dialog{title: "The cluster was restored. Press " + m.keys.spelled("back") + " to continue",
+		kind: choice})
 	}
 }

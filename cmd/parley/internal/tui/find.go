@@ -30,7 +30,8 @@ func (m *model) askWhereTo() { m.offerDestinations("Go to", "") }
 // offerDestinations offers the account's conversations at once, and other rooms and people when they have come.
 func (m *model) offerDestinations(title, typed string) {
 	all := m.destinations()
-	d := &dialog{title: title, height: shortList, note: "Nothing matches. Enter tries the name; ada,bob is a group."}
+	d := &dialog{title: title, height: shortList,
+		note: "No matches. Enter opens the exact name; ada,bob opens a group DM."}
 	d.field.Set(typed)
 	d.filter = func(text string) []item { return matching(all, text) }
 	d.entered = func(text string) {
@@ -123,7 +124,7 @@ func (m *model) askForSearch() {
 	}
 	d.entered = func(text string) {
 		h := &hits{typed: text}
-		m.fill(d, h, "Nothing found.", func() ([]event.Event, error) {
+		m.fill(d, h, "No results.", func() ([]event.Event, error) {
 			found, err := m.backend.search(text)
 			h.query = found.Query // the model reads h only after the answer
 			h.advice = found.Advice
@@ -138,10 +139,10 @@ func (m *model) askForSearch() {
 	}
 }
 
-func (m *model) showMentions() { m.showList("Mentions", "Nobody has mentioned you.", replica.Mentions) }
+func (m *model) showMentions() { m.showList("Mentions", "No mentions yet.", replica.Mentions) }
 
 func (m *model) showThreads() {
-	m.showList("Threads", "You follow no threads.", replica.FollowedThreads)
+	m.showList("Threads", "You are not following any threads.", replica.FollowedThreads)
 }
 
 func (m *model) showList(title, empty string, kind replica.ListKind) {

@@ -184,7 +184,7 @@ func (m *model) drawOriginal(o *original, isForward bool, width, depth int) stri
 	case !o.known:
 		return faint("Forwarded: loading…")
 	case o.Seq == 0:
-		return faint("Forwarded: you cannot read this message. It is private, or was erased.")
+		return faint("Forwarded: this message is private or was erased.")
 	}
 	lead := ""
 	if isForward {
@@ -360,7 +360,7 @@ func (m *model) originalsOf(e *event.Event, depth int) (list []event.Event) {
 // originalItems offers to go to the originals below a message, and to open their files and links.
 func (m *model) originalItems(e *event.Event) (items []item) {
 	for _, o := range m.originalsOf(e, forwardDepth) {
-		label := "the message of " + oneLine(o.Author()) + " " + whereSaid(&o)
+		label := "message from " + oneLine(o.Author()) + " " + whereSaid(&o)
 		items = append(items, item{left: label, choose: func() { m.openMessage(o, false) }})
 		for _, f := range o.Files {
 			items = append(items,
@@ -377,7 +377,7 @@ func (m *model) originalItems(e *event.Event) (items []item) {
 func (m *model) filesToSave(e *event.Event) (items []item) {
 	if hasFiles(e) {
 		own := *e
-		items = append(items, item{left: "the files of this message", choose: func() { m.saveFiles(own) }})
+		items = append(items, item{left: "files in this message", choose: func() { m.saveFiles(own) }})
 	}
 	for _, o := range m.originalsOf(e, forwardDepth) {
 		in := o.Peer()
@@ -385,7 +385,7 @@ func (m *model) filesToSave(e *event.Event) (items []item) {
 			in = "@" + in
 		}
 		if hasFiles(&o) {
-			label := "the files of " + oneLine(o.Author()) + " " + whereSaid(&o)
+			label := "files from " + oneLine(o.Author()) + " " + whereSaid(&o)
 			items = append(items, item{left: label, choose: func() {
 				m.command(fmt.Sprintf(`\download %s %d`, in, o.Seq))
 			}})

@@ -99,7 +99,7 @@ func TestForwardFollowsItsOriginal(t *testing.T) {
 		Events: []event.Event{{Kind: event.KindMembership, Conversation: ops, Change: chat.RemovedEvent}},
 	})
 	w.sees("another idea", 0)
-	w.sees("you cannot read this message", 1)
+	w.sees("this message is private", 1)
 
 	w.room(ops).refusal = nil
 	w.edit(ops, 1, "")
@@ -133,7 +133,7 @@ func TestKeysOnAForward(t *testing.T) {
 		t.Errorf("did %q, want %q", w.did, want)
 	}
 	w.press("^o")
-	w.sees("the message of cy in #ops", 1)
+	w.sees("message from cy in #ops", 1)
 	w.press("enter")
 	if w.m.main.in.Name != "#ops" || w.m.main.selected != 1 {
 		t.Errorf("the screen is at message %d of %s", w.m.main.selected, w.m.main.in.Name)

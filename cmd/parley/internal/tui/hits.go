@@ -41,9 +41,9 @@ func (m *model) stepThroughHits(step int) {
 	case !m.isAtHit():
 		m.openHit(h, h.at)
 	case step > 0:
-		m.brief("This is the last hit.")
+		m.brief("This is the last result.")
 	default:
-		m.brief("This is the first hit.")
+		m.brief("This is the first result.")
 	}
 }
 
@@ -60,7 +60,7 @@ func (m *model) hitNumber(p *pane) string {
 	if p != m.active || !m.isAtHit() {
 		return ""
 	}
-	return fmt.Sprintf("hit %d of %d · ", m.hits.at+1, len(m.hits.list))
+	return fmt.Sprintf("result %d of %d · ", m.hits.at+1, len(m.hits.list))
 }
 
 // searchThatFound returns the search whose opened hit is this message, or nil.

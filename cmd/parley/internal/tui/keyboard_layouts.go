@@ -79,5 +79,5 @@ func isInUnknownLayout(k tea.Key) bool {
 // it always has.
 func (m *model) usePlainKeys() {
 	m.cmds = append(m.cmds, tea.Raw(ansi.KittyKeyboard(0, 1)+ansi.ResetModifyOtherKeys))
-	m.brief("Press it again. " + m.keys.spelled("new-line") + " begins a line, and Shift+Enter may send.")
+	m.brief("Press the key again. " + m.keys.spelled("new-line") + " inserts a new line, and Shift+Enter may send.")
 }

@@ -96,7 +96,7 @@ func helpSection(where scope) int {
 	return 0
 }
 
-var helpTitles = []string{"Anywhere (^ is Ctrl)", "While you write", "With a message selected", "In any field",
+var helpTitles = []string{"Anywhere (^ is Ctrl)", "While writing", "With a message selected", "In any field",
 	"In a list or prompt"}
 
 func (m *model) showHelp() {

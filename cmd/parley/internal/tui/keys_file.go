@@ -31,7 +31,7 @@ func (m *model) useKeys(path, text string) {
 	if more := len(faults) - mostFaults; more > 0 {
 		m.print(fmt.Sprintf("and %d more", more))
 	}
-	m.print("The rest works. " + m.keys.spelled("help") + " lists the actions with their keys.")
+	m.print("The other bindings work. " + m.keys.spelled("help") + " lists all actions and keys.")
 }
 
 // parseKeys leaves out a wrong line, so that its action keeps its keys. faults are safe for a terminal.
@@ -62,7 +62,7 @@ func parseKeys(text string) (k keymap, faults []string) {
 				return other.line == 0 && b.takes(key, other)
 			})
 			if had > 0 && len(other.bound) == 0 {
-				const fault = "line %d takes the last key of %[2]s; add %[2]s = KEY, or %[2]s = none"
+				const fault = "line %d uses the only remaining key for %[2]s; add %[2]s = KEY, or %[2]s = none"
 				faults = append(faults, fmt.Sprintf(fault, b.line, other.name))
 			}
 		}
@@ -80,7 +80,7 @@ func (k keymap) parseLine(line string) (*binding, error) {
 	case k.named(name) == nil:
 		return nil, k.unknownAction(name)
 	case len(words) == 0:
-		return nil, fmt.Errorf("no key follows; to turn it off, write %s = none", name)
+		return nil, fmt.Errorf("missing key; to disable the action, write %s = none", name)
 	case len(words) == 1 && strings.EqualFold(unquoted(words[0]), "none"):
 		words = nil
 	}
@@ -120,7 +120,7 @@ func (k keymap) unknownAction(name string) error {
 	for _, b := range k.bindings {
 		names = append(names, b.name)
 	}
-	text := fmt.Sprintf("there is no action %.40q", name)
+	text := fmt.Sprintf("unknown action %.40q", name)
 	if similar := problem.Similar(name, names); len(similar) > 0 {
 		text += "; did you mean " + strings.Join(similar, " or ") + "?"
 	}
@@ -131,11 +131,11 @@ func (k keymap) unknownAction(name string) error {
 func (earlier bindings) admit(b *binding) error {
 	for _, other := range earlier {
 		if other.name == b.name {
-			return fmt.Errorf("line %d has the keys of %s already; list them all in one line", other.line, b.name)
+			return fmt.Errorf("line %d already binds %s; list all its keys on one line", other.line, b.name)
 		}
 		for _, key := range b.bound {
 			if slices.Contains(other.bound, key) && (b.takes(key, other) || other.takes(key, b)) {
-				return fmt.Errorf("line %d gives %s to %s already", other.line, longLabel(key), other.name)
+				return fmt.Errorf("line %d already binds %s to %s", other.line, longLabel(key), other.name)
 			}
 		}
 	}
@@ -179,13 +179,13 @@ func parseKey(word string) (string, error) {
 	for i := range held {
 		held[i] = usualSpelling(held[i])
 		if !slices.Contains(modifierNames, held[i]) {
-			return "", fmt.Errorf("%.40q is no key: before a + stands ctrl, alt, shift or super", word)
+			return "", fmt.Errorf("%.40q is not a key; the modifiers are ctrl, alt, shift and super", word)
 		}
 	}
 	name := usualSpelling(base)
 	switch isTyped := isCharacter(name) && unicode.IsPrint([]rune(name)[0]); {
 	case !isTyped && !namedKey.MatchString(name):
-		return "", fmt.Errorf("%.40q is no key; keys look like ctrl+k, alt+up, shift+tab or f2", word)
+		return "", fmt.Errorf("%.40q is not a key; keys look like ctrl+k, alt+up, shift+tab or f2", word)
 	case isTyped && len(held) == 0:
 		return base, nil
 	case isTyped && slices.Equal(held, []string{"shift"}):

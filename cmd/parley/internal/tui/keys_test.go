@@ -47,17 +47,17 @@ func TestSpellingsOfKeys(t *testing.T) {
 // A wrong line is named with its cause, its action keeps its keys, and the other lines hold.
 func TestWrongLinesOfKeys(t *testing.T) {
 	for line, want := range map[string]string{
-		"goto = f4":          `line 3: there is no action "goto"; did you mean go-to?`,
+		"goto = f4":          `line 3: unknown action "goto"; did you mean go-to?`,
 		"go-to f4":           `line 3: "go-to f4" is not ACTION = KEYS`,
-		"go-to =":            "line 3: no key follows",
-		"go-to = f4 ctrl+kk": `line 3: "ctrl+kk" is no key`,
-		"go-to = ctl+k":      `line 3: "ctl+k" is no key: before a +`,
-		"go-to = ctrl+":      `line 3: "ctrl+" is no key`,
+		"go-to =":            "line 3: missing key",
+		"go-to = f4 ctrl+kk": `line 3: "ctrl+kk" is not a key`,
+		"go-to = ctl+k":      `line 3: "ctl+k" is not a key; the modifiers`,
+		"go-to = ctrl+":      `line 3: "ctrl+" is not a key`,
 		"go-to = k":          `line 3: "k" is needed for typing`,
 		"go-to = ctrl+m":     "line 3: most terminals cannot tell Ctrl+M from Enter",
-		"go-to = f2":         "line 3: line 2 gives F2 to search already",
-		"search = f4":        "line 3: line 2 has the keys of search already",
-		"threads = ctrl+g":   "line 3 takes the last key of mentions",
+		"go-to = f2":         "line 3: line 2 already binds F2 to search",
+		"search = f4":        "line 3: line 2 already binds search",
+		"threads = ctrl+g":   "line 3 uses the only remaining key for mentions",
 		"go-to = " + hostile: `line 3: "\x1b]0;x\a\x1b[2J`,
 	} {
 		k, faults := parseKeys("# mine\nsearch = f2\n" + line + "\nleave = f10\n")
@@ -136,7 +136,7 @@ func TestKeyboardLayouts(t *testing.T) {
 func TestPreviousConversationAndHiddenList(t *testing.T) {
 	w := sampleTeam(t).start(80, 24)
 	w.press("alt+o")
-	w.sees("No other conversation", 1)
+	w.sees("No previous conversation", 1)
 	w.press("^k ops enter ^k bob enter alt+o")
 	w.sees("Message #ops", 1)
 	w.tell(tea.KeyPressMsg{Code: '6', ShiftedCode: '^', Mod: tea.ModCtrl | tea.ModShift})

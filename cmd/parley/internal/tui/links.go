@@ -206,7 +206,7 @@ func (m *model) showLinks() {
 			item{left: faint("copy ") + l.shown, choose: func() { m.copy(l.target) }})
 	}
 	if len(items) == 0 {
-		m.brief("There is no link on the screen.")
+		m.brief("No links on the screen.")
 		return
 	}
 	m.choose("Links", items)
@@ -215,7 +215,7 @@ func (m *model) showLinks() {
 // copy asks the terminal, so it also works through ssh.
 func (m *model) copy(text string) {
 	m.cmds = append(m.cmds, tea.SetClipboard(text))
-	m.brief("Copied, if the terminal allows it.")
+	m.brief("Copied, if your terminal supports it.")
 }
 
 // openLink copies a link that this machine cannot open, as through ssh.
@@ -224,7 +224,7 @@ func (m *model) openLink(l link) {
 	m.do(func() error { return m.backend.openLink(l.uri()) }, func(err error) {
 		if err != nil {
 			m.cmds = append(m.cmds, tea.SetClipboard(l.target))
-			m.print("The link does not open here: "+oneLine(problem.From(err).Text),
+			m.print("Could not open the link: "+oneLine(problem.From(err).Text),
 				"It is copied, if the terminal allows that.")
 		}
 	})
@@ -238,14 +238,14 @@ var onlyShown = strings.Fields(`.png .jpg .jpeg .gif .webp .avif .heic .bmp .tif
 func (m *model) openFile(f event.File) {
 	name := render.FileName(f)
 	if ending := strings.ToLower(path.Ext(safename.Of(f.Name))); !slices.Contains(onlyShown, ending) {
-		m.print(name + " is not opened, because such a file may run a program. " +
+		m.print(name + " was not opened, because this type of file can run code. " +
 			m.keys.spelled("save-files") + " saves it.")
 		return
 	}
 	m.brief("Opening " + name)
 	m.change(&change{what: "open " + name}, func() error { return m.backend.openFile(f) }, func(err error) {
 		if err != nil {
-			m.print(name+" does not open here: "+oneLine(problem.From(err).Text),
+			m.print("Could not open "+name+": "+oneLine(problem.From(err).Text),
 				m.keys.spelled("save-files")+" saves it.")
 		}
 	})

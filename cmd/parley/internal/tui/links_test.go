@@ -104,7 +104,7 @@ func TestOpeningLinksAndFiles(t *testing.T) {
 	w.openErr = errors.New("no display")
 	w.post(general, "bob", event.Event{Body: "see " + longLink + "."})
 	w.start(80, 24).press("up ^o")
-	w.sees("does not open here: no display", 1)
+	w.sees("Could not open the link: no display", 1)
 	if got := w.copied("^u"); got != longLink {
 		t.Errorf("copied %q", got)
 	}

@@ -138,7 +138,7 @@ func (m *model) closeOutput(hit func(event.MessageID) bool) {
 	if slices.ContainsFunc(m.printedMessages, hit) && !m.output.isHelp {
 		m.output = output{}
 		m.printedMessages = nil
-		m.brief("The list is closed: its messages have changed.")
+		m.brief("The list was closed because its messages changed.")
 	}
 }
 
@@ -157,7 +157,7 @@ func (m *model) reviseLists(hit func(event.MessageID) bool) {
 				case e.Seq != 0:
 					row.left = bold(m.label(e.Peer())) + " " + m.quote(e.AsQuote())
 				case err == nil:
-					row.left = faint("(this message is erased, or you may not read it any more)")
+					row.left = faint("(this message was erased, or you no longer have access)")
 				}
 			})
 		}

@@ -77,7 +77,7 @@ func TestLostTextLeavesTheScreen(t *testing.T) {
 					w.down = false
 					w.tell()
 				}
-				for _, text := range []string{"secret", "server is behind", "Enter joins"} {
+				for _, text := range []string{"secret", "server is behind", "Enter to join"} {
 					w.sees(text, 0)
 				}
 				if !strings.Contains(w.screen(), loss.reason) {

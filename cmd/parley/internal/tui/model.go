@@ -232,11 +232,11 @@ func (m *model) leave() {
 	quit := func() { m.cmds = append(m.cmds, tea.Quit) }
 	switch drafts := m.unsaved(); {
 	case m.state.Transfer:
-		m.confirm("A file is on its way. Leave?", quit)
+		m.confirm("A file transfer is in progress. Quit anyway?", quit)
 	case m.mayLoseChanges():
-		m.confirm("Changes or commands are pending, and may not be done. Leave?", quit)
+		m.confirm("Pending changes or commands may be lost. Quit anyway?", quit)
 	case drafts > 0:
-		m.confirm("Leave, and discard "+format.Count(drafts, "draft")+"?", quit)
+		m.confirm("Quit and discard "+format.Count(drafts, "draft")+"?", quit)
 	default:
 		quit()
 	}

@@ -244,7 +244,7 @@ func TestRestoreLeavesThread(t *testing.T) {
 	w.press("up up up enter begun")
 	w.tell(linemode.Restored{})
 	w.press("rest enter")
-	w.sees("other numbers now: begun", 1)
+	w.sees("may have changed: begun", 1)
 	if len(w.sent) > 0 {
 		t.Errorf("sent %+v", w.sent)
 	}
@@ -254,7 +254,7 @@ func TestRestoreLeavesThread(t *testing.T) {
 func TestMouse(t *testing.T) {
 	w := sampleTeam(t).start(120, 36)
 	for _, c := range [][2]string{
-		{"1 reply", "Reply in the thread"}, {"#ops", "Message #ops"}, {"go to", "Go to"}, {"Röbert", "Message bob"},
+		{"1 reply", "Reply in thread"}, {"#ops", "Message #ops"}, {"go to", "Go to"}, {"Röbert", "Message bob"},
 	} {
 		before, _, _ := strings.Cut(w.screen(), c[0])
 		x := ansi.StringWidth(before[strings.LastIndex(before, "\n")+1:])

@@ -89,7 +89,7 @@ func (m *model) askForShell(p linemode.Printed) {
 	if question, wantsY := strings.CutSuffix(p.Prompt, " [y]: "); wantsY {
 		// A single key will not do, because this question can come while somebody types.
 		d.title = ""
-		d.note = question + "\nType y and Enter to agree. Anything else cancels."
+		d.note = question + "\nType y and press Enter to confirm. Anything else cancels."
 		d.enterDoes = "answer"
 	}
 	if p.Secret {

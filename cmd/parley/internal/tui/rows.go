@@ -85,9 +85,9 @@ func (m *model) beginning(p *pane) string {
 	case p.in.Name == "" && m.list.loaded:
 		return m.keys.spelled("go-to") + " finds people and rooms."
 	case p.in.Name == "" && m.startsOffline():
-		return m.keys.spelled("go-to") + " opens a conversation by its whole name, such as #general."
+		return m.keys.spelled("go-to") + " opens a conversation by its full name, such as #general."
 	case !p.loaded && m.state.Trouble != "":
-		return "The messages come when the servers are back. You can write meanwhile."
+		return "Messages will load when you reconnect. You can keep writing."
 	case !p.loaded || p.hasOlder:
 		return "Loading…"
 	case len(p.notes) > 0:

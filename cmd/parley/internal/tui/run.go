@@ -84,10 +84,11 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	_, _ = io.WriteString(s.Stdout, saveTitle)
 	err = screen.Run(t)
 	_, _ = io.WriteString(s.Stdout, restoreTitle)
-	s.Warn("the last changes to drafts are lost", notSaved)
-	s.Warn("the copies of opened files stay", file.profile.DropOpened())
+	s.Warn("your latest draft changes were not saved", notSaved)
+	s.Warn("temporary copies of opened files were not removed", file.profile.DropOpened())
 	if errors.Is(t.err, tea.ErrProgramPanic) {
-		return &problem.Error{Exit: exit.Bug, Text: "the screen has crashed", Hint: "this is a bug; the outbox is kept"}
+		return &problem.Error{Exit: exit.Bug, Text: "the terminal UI crashed",
+			Hint: "this is a bug; your outbox is intact"}
 	}
 	if ctx.Err() != nil { // after a hangup, the terminal's errors are no news
 		return err

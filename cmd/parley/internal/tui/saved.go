@@ -43,12 +43,12 @@ func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, 
 			m.draft().giveBack(s.Draft)
 		default:
 			saved = append(saved, s)
-			m.print("The text from your editor is your draft in " + m.label(s.Name) + ". " + m.keys.spelled("unsent") +
-				" lists all drafts.")
+			m.print("The text from your editor was saved as a draft in " + m.label(s.Name) + ". " +
+				m.keys.spelled("unsent") + " lists all drafts.")
 		}
 	}
 	for _, path := range rescued {
-		m.print("Your editor has left a file that may have unsaved text. Recover or delete it: " + safe.Text(path))
+		m.print("Your editor left a file that may contain unsaved text. Recover or delete it: " + safe.Text(path))
 	}
 	return saved
 }

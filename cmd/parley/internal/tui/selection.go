@@ -55,8 +55,8 @@ func (m *model) edit(e event.Event) {
 
 func (m *model) takeBack(e event.Event) {
 	in := m.main.in.FullName()
-	c := &change{what: "take back", in: m.main.in, seq: e.Seq}
-	m.confirm("Take this message back? That cannot be undone.", func() {
+	c := &change{what: "delete", in: m.main.in, seq: e.Seq}
+	m.confirm("Delete this message? This cannot be undone.", func() {
 		m.active.selected = 0
 		m.change(c, func() error { return m.backend.revise(in, e.Seq, "") }, m.fail)
 	})
@@ -72,10 +72,10 @@ func (m *model) saveFiles(e event.Event) { m.command(fmt.Sprint(`\download `, e.
 
 func (m *model) togglePin(e event.Event) {
 	verb := `\pin `
-	question := "Pin this message for everybody?"
+	question := "Pin this message for everyone?"
 	if e.Activity != nil && e.Activity.PinnedBy != "" {
 		verb = `\unpin `
-		question = "Unpin this message for everybody?"
+		question = "Unpin this message for everyone?"
 	}
 	m.confirm(question, func() { m.command(fmt.Sprint(verb, e.Seq)) })
 }
@@ -117,7 +117,7 @@ func (m *model) askForReaction(e event.Event) {
 		}
 		return items
 	}
-	d := &dialog{title: "React", height: shortList, note: "No emoji has that name.", filter: filter}
+	d := &dialog{title: "React", height: shortList, note: "No matching emoji.", filter: filter}
 	m.push(d)
 	ask(m, m.backend.customEmoji, func(list []chat.CustomEmoji, _ error) { // the standard ones are of use without it
 		custom = list

@@ -57,7 +57,7 @@ func (m *model) unsentAbout(p *pane, seq uint64) (lines []string) {
 	}
 	isThreadOpen := m.thread != nil && m.thread.root == seq
 	if p.root == 0 && !isThreadOpen && m.drafts[place{p.in, seq}].unsent() != "" {
-		lines = append(lines, "a draft waits in its thread")
+		lines = append(lines, "you have a draft in this thread")
 	}
 	return append(lines, m.remindersAbout(event.MessageID{Conversation: p.in.ID, Seq: seq})...)
 }
@@ -68,7 +68,7 @@ func (m *model) showUnsent() {
 	add := func(where, text, state string, choose func()) {
 		items = append(items, item{left: strings.TrimSpace(where + " " + text), right: faint(state), choose: choose})
 	}
-	cannotWithdraw := func() { m.brief("Only a message can be withdrawn.") }
+	cannotWithdraw := func() { m.brief("Only messages can be withdrawn.") }
 	for _, o := range m.outgoing {
 		if o.isPending() {
 			add(bold(m.label(o.To)), oneLine(o.Body), o.state(), func() { m.askToWithdraw(o) })
@@ -92,7 +92,7 @@ func (m *model) showUnsent() {
 		add(bold(at.in.label), oneLine(m.drafts[at].Text()), state, func() { m.openPlace(at) })
 	}
 	m.push(&dialog{kind: choice, title: "Not sent yet", items: items, height: min(len(items), longList),
-		note: "Nothing is pending, and you have no drafts."})
+		note: "No pending messages or drafts."})
 }
 
 // draftPlaces lists where a field has a text.
@@ -127,12 +127,12 @@ func (o *outgoing) state() string {
 
 func (m *model) askToWithdraw(o *outgoing) {
 	if o.withdrawn {
-		m.brief("The servers have yet to confirm that it is withdrawn.")
+		m.brief("Waiting for the servers to confirm the withdrawal.")
 		return
 	}
-	question := "Withdraw this message? Its text returns to the field."
+	question := "Withdraw this message? Its text will become a draft."
 	if len(o.Files.List()) > 0 {
-		question += " Its files must be sent anew."
+		question += " You will need to send its files again."
 	}
 	m.confirm(question, func() { m.withdraw(o) })
 }
@@ -178,7 +178,7 @@ func (m *model) returnToField(at place, c chat.Send) {
 	case d.about == nil:
 		m.restoreQuote(at, c.ReplyTo)
 	case d.editing || d.about.Seq != c.ReplyTo:
-		m.brief("The text is back without its quote, because the field is about another message.")
+		m.brief("The text was restored without its quote, because your draft refers to another message.")
 	}
 }
 
@@ -198,7 +198,7 @@ func (m *model) restoreQuote(at place, seq uint64) {
 
 func (m *model) tellTooLate(o *outgoing) {
 	m.print("Too late to withdraw: the message to " + m.label(o.To) +
-		" has arrived. To take it back, select it and press " +
+		" was delivered. To delete it, select it and press " +
 		m.keys.spelled("take-back") + ".")
 }
 

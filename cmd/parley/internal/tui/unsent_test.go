@@ -27,12 +27,12 @@ func TestAllThatWaitsIsShown(t *testing.T) {
 	w.sees("pending: ", 3)
 	w.update(keyOf("alt+w"))
 	for _, text := range []string{
-		"#general hello", "4: react with 🎉", "4: edit to thanks!", "4: take back", "/topic soon",
+		"#general hello", "4: react with 🎉", "4: edit to thanks!", "4: delete", "/topic soon",
 	} {
 		w.sees(text, 1)
 	}
 	w.update(keyOf("^q"))
-	w.sees("may not be done. Leave?", 1)
+	w.sees("may be lost. Quit anyway?", 1)
 	w.press("n esc")
 	w.sees("2 pending", 1)
 	w.sees("pending: ", 0)
@@ -62,9 +62,9 @@ func TestWithdrawing(t *testing.T) {
 func TestDraftInAThreadIsFound(t *testing.T) {
 	w := sampleTeam(t).start(120, 36)
 	w.press("up up up enter half")
-	w.sees("a draft waits in its thread", 0) // it is on the screen
+	w.sees("you have a draft in this thread", 0) // it is on the screen
 	w.press("esc")
-	w.sees("a draft waits in its thread", 1)
+	w.sees("you have a draft in this thread", 1)
 	w.press("^k bob enter")
 	w.restart("").sees("draft", 1)
 	w.press("alt+w enter enter")
@@ -84,7 +84,7 @@ func TestTextOfTheEditorIsKept(t *testing.T) {
 	left := profile.Edited{Place: profile.SavedPlace{Name: "bob", Recipient: otherUID}, Text: "newer\n"}
 	w.m = newModel(w, "ada", "bob", noon)
 	w.m.resume(w.m.withEdited([]profile.SavedPlace{old}, []profile.Edited{left}, nil))
-	w.start(120, 36).sees("is your draft in bob", 1)
+	w.start(120, 36).sees("saved as a draft in bob", 1)
 	if last := w.saved[len(w.saved)-1]; last.Draft != "newer" || len(w.m.saving.edited) > 0 {
 		t.Errorf("saved %+v, and still holds %+v", last, w.m.saving.edited)
 	}
@@ -136,7 +136,7 @@ func TestDroppedFile(t *testing.T) {
 func TestTypingIntoAListIsAnswered(t *testing.T) {
 	w := sampleTeam(t).start(80, 24)
 	w.press("^g x")
-	w.sees("Nothing can be typed here", 1)
+	w.sees("You cannot type here", 1)
 }
 
 // A withdrawn or refused text is sent again as it was, and never runs as a command.

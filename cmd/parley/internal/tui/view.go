@@ -107,15 +107,15 @@ func (at place) placeholder() string {
 	case c.Name == "":
 		return ""
 	case c.lost != nil:
-		return "You cannot write here"
+		return "You cannot post here"
 	case c.Archived:
 		return "This conversation is archived"
 	case c.canJoin():
-		return "Enter joins " + c.label
+		return "Press Enter to join " + c.label
 	case at.root != 0:
-		return "Reply in the thread"
+		return "Reply in thread"
 	case c.RepliesOnly:
-		return "Only owners begin messages; reply in a thread"
+		return "Only owners can post; reply in a thread"
 	}
 	return "Message " + at.in.label
 }
@@ -124,7 +124,7 @@ func (m *model) View() tea.View {
 	v := tea.View{AltScreen: true, ReportFocus: true, MouseMode: tea.MouseModeCellMotion, WindowTitle: m.windowTitle()}
 	v.KeyboardEnhancements.ReportAlternateKeys = true
 	if m.tooSmall() {
-		v.Content = m.ruler.cut(fmt.Sprintf("Needs %d×%d or more", minWidth, minHeight), m.width)
+		v.Content = m.ruler.cut(fmt.Sprintf("Needs at least %d×%d", minWidth, minHeight), m.width)
 		return v
 	}
 	l := &m.layout

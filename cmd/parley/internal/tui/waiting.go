@@ -192,7 +192,7 @@ func (m *model) openNextUnread() {
 	m.recount()
 	s, found := m.nextStop()
 	if !found {
-		m.brief("Nothing else is unread.")
+		m.brief("No other unread messages.")
 		return
 	}
 	if s.in != m.main.in {
@@ -206,7 +206,7 @@ func (m *model) openNextUnread() {
 	}
 }
 
-// leadBelow tells of news in a thread of the open conversation, because its root may be far up. It may be empty.
+// leadBelow tells of new replies of the open conversation, because its root may be far up. It may be empty.
 func (m *model) leadBelow(p *pane) string {
 	i := slices.IndexFunc(p.in.sign.Leads, func(lead attention.Lead) bool { return !m.isAt(p.in, lead) })
 	if p.root != 0 || i < 0 || m.dialog() != nil {
@@ -220,7 +220,7 @@ func (m *model) leadBelow(p *pane) string {
 	case p.in.sign.Leads[i].Mentioned:
 		return urgent("mention in a thread") + key
 	case !chat.IsRoom(p.in.Name) && !p.in.sign.Muted:
-		return accent("news in a thread") + key
+		return accent("new replies") + key
 	}
 	return ""
 }

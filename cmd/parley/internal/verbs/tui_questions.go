@@ -36,7 +36,7 @@ var screenQuestions = map[string]func(typedCall) string{
 		if c.word(1) != "" && c.word(1) != allOthers {
 			where = "on the device " + c.word(1)
 		}
-		return fmt.Sprintf("/kick takes nobody out of a room; /remove %[1]s does. Sign %[1]s out %[2]s?",
+		return fmt.Sprintf("/kick does not remove anyone from a room; use /remove %[1]s for that. Sign %[1]s out %[2]s?",
 			c.word(0), where)
 	},
 	"end": func(c typedCall) string {
@@ -46,34 +46,34 @@ var screenQuestions = map[string]func(typedCall) string{
 		return "Sign out your device " + c.word(0) + "?"
 	},
 	"logout": func(c typedCall) string {
-		return "/quit leaves, and you stay signed in. Sign this device out?"
+		return "Use /quit to exit and stay signed in. Sign out this device?"
 	},
-	"remove":  func(c typedCall) string { return "Take " + c.word(0) + " out of " + c.room + "?" },
-	"archive": func(c typedCall) string { return "Close " + c.room + " for all its members, and free its name?" },
-	"free":    func(c typedCall) string { return "Give up this old name? Anybody can then take it for another room." },
+	"remove":  func(c typedCall) string { return "Remove " + c.word(0) + " from " + c.room + "?" },
+	"archive": func(c typedCall) string { return "Archive " + c.room + " for all members and release its name?" },
+	"free":    func(c typedCall) string { return "Release this old name? Anyone can then use it for another room." },
 	"share": func(c typedCall) string {
-		return "Let all members of " + c.room + " read all that was ever said there?"
+		return "Let all members of " + c.room + " read its full history?"
 	},
 	"role": func(c typedCall) string {
 		return fmt.Sprintf("Owners can remove members and other owners. Give %s the role %s in %s?",
 			c.word(0), c.word(1), c.room)
 	},
 	"unsend": func(c typedCall) string {
-		return askIf(c.word(0) != "", "Take this message back? That cannot be undone.")
+		return askIf(c.word(0) != "", "Delete this message? This cannot be undone.")
 	},
 	"report": func(c typedCall) string {
-		return askIf(c.word(0) != "", "Show this message to the administrators? That cannot be undone.")
+		return askIf(c.word(0) != "", "Report this message to the administrators? This cannot be undone.")
 	},
 	"set": func(c typedCall) string {
-		return askIf(c.word(1) != "", "Change the setting "+c.word(0)+" for everybody in the cluster?")
+		return askIf(c.word(1) != "", "Change the setting "+c.word(0)+" for everyone?")
 	},
 	"hook": func(c typedCall) string {
 		endsURL := slices.Contains(c.words, "revoke") || slices.Contains(c.words, "--new-url")
-		return askIf(endsURL, "The webhook's present URL stops working for good. Go on?")
+		return askIf(endsURL, "The webhook's current URL will stop working permanently. Continue?")
 	},
 	"bot": func(c typedCall) string {
 		return askIf(c.word(0) == "token" || c.word(0) == "revoke",
-			"The present token of "+c.word(1)+" stops working for good. Go on?")
+			"The current token for "+c.word(1)+" will stop working permanently. Continue?")
 	},
 }
 
@@ -133,8 +133,8 @@ func planLeavingPrivate(name string) cluster.Planner {
 	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 		room, err := s.Summary(ctx, format.NormalRoom(name))
 		if err == nil && room.Private && room.Member && room.Members > 1 {
-			p.Warning = []string{safe.Text(room.Name) + " is private: you can come back only if a member invites you"}
-			p.Question = "Leave it?"
+			p.Warning = []string{safe.Text(room.Name) + " is private: you can only rejoin if a member invites you"}
+			p.Question = "Leave the room?"
 		}
 		return p, nil
 	}

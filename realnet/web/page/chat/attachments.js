@@ -76,7 +76,11 @@ export const summaryOf = (m) => [textOf(m), ...namesOf(m)].join(' 📎 ').trim()
  */
 export const whyNoText = ({ removedBy, authorErased }, several) =>
   (several ? 'These messages were ' : 'This message was ') +
-  (authorErased ? 'erased with the author’s account.' : removedBy ? `removed by ${labelOf(removedBy)}.` : 'deleted.');
+  (authorErased
+    ? 'erased along with the author’s account.'
+    : removedBy
+      ? `removed by ${labelOf(removedBy)}.`
+      : 'deleted.');
 
 /**
  * renderBrief shows the beginning of a message in a line. Names of files get no formatting.

@@ -66,10 +66,14 @@ export class Composer {
   #alsoLabel = el('span.name');
   #also = el('input', { type: 'checkbox' });
   #alsoRow = el('label.check', { hidden: true }, this.#also, this.#alsoLabel);
-  #help = tool('Formatting and keys', 'M8 8a2 2 0 1 1 3 1.7q-1 .5-1 1.5M10 13.8v.2', showHelp, '.icon.helps');
+  #help = tool('Formatting and shortcuts', 'M8 8a2 2 0 1 1 3 1.7q-1 .5-1 1.5M10 13.8v.2', showHelp, '.icon.helps');
   #emoji = tool('Insert an emoji', 'M7 12a3.5 3.5 0 0 0 6 0M7.7 8v.2M12.3 8v.2', () => this.#pickEmoji(), '.icon');
   #form = el('form', { hidden: true }, this.#input, this.#alsoRow, this.#help, this.#emoji, this.#send);
-  #inBlock = el('small', { hidden: true }, 'In a code block, Enter begins a new line. End it with ``` to send.');
+  #inBlock = el(
+    'small',
+    { hidden: true },
+    'In a code block, Enter starts a new line. Close the block with ``` to send.',
+  );
   #typing = el('div.typing');
   element = el(
     'div.composer',
@@ -249,16 +253,16 @@ export class Composer {
     const c = this.#conversation;
     const lines =
       c.repliesOnly && isWritable(c) && !this.#root && !this.#draft.edit
-        ? ['Only owners begin messages here. You can reply in threads.']
+        ? ['Only owners can post in this room. You can reply in threads.']
         : whyReadOnly(c, this.#root);
     this.#form.hidden = lines.length > 0;
     this.#input.placeholder = this.#root ? 'Reply…' : `Message ${c.group ? 'the group: ' : ''}${titleOf(c)}`;
-    this.#input.ariaLabel = this.#root ? 'Reply in the thread' : 'Message';
+    this.#input.ariaLabel = this.#root ? 'Reply in thread' : 'Message';
     this.#alsoRow.hidden = !this.#root || Boolean(this.#draft.edit || c.repliesOnly);
     if (this.#root)
       fill(
         this.#alsoLabel,
-        isRoom(c) ? `Also send to ${titleOf(c)}` : `Also send ${c.group ? 'to the group' : 'as a direct message'}`,
+        isRoom(c) ? `Also send to ${titleOf(c)}` : `Also send ${c.group ? 'to the group DM' : 'as a direct message'}`,
       );
     if (lines.length > 0 && hasDraft) lines.push('Your draft');
     reconcile(this.#readOnly, lines, String, (text) => {
@@ -297,12 +301,11 @@ export class Composer {
     const was = this.#draft;
     const draft = retarget(was, old, today);
     if (JSON.stringify([draft.replyTo, draft.edit]) === JSON.stringify([was.replyTo, was.edit])) return;
-    if (was.edit && !draft.edit)
-      toast('The message that you were editing is gone. What you wrote is kept as a new message.');
+    if (was.edit && !draft.edit) toast('The message you were editing no longer exists. Your text was kept as a draft.');
     else if (was.edit?.message.pending && !draft.edit?.message.pending)
-      toast('Your message was sent meanwhile. Save now edits it for everybody.');
+      toast('Your message has already been sent. Saving now edits it for everyone.');
     else if (was.replyTo && !draft.replyTo)
-      toast('The message that you were replying to is gone. What you wrote is kept.');
+      toast('The message you were replying to no longer exists. Your draft was kept.');
     this.#set(draft);
   }
 
@@ -373,19 +376,20 @@ export class Composer {
     await this.#refreshTarget();
     const { edit } = this.#draft;
     if (!edit || !isSame()) return;
-    if (edit.message.pending) toast('Not saved: this message may have arrived. Save again when it is sent.');
+    if (edit.message.pending)
+      toast('Not saved, because this message may already have been delivered. Save again once it is sent.');
     else await this.#post(body);
   }
 
   /** offerFile empties the field only once the draft has the file. @param {number} bytes */
   async #offerFile(bytes) {
-    const why = `This text has ${bytes.toLocaleString()} bytes. A message can have ${state.hello.policy.maxBody.toLocaleString()}.`;
+    const why = `This message is ${bytes.toLocaleString()} bytes long. The limit is ${state.hello.policy.maxBody.toLocaleString()}.`;
     const [isSame, text, files] = [this.#unchanged(), this.#input.value, this.#names().length];
     if (!text || !this.tray || this.tray.whyClosed()) return toast(why);
     if (
       !(await offerChoice(
         'Attach this text as a file?',
-        `${why} Names in a file mention nobody.`,
+        `${why} Mentions in a file do not notify anyone.`,
         'Attach as a file',
       )) ||
       !isSame()
@@ -448,7 +452,7 @@ export class Composer {
     if (this.#shown !== shown || this.#input.value !== text) return;
     if (targetOf(this.#draft)?.index !== target.index) return; // it is gone, and the user was told
     if (isConfirmed(target)) return this.submit(due);
-    toast('Not sent: the page needs a connection to find the message that this is about. Your text is kept.');
+    toast('Not sent, because the original message cannot be loaded while you are offline. Your draft was kept.');
   }
 
   // loadSuggestions does nothing before the text has a sign that opens a list.
@@ -506,13 +510,16 @@ function whyReadOnly(c, root) {
   if (isWritable(c))
     return root && root < c.first
       ? [
-          `You cannot reply in a thread ${root > c.erased ? 'that began before you joined' : 'whose first message was erased'}.`,
+          `You cannot reply in a thread ${root > c.erased ? 'that started before you joined' : 'whose first message was erased'}.`,
         ]
       : [];
   if (c.group)
-    return [c.gone ? 'You are no longer in this group.' : 'One of its people has gone, so this group is closed.'];
-  if (!isRoom(c)) return [c.name.endsWith('(bot)') ? 'This program takes no messages.' : 'This account was deleted.'];
+    return [
+      c.gone ? 'You are no longer in this group DM.' : 'This group DM is closed because one of its members has left.',
+    ];
+  if (!isRoom(c))
+    return [c.name.endsWith('(bot)') ? 'This bot does not accept messages.' : 'This account was deleted.'];
   if (c.gone) return [c.deleted ? 'This room was deleted.' : 'You are no longer in this room.'];
   if (c.archived) return ['This room is archived.'];
-  return [`You are reading ${titleOf(c)} without being a member.`, ...(state.me.guest ? [] : ['Join'])];
+  return [`You are previewing ${titleOf(c)}.`, ...(state.me.guest ? [] : ['Join'])];
 }

@@ -261,7 +261,7 @@ on('push', (push) => {
   const { kind } = push.event;
   if (kind === 'EVENT_KIND_REMOVED') erasing().then((loaded) => loaded.tellRemoved(push));
   const partner = push.memberA === state.me.uid ? push.nameB : push.nameA;
-  if (kind === 'EVENT_KIND_UNDELIVERABLE') toast(`Your last messages did not reach ${labelOf(partner)}.`);
+  if (kind === 'EVENT_KIND_UNDELIVERABLE') toast(`Your latest messages were not delivered to ${labelOf(partner)}.`);
   if (push.recreated)
-    toast(`${partner} is a new account. An earlier one of that name was deleted on ${day(push.recreated)}.`);
+    toast(`${partner} is a new account. A previous account with that name was deleted on ${day(push.recreated)}.`);
 });

@@ -7,9 +7,9 @@ import { wholeLink } from './own_links.js';
 export async function copyText(text) {
   try {
     await navigator.clipboard.writeText(text);
-    toast('The text is copied.');
+    toast('Text copied.');
   } catch {
-    toast('The browser does not let the page copy the text. Select it in the message instead.');
+    toast('Your browser blocked copying. Select the text and copy it manually.');
   }
 }
 
@@ -18,7 +18,7 @@ export async function copyLink(hash) {
   const link = wholeLink(hash);
   try {
     await navigator.clipboard.writeText(link);
-    toast('The link is copied. It works for those who can read this conversation.');
+    toast('Link copied. It works for anyone who can read this conversation.');
   } catch {
     dialog(
       'Link to this message',
@@ -26,7 +26,7 @@ export async function copyLink(hash) {
         'Link',
         'link',
         { value: link, readOnly: true },
-        'The browser does not let the page copy it. Copy it from here.',
+        'Your browser blocked copying. Copy the link from this field.',
       ),
     );
     textFields(theDialog())[0].select();

@@ -183,7 +183,7 @@ export async function checkDrafts() {
     const draft = loadDraft(c, 0);
     saveDraft(c, 0, joinDrafts(draft, { text, files }));
     if (root && (text || files))
-      toast(`A thread that you were writing in is gone. What you wrote is kept as a draft for ${titleOf(c)}.`);
+      toast(`The thread you were replying in no longer exists. Your reply was kept as a draft in ${titleOf(c)}.`);
   }
 }
 

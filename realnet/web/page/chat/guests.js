@@ -18,7 +18,7 @@ export const guestsIn = (c) =>
 /** @param {HTMLElement} place @param {Conversation} c */
 export function showGuests(place, c) {
   const guests = guestsIn(c);
-  const text = guests ? `${count(guests, 'guest reads', 'guests read')} here` : '';
+  const text = guests ? `${count(guests, 'guest')} in this conversation` : '';
   if (place.textContent !== text) fill(place, text && button(text, showDetails, '.link'));
 }
 
@@ -31,16 +31,16 @@ export async function admit(room, name, add) {
   await askAbout([name], askNow);
   if (!personOf(name)?.guest) return grant(name, label, add);
   const warning =
-    `${labelOf(name)} is a guest from outside the team, and will read all that ` +
+    `${labelOf(name)} is a guest from outside your team and will be able to read ` +
     (room.private && !room.sharedHistory
-      ? `is said in ${titleOf(room)} from now on.`
-      : `was ever said in ${titleOf(room)}.`);
+      ? `all new messages in ${titleOf(room)}.`
+      : `the entire history of ${titleOf(room)}.`);
   if (!isShown()) throw new Error(`${labelOf(name)} is a guest. Nothing was changed.`);
-  const who = supports('guestRemovalWithoutOwner') || room.owner ? 'You' : 'Only somebody who manages the room';
+  const who = supports('guestRemovalWithoutOwner') || room.owner ? 'You' : 'Only someone who manages the room';
   return confirm(
     'Add a guest?',
-    `${warning} ${who} can remove them again, under Details.`,
-    'Add the guest',
+    `${warning} ${who} can remove them later in Details.`,
+    'Add guest',
     () => grant(name, label, add),
     '.primary',
   );

@@ -86,8 +86,8 @@ async function render() {
         el(
           'p',
           nameOf(author),
-          ` mentioned you ${isHidden(m) ? 'in a thread' : 'further down'}. `,
-          el('a', { href: linkToMessage(m) }, 'Show it'),
+          ` mentioned you ${isHidden(m) ? 'in a thread' : 'in a newer message'}. `,
+          el('a', { href: linkToMessage(m) }, 'View message'),
           shown.length > 1 && ` (${shown.length - 1} more)`,
         ),
         isHidden(m) && button('Dismiss', () => markSeen(hidden.map((mention) => mention.m)), '.quiet'),

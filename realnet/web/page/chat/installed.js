@@ -4,7 +4,7 @@ import { $, closeDialog, toast } from '../lib/dom.js';
 import { on, state } from '../lib/state.js';
 import { goTo } from './places.js';
 
-const OTHER_ACCOUNT = 'That notification was for another account.';
+const OTHER_ACCOUNT = 'That notification was for a different account.';
 
 // some private windows have none
 const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);

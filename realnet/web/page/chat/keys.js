@@ -39,7 +39,7 @@ function markRead(timeline) {
   if (!c?.member || c.unread + c.mentions === 0) return;
   timeline.showLatest();
   run({ markRead: { in: { id: c.id }, seq: c.last } }, null, aboutMessage({ index: c.lastIndex })).then(() =>
-    speak(`${titleOf(c)} is marked as read.`),
+    speak(`Marked ${titleOf(c)} as read.`),
   );
 }
 

@@ -95,7 +95,7 @@ export class MentionHint {
     if (!namesIn(text).every(isKnown)) await readUserGroups().catch(() => {});
     const earlier = [state.me.name.toLowerCase(), ...namesIn(replaced ?? '')];
     const added = namesIn(text).filter((name) => !earlier.includes(name));
-    let lead = isLate ? `Your message to ${titleOf(c)} is sent. ` : '';
+    let lead = isLate ? `Your message to ${titleOf(c)} was sent. ` : '';
     if (!isLate || $('toast').textContent !== told.trim()) told = '';
     const tell = (/** @type {string} */ sentence) => {
       told += `${lead}${sentence} `;
@@ -103,30 +103,36 @@ export class MentionHint {
       toast(told.trim());
     };
     if (replaced && added.length > 0)
-      tell(`An edit notifies nobody. Mention ${someOf(added.map((name) => `@${name}`))} again in a new message.`);
+      tell(
+        `Edits do not send notifications. Mention ${someOf(added.map((name) => `@${name}`))} again in a new message.`,
+      );
     const strays = typedNames(text, []).filter(({ account, typed }) => !account && !replaced?.includes(typed));
     if (strays.length > 0)
-      tell(`${someOf(strays.map(({ typed }) => isolated(typed)))} reached nobody. Type @, and choose from the list.`);
+      tell(
+        `${someOf(strays.map(({ typed }) => isolated(typed)))} did not notify anyone. Type @ and choose a name from the list.`,
+      );
     const empty = added.filter((name) => userGroupOf(name)?.members.length === 0).map((name) => `@${name}`);
-    if (empty.length > 0) tell(`${someOf(empty)} reached nobody: the user group has no members.`);
-    if (unreachedCount > MAX_NAMES) tell(`${unreachedCount} members of the user group were not reached.`);
+    if (empty.length > 0) tell(`${someOf(empty)} did not notify anyone because the user group has no members.`);
+    if (unreachedCount > MAX_NAMES) tell(`${unreachedCount} members of the user group were not notified.`);
     const named = [...added, ...(unreached ? unreached.toLowerCase().split(',') : [])];
     const names = [...new Set(named)].filter((name) => !isBroadcast(name) && !userGroupOf(name));
     if (names.length === 0) return;
     const nonMembers = await notMembers(c, names);
     const { accounts, unknown } = await lookUp(nonMembers.slice(0, MAX_NAMES));
-    if (unknown.length > 0) tell(`${listed(unknown)} reached nobody: no account has that name.`);
+    if (unknown.length > 0) tell(`${listed(unknown)} did not notify anyone because no account has that name.`);
     if (!isRoom(c)) {
       if (accounts.length > 0)
-        tell(`${someOf(accounts.map(labelOf))} cannot read this conversation, and will not be told.`);
+        tell(`${someOf(accounts.map(labelOf))} cannot read this conversation and will not be notified.`);
       return;
     }
-    if (unknown.includes('@all')) tell('To reach all members, write @channel.');
+    if (unknown.includes('@all')) tell('To notify all members, use @channel.');
     const absent = accounts.filter((name) => !personOf(name)?.suspended);
     this.#set(c, [...new Set([...absentFrom(c), ...absent])].slice(-MAX_NAMES));
     if (absent.length > 0) emit('unreached', root);
     if (absent.length > 0 && c.id !== state.open?.id)
-      tell(`${someOf(absent.map(labelOf))} ${absent.length > 1 ? 'are' : 'is'} not there. Open the room to add them.`);
+      tell(
+        `${someOf(absent.map(labelOf))} ${absent.length > 1 ? 'are' : 'is'} not in that room. Open the room to add them.`,
+      );
     if (replaced) return;
     const away = names
       .filter((name) => (nonMembers.includes(name) ? personOf(name)?.suspended : whoCannotRead([name])))
@@ -155,7 +161,7 @@ export class MentionHint {
     await changeRoom('INVITE', room, { user });
     this.#drop(room, [user]);
     toast(
-      `${labelOf(user)} is in ${room.name}. ${room.private && !room.sharedHistory ? 'New members do not see earlier messages: write it again.' : `To notify them, mention @${user} again.`}`,
+      `${labelOf(user)} was added to ${room.name}. ${room.private && !room.sharedHistory ? 'New members cannot see earlier messages, so send yours again.' : `To notify them, mention @${user} again.`}`,
     );
   }
 
@@ -169,9 +175,9 @@ export class MentionHint {
       names.length > 0 && [
         el(
           'p',
-          `${labels} ${names.length === 1 ? 'is' : 'are'} not here.`,
+          `${labels} ${names.length === 1 ? 'is' : 'are'} not in this room.`,
           addable.length > 0 && ` Add ${names.length === 1 ? labels : 'them'}?`,
-          el('small', `People who are not in ${room.name} are not told of a mention.`),
+          el('small', `Mentions do not notify people who are not in ${room.name}.`),
         ),
         el(
           'div.buttons',

@@ -18,7 +18,7 @@ async function lookUp(name, query = askNow) {
   return {
     uid: t.memberA === state.me.uid ? t.memberB : t.memberA,
     warning: t.namesake
-      ? `${name} is a new account. An earlier one of that name was deleted on ${day(t.namesake)}.`
+      ? `${name} is a new account. A previous account with that name was deleted on ${day(t.namesake)}.`
       : '',
   };
 }

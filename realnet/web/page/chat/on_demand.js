@@ -51,9 +51,7 @@ export function loader(part, start) {
       .then(start)
       .catch((error) => {
         loading = null;
-        throw new Error(
-          `${error.message} If trying again does not help, or the servers were upgraded, reload the page.`,
-        );
+        throw new Error(`${error.message} If the problem continues or the servers were upgraded, reload the page.`);
       }));
 }
 
@@ -117,7 +115,7 @@ export function showSearch() {
   const meanwhile = { edited: false, entered: false };
   const node = form(
     field('Room, person or words', 'words', { maxLength: 256, value: remembered('search'), enterKeyHint: 'go' }),
-    'Search',
+    'Search messages, rooms and people',
     async (values) => (await finding()).search(values),
   );
   const [input] = textFields(node);

@@ -15,7 +15,7 @@ const QUIET_MS = 400; // most texts are sent by then, and are never shown as pen
 /** @type {Record<string, string>} */
 const NOTICES = {
   E_RESTORED: 'The cluster was restored from a backup.',
-  E_WENT_BACK: 'The cluster went back in time: its servers were put back to an older copy.',
+  E_WENT_BACK: 'The cluster was rolled back to an older copy of its data.',
 };
 
 /** @type {Box | null} as it was at the last change */
@@ -89,9 +89,10 @@ export function whyFailed(line) {
     ? `a thread ${isRoom({ name: to }) ? 'in' : 'with'} ${title}`
     : title;
   const moved = hasLeftThread(line)
-    ? ' Its thread may be gone, so it would stand in the conversation, not in a thread.'
+    ? ' Its thread may no longer exist, so it would be posted in the conversation instead.'
     : '';
-  const what = code === 'E_UNKNOWN' ? 'No answer for' : command?.schedule ? 'Not scheduled for' : 'Not sent to';
+  const what =
+    code === 'E_UNKNOWN' ? 'Unconfirmed message to' : command?.schedule ? 'Not scheduled for' : 'Not sent to';
   return `${what} ${addressee}. ${explain(code, line)}${moved}`;
 }
 
@@ -119,8 +120,8 @@ on('offline', render);
 /** @param {string} code @param {Line[]} lost */
 function renderNotice(code, lost) {
   const text =
-    `${NOTICES[code]} Recent messages and changes may be gone. ` +
-    `Repeat any recent ${state.me.admin ? 'offboarding, suspension, ' : ''}sign-out, deletion or change of password.`;
+    `${NOTICES[code]} Recent messages and changes may have been lost. ` +
+    `Repeat any recent ${state.me.admin ? 'offboarding, suspension, ' : ''}sign-out, deletion or password change.`;
   /** @param {typeof resend} action */
   const forAll = (action) => async () => {
     for (const line of lost) await action(line.id);
@@ -131,13 +132,13 @@ function renderNotice(code, lost) {
     el(
       'div.buttons',
       lost.length > 1 && [
-        button(`Send ${lost.length} again`, forAll(resend)),
+        button(`Resend ${lost.length}`, forAll(resend)),
         button(
           `Delete ${lost.length}`,
           () =>
             confirm(
-              'Delete these texts?',
-              'This browser forgets them. That cannot be undone.',
+              'Delete these unsent messages?',
+              'They will be removed from this browser. This cannot be undone.',
               'Delete',
               forAll(withdraw),
             ),

@@ -21,8 +21,8 @@ import { dateAndTime, renderText } from './text.js';
  * @property {(seq: number) => Element | null} [nodeOf]
  */
 
-const SENT = 'It was sent meanwhile. You can delete it in the conversation.';
-const SCHEDULED = 'It was scheduled meanwhile. You can delete it under Later.';
+const SENT = 'The message has already been sent. You can delete it in the conversation.';
+const SCHEDULED = 'The message has already been scheduled. You can delete it in Later.';
 
 /** messageIn gives the new message of a line, for now or for later. @param {Line} line */
 const messageIn = ({ command }) => command?.send ?? command?.schedule;
@@ -44,10 +44,10 @@ function statusOf(line) {
   const what = edit
     ? 'Pending edit'
     : schedule
-      ? `Not scheduled yet, for ${dateAndTime(Number(schedule.due))}`
+      ? `Waiting to be scheduled for ${dateAndTime(Number(schedule.due))}`
       : 'Pending';
   if (line.tries === 0) return what;
-  if (!state.online) return `${what}. It may have arrived, so it cannot be edited yet.`;
+  if (!state.online) return `${what}. It may have been delivered, so it cannot be edited yet.`;
   return whyWaiting() && !isLoss(whyWaiting()) ? `${what}. ${explain(whyWaiting())}` : schedule ? what : 'Sending…';
 }
 
@@ -57,18 +57,18 @@ function statusOf(line) {
  */
 export const deletePending = (id, agreed, isShown = () => false) =>
   confirm(
-    'Delete this text?',
-    'This browser forgets it. That cannot be undone. If a server has it already, it stays in the conversation.',
+    'Delete this unsent message?',
+    'This cannot be undone. If a server has already received the message, it will still appear in the conversation.',
     'Delete',
     async () => {
       agreed();
       const { lines, receipts } = await readBox();
       const isLater = [...lines, ...receipts].some((line) => line.id === id && line.command?.schedule);
       const tooLate = isLater ? SCHEDULED : SENT;
-      const place = isLater ? 'under Later' : 'in the conversation';
+      const place = isLater ? 'in Later' : 'in the conversation';
       outcomeOf(id).then((code) => {
         if (!code || (code === 'E_UNKNOWN' && isShown())) toast(tooLate);
-        else if (code === 'E_UNKNOWN') toast(`It may have been sent meanwhile. If so, it stands ${place}.`);
+        else if (code === 'E_UNKNOWN') toast(`The message may already have been sent. If so, it appears ${place}.`);
       });
       await withdraw(id);
       if ((await readBox()).receipts.some((r) => r.id === id)) throw new Error(tooLate);
@@ -159,7 +159,7 @@ export class PendingRows {
     };
     if (!failed || [...scroller.querySelectorAll('.pending > .failed')].some(isInSight))
       return { label: 'Jump to latest', seq: 0 };
-    return { label: 'Jump to what was not sent', seq: Number(failed.command?.edit?.seq ?? 0) };
+    return { label: 'Jump to unsent messages', seq: Number(failed.command?.edit?.seq ?? 0) };
   }
 
   /** @param {Line} line */
@@ -191,7 +191,7 @@ export class PendingRows {
           code &&
             (line.command?.schedule
               ? button('Schedule again', async () => (await scheduling()).scheduleAgain(line), '.again')
-              : button('Send again', () => resend(id), '.again')),
+              : button('Resend', () => resend(id), '.again')),
           mayEdit && button('Edit', () => host.composer?.compose('edit', asMessage(line)), '.quiet'),
           (code || !line.givenUp) &&
             button(line.command?.edit ? 'Discard' : 'Delete', () => deletePending(id, refocus, isShown), '.quiet'),

@@ -87,7 +87,7 @@ export const hasAccount = (name) => !name.endsWith(')');
 export const isOnline = (name) => state.online && Boolean(personOf(name)?.online);
 
 /** absenceOf says why somebody reads nothing at present, if that is so. @param {Person} [p] */
-export const absenceOf = (p) => (p?.suspended ? 'suspended' : p?.unclaimed ? 'not here yet' : '');
+export const absenceOf = (p) => (p?.suspended ? 'suspended' : p?.unclaimed ? 'invited' : '');
 
 // importedNamesake finds an unclaimed account that may be the user's own.
 export function importedNamesake() {

@@ -42,7 +42,7 @@ export function signupNames() {
     'Name',
     'name',
     { autocomplete: 'username', maxLength: 80 },
-    supports('profiles') ? 'Your full name in any script, or a short one such as ada.' : NAME_RULE,
+    supports('profiles') ? 'Your full name in any language, or a short name such as ada.' : NAME_RULE,
   );
   const why = el('span');
   const second = field('Account name', 'account', { autocomplete: 'username', maxLength: 64, disabled: true }, [
@@ -60,9 +60,7 @@ export function signupNames() {
     name.autocomplete = second.hidden ? 'username' : 'name';
     const base = propose(typed);
     if (account.value === proposed || !account.value) account.value = proposed = taken ? nextName(taken) : base;
-    why.textContent = base
-      ? 'You sign in with it, and others mention you by it. '
-      : 'Choose one in Latin letters, to sign in with. ';
+    why.textContent = base ? 'Used for signing in and for @mentions. ' : 'Choose an account name in Latin letters. ';
   }
   name.oninput = () => {
     taken = '';
@@ -100,7 +98,7 @@ on('listed', async () => {
   if (name !== state.me.name || isSetting || !supports('profiles')) return;
   isSetting = true;
   await run({ setProfile: { parts: 1, displayName } }).catch((error) =>
-    toast(`You are ${name}. Your display name was not saved: ${error.message}`),
+    toast(`Your account name is ${name}, but your display name was not saved: ${error.message}`),
   );
   localStorage.removeItem(WISH);
   await askAbout([name]);

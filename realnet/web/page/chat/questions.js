@@ -75,7 +75,7 @@ export async function mayPost(c, text) {
   if (name)
     return offerChoice(
       `Send with @${name}?`,
-      `It notifies ${name === 'here' ? `those of the ${others} who are online` : `all ${others}`}.`,
+      `This will notify ${name === 'here' ? `anyone online among the ${others}` : `all ${others}`}.`,
       'Send',
     );
   const groups = userGroupsIn(text);
@@ -84,7 +84,7 @@ export async function mayPost(c, text) {
     most <= SMALL_ROOM ||
     offerChoice(
       `Send with ${listed(groups.slice(0, MAX_CHOICES).map((group) => `@${group.name}`))}?`,
-      `It notifies up to ${most.toLocaleString()} members of ${titleOf(c)}.`,
+      `This will notify up to ${most.toLocaleString()} members of ${titleOf(c)}.`,
       'Send',
     )
   );
@@ -111,10 +111,10 @@ async function askWhom(name) {
   const fits = name.fits.slice(-MAX_CHOICES);
   const labels = fits.map((p) => `${isolated(p.displayName || p.name)} (@${p.name})`);
   const chosen = await offerChoice(
-    'Whom do you mean?',
+    'Who do you mean?',
     `“${isolated(typed)}” fits ${listed(name.fits.length > MAX_CHOICES ? [...labels, 'others'] : labels)}.`,
     ...fits.map((p) => `@${p.name}`),
-    'Leave as typed',
+    'Send as typed',
   );
   const person = fits.find((p) => `@${p.name}` === chosen);
   if (!person) return chosen && name;

@@ -15,7 +15,7 @@ export function changeRoom(op, { id, name }, fields) {
 
 export const browseRooms = () => showFromDirectory('Rooms', (loaded) => loaded.browseRooms());
 
-export const choosePerson = () => showFromDirectory('Write to somebody', (loaded) => loaded.chooseRecipients());
+export const choosePerson = () => showFromDirectory('New message', (loaded) => loaded.chooseRecipients());
 
 export function showDetails() {
   const c = state.open;

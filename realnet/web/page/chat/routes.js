@@ -111,8 +111,8 @@ async function openConversation() {
   const found = await find().catch((/** @type {Error} */ error) => error);
   if (found instanceof Error && !state.online && !state.open)
     return timeline.showHeading(
-      'No connection',
-      'This link opens when it is back. You can write in the conversations of your list meanwhile.',
+      'You are offline',
+      'This link will open when you reconnect. You can still write in the conversations in your sidebar.',
     );
   if (found instanceof Error) showError(found);
   if (location.hash !== hash) return;
@@ -142,8 +142,7 @@ function offerDraft(name) {
     text,
     files.map((f) => f.name),
   );
-  if (written)
-    confirm('Your draft is for an account that has gone', written, 'Discard', () => saveDraft(c, 0, { text: '' }));
+  if (written) confirm('Your draft is for a deleted account', written, 'Discard', () => saveDraft(c, 0, { text: '' }));
 }
 
 function showWelcome() {
@@ -152,8 +151,8 @@ function showWelcome() {
   timeline.showHeading(
     `Welcome to ${teamName()}`,
     state.me.guest
-      ? `You are a guest here. A room appears as soon as a member adds you to it. Your account’s name is ${state.me.name}.`
-      : 'Find a room, or write to somebody.',
+      ? `You are a guest. Rooms will appear here when a member adds you. Your account name is ${state.me.name}.`
+      : 'Browse rooms or send someone a direct message.',
   );
 }
 

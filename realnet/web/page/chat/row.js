@@ -254,7 +254,7 @@ function renderSaid(keep, row, id, act) {
     row.refers && body && keep(['quote', row.quote], () => renderQuote(row)),
     body ? renderContent(keep, row, row.linked, id, act) : el('p.notice', row.absent),
     body && row.isFromParley && keep('reminder', () => renderReminder(row)),
-    isWarning(row) && state.me.admin && el('a', { href: `#/admin/${section}` }, `Look at the ${section}`),
+    isWarning(row) && state.me.admin && el('a', { href: `#/admin/${section}` }, `View ${section}`),
     body &&
       (edited || alsoIn) &&
       el('small', edited && 'edited', edited && alsoIn && ' · ', alsoIn && ['Also sent to ', el('bdi', alsoIn)]),
@@ -324,7 +324,7 @@ function renderContent(keep, m, linked, id, act) {
 const drawLinked = (card, { m, place, isForward, linked }, id, act) =>
   redraw(card, (keep) => {
     const sign = isForward && [icon(ACTIONS.forward.lines), el('span.unseen', 'Forwarded: ')];
-    if (!m) return el('p.notice', sign, 'You cannot read this message. It is private, or was erased.');
+    if (!m) return el('p.notice', sign, 'This message is private or was erased.');
     return [
       keep(['origin', m.name, place, isForward], () =>
         el('a', { id, href: linkToMessage(m) }, sign, renderOrigin({ in: place, author: m.name }, m)),

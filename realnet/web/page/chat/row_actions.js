@@ -45,7 +45,7 @@ export const ACTIONS = {
   forward: { label: 'Forward', lines: 'M12 4l5 5-5 5M17 9H9a6 6 0 0 0-6 6' },
   copyText: { label: 'Copy text', lines: 'M7 7h10v10H7zM13 7V3H3v10h4' },
   copyLink: { label: 'Copy link', lines: 'M8 12l4-4M9 6l2-2a3.5 3.5 0 0 1 5 5l-2 2M11 14l-2 2a3.5 3.5 0 0 1-5-5l2-2' },
-  save: { label: 'Save for later', lines: 'M5 3h10v14l-5-4-5 4z' },
+  save: { label: 'Save message', lines: 'M5 3h10v14l-5-4-5 4z' },
   unsave: { label: 'Remove from Saved', lines: 'M5 3h10v14l-5-4-5 4zM8 8h4' },
   remind: { label: 'Remind me', lines: ALARM },
   edit: { label: 'Edit', lines: 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3' },
@@ -89,8 +89,8 @@ function perform(row, action, act) {
 export const takeBack = (m, agreed) =>
   confirm(
     'Delete this message?',
-    'It is deleted for everybody, with any files. That cannot be undone. ' +
-      `It may remain in ${supports('erasure') ? '' : 'the servers’ logs and '}backups.`,
+    'The message and its files will be deleted for everyone. This cannot be undone. ' +
+      `Copies may remain in ${supports('erasure') ? '' : 'server logs and '}backups.`,
     'Delete',
     () => {
       agreed?.();

@@ -58,7 +58,7 @@ export function newPasswordField(name, more = '', label = 'New password') {
 /** @param {string} text */
 function wholeCode(text) {
   const code = inviteCode(text);
-  if (!code) throw new Error('The invite is damaged or cut off. Copy all of it.');
+  if (!code) throw new Error('This invite is invalid or incomplete. Make sure you copied all of it.');
   return code;
 }
 
@@ -103,9 +103,9 @@ function renderUnsent(unsent) {
   return [
     el(
       'p.hint',
-      'Not all of your messages were sent. When you are back, you can send them again or discard them. ',
+      'Some of your messages were not sent. After you sign in, you can resend or discard them. ',
       button(
-        'Show them',
+        'Show messages',
         () =>
           fill(
             texts,
@@ -127,16 +127,16 @@ function renderUnsent(unsent) {
 function askToTakeOver({ code, result }, takeOver, back) {
   const other = code === 'E_LOGGED_IN_ELSEWHERE' && result;
   showCard(
-    other ? 'You are signed in elsewhere' : 'You have too many devices',
+    other ? 'You are signed in on another device' : 'You have reached your device limit',
     other
       ? [
-          'This cluster allows one device at a time. Signing in here ends your session on ',
+          'This team allows one device at a time. Signing in here will sign you out of ',
           el('bdi', other.label || 'another device'),
-          `, open since ${dateAndTime(other.since)}.`,
+          `, signed in since ${dateAndTime(other.since)}.`,
         ]
-      : 'A browser counts until it signs out, even a private window that was closed. Signing in here signs out the device that was idle longest.',
+      : 'Signing in here will sign out your least recently used device. A browser counts until it signs out, even if it was a private window.',
     form(
-      other && checkbox('Allow several devices from now on (needs an administrator)', 'several'),
+      other && checkbox('Allow multiple devices from now on (administrators only)', 'several'),
       'Sign in here',
       ({ several = '' }) => {
         sessionStorage.setItem('several', several);
@@ -186,7 +186,7 @@ export async function openDevice(call, flow) {
   if (code === 'E_SHORT_PASSWORD') await refreshPolicy();
   const error = new Refusal(code, reply);
   if (flow.inDoubt && call.signup)
-    throw new Error(`${error.message} The account may have been made: try to sign in later.`);
+    throw new Error(`${error.message} Your account may have been created, so try signing in later.`);
   return flow.refused?.(error, call) ?? Promise.reject(error);
 }
 
@@ -246,7 +246,9 @@ export function signIn(why = '', unsent = []) {
           'Invite',
           'code',
           { oninput: openPersonalInvite },
-          cutOff ? 'The link is cut off. Paste all of its lines here.' : 'Paste what an administrator has sent you.',
+          cutOff
+            ? 'This link is incomplete. Paste the whole link here.'
+            : 'Paste the invite that an administrator sent you.',
         ),
     ];
     showCard(
@@ -255,7 +257,7 @@ export function signIn(why = '', unsent = []) {
       form(all, 'Create account', ({ code = invite, password }) =>
         names.create((name) => submit('signup', { name, password }, code ? { invite: wholeCode(code) } : {})),
       ),
-      el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')),
+      el('p.hint', 'Already have an account? ', button('Sign in', showLogin, '.link')),
       backToChoice(),
     );
   }
@@ -265,9 +267,7 @@ export function signIn(why = '', unsent = []) {
     if (isAccountName(values.name.trim())) return submit('login', values);
     const example = propose(values.name.replace(/(.)@.*/, '$1')) || 'ada';
     throw Object.assign(
-      new Error(
-        `Sign in with your account name, such as ${example}, and not with your display name or e-mail address.`,
-      ),
+      new Error(`Sign in with your account name, such as ${example}, rather than your display name or email address.`),
       { field: 'name' },
     );
   }

@@ -24,8 +24,8 @@ export function whoCannotRead(names) {
   const suspended = names.filter((name) => personOf(name)?.suspended);
   const unclaimed = names.filter((name) => personOf(name)?.unclaimed && !suspended.includes(name));
   return [
-    sentence(suspended, 'is', 'are', 'suspended, and cannot read what you write here.'),
-    sentence(unclaimed, 'has', 'have', 'not signed in yet. What you write waits for them.'),
+    sentence(suspended, 'is', 'are', 'suspended and cannot read your messages.'),
+    sentence(unclaimed, 'has', 'have', 'not signed in yet. Your messages will be waiting when they do.'),
   ]
     .join(' ')
     .trim();

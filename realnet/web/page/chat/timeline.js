@@ -66,7 +66,7 @@ export class Timeline {
   #linked = new LinkedMessages(() => this.#renderSoon());
 
   constructor(label = 'Messages') {
-    this.#scroller.element.ariaLabel = `${label}. Up and Down select one, Tab then reaches its actions.`;
+    this.#scroller.element.ariaLabel = `${label}. Use Up and Down to select a message, then Tab to reach its actions.`;
     if (this.#scroller.element.id) this.#pending.element.id = 'pending';
     on('pending', () => this.#scroller.keepStill(() => this.#showPending()));
     on('pending', () => this.#offerLatest());
@@ -173,8 +173,8 @@ export class Timeline {
     if (this.#view.waited) return;
     this.#view.waited = true;
     this.showHeading(
-      'No connection',
-      `The messages of ${this.#root ? 'this thread' : titleOf(c)} appear when it is back. You can write meanwhile.`,
+      'You are offline',
+      `Messages in ${this.#root ? 'this thread' : titleOf(c)} will load when you reconnect. You can keep writing.`,
     );
     this.#showPending();
   }
@@ -210,8 +210,8 @@ export class Timeline {
     if (node || !seq || seq === Infinity) return;
     toast(
       state.online
-        ? 'That message does not exist, was erased, or is from before you joined.'
-        : 'That message cannot be loaded without a connection.',
+        ? 'That message does not exist, was erased or was sent before you joined.'
+        : 'That message cannot be loaded while you are offline.',
     );
   }
 
@@ -379,7 +379,7 @@ export class Timeline {
         (row) => (typeof row === 'string' ? row : row.seq),
       );
       if (v.span.from > this.#first())
-        fill(this.#beginning, !state.online && el('p', 'Earlier messages appear when the connection is back.'));
+        fill(this.#beginning, !state.online && el('p', 'Earlier messages will load when you reconnect.'));
       else if (c.gone || root >= c.first) fill(this.#beginning);
       else this.showHeading(...describeBeginning(c, root));
       this.#showPending();

@@ -41,10 +41,11 @@ export function describeBeginning(c, root) {
   const kept = c.retentionSec ? `Messages here are kept for ${keptFor(c.retentionSec)}.` : '';
   if (c.erased >= (root || c.first - 1 || 1))
     return [root ? 'The beginning of this thread was erased' : 'Older messages were erased', kept];
-  if (root) return ['This thread began before you joined', 'You see only the replies that were written since.'];
+  if (root) return ['This thread started before you joined', 'You can only see replies sent after you joined.'];
   let text = isRoom(c) ? 'This is the beginning of the room.' : 'This is the beginning of your conversation.';
-  if (c.last === 0) text = 'Nothing has been said here yet. Say hello!';
-  if (c.sharedHistory) text = 'This room is private. Its members can read all of it, also those who join later.';
-  if (c.first > 1) text = 'This room is private. You see what was said since you joined.';
+  if (c.last === 0) text = 'No messages yet. Say hello!';
+  if (c.sharedHistory)
+    text = 'This room is private. All members can read its full history, including those who join later.';
+  if (c.first > 1) text = 'This room is private. You can only see messages sent after you joined.';
   return [isRoom(c) ? `Welcome to ${titleOf(c)}` : titleOf(c), `${text} ${kept}`.trim()];
 }

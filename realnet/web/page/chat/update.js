@@ -105,7 +105,9 @@ async function check(opened) {
   if (!page || page.version === Start.version || versions.size > 1) {
     other = null;
     if (!page || page.version !== Start.version) return false;
-    keepWorker().catch((error) => console.warn('Without a service worker, a reload needs this server.', error));
+    keepWorker().catch((error) =>
+      console.warn('Service worker registration failed, so reloading requires this server.', error),
+    );
     await keep(page, opened && fromServer);
     return false;
   }

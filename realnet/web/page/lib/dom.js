@@ -289,7 +289,7 @@ export function thisDialog() {
  */
 export async function load(part, render) {
   const isShown = thisDialog();
-  fill(part, el('p.hint', 'Asking the server…'));
+  fill(part, el('p.hint', 'Loading…'));
   clearErrors();
   try {
     fill(part, await render());

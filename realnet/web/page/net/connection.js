@@ -78,7 +78,7 @@ const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_O
 const OLDER = /** @type {Received.Reply} */ ({
   class: 'CLASS_NOT_APPLIED',
   code: 'E_OLDER_SERVER',
-  why: 'Threads work once this server is upgraded.',
+  why: 'Threads will be available once this server is upgraded.',
 });
 // The newest feature level whose events the page knows.
 // A page that is open during an upgrade gets later ones as messages.
@@ -251,7 +251,8 @@ async function reconnect() {
   searchEnded(found);
   if (!found) return socket ? undefined : drop(NO_ANSWER);
   const { answer: session, ready, trusted } = found;
-  if (!trusted) drop(ready ? 'The servers that know this browser do not answer.' : whyRefused('E_UNAVAILABLE'));
+  if (!trusted)
+    drop(ready ? 'None of the servers that this browser is signed in to are responding.' : whyRefused('E_UNAVAILABLE'));
   else if (isSignedOut(session.code)) end(session.code, session.why);
   else if (session.code || !ready) drop(whyRefused(session.code || 'E_UNAVAILABLE', session));
   else if (session.device !== state.device) location.reload();
@@ -293,7 +294,7 @@ export function afterRush(action) {
 
 // drop closes the socket, and searches after a pause. Hidden pages spread out, but not for the whole rush: a server
 // that refuses them is often just dead or starting, and the others are idle.
-function drop(why = 'The connection is lost.', extraMs = yieldMs() / RUSH_RETURNS) {
+function drop(why = 'Connection lost.', extraMs = yieldMs() / RUSH_RETURNS) {
   if (socket) {
     socket.onopen = socket.onmessage = socket.onclose = null;
     socket.close();
@@ -417,10 +418,10 @@ export function send(frame) {
 
 /** @param {Frame} frame */
 function receive({ error, hello, beat, servers, address, attached = [], pushes = [], replies = [], closings = [] }) {
-  if (error) return drop(`The connection has ended: ${error}.`);
+  if (error) return drop(`Connection closed: ${error}.`);
   if (hello && hello.epoch !== state.hello.epoch) {
     if (!Outbox.supersedes(hello.epoch, state.hello, Date.now()))
-      return drop('This server is from before the cluster was restored.');
+      return drop('This server has outdated data from before the cluster was restored.');
     forgetVisit();
     return location.reload(); // nothing on the screen can be relied on
   }
@@ -478,7 +479,7 @@ function takePushes(pushes) {
     if (!push.event) continue; // only events have numbers to acknowledge
     const { n, kind, index, conversation, to } = push.event;
     feed.n++;
-    if (n !== feed.n) return drop('The server has skipped an event.');
+    if (n !== feed.n) return drop('The server skipped an event.');
     if (EVENTS.includes(kind)) emit('push', /** @type {EventPush} */ (push), index > feed.since);
     if (!push.room && (kind === 'EVENT_KIND_MESSAGE' || kind === 'EVENT_KIND_CATCH_UP')) marks.set(conversation, to);
     // an author waits for the mark, or a notice would be shown again after a reload

@@ -13,7 +13,7 @@ const OPEN_MS = 15000;
 const reloadOffer = el(
   'div.absent.storage',
   { role: 'alert' },
-  el('p', 'This browser’s storage does not work, so nothing can be sent. Your draft is kept.'),
+  el('p', 'Messages cannot be sent because this browser’s storage is not working. Your draft was kept.'),
   button('Reload', () => location.reload()),
 );
 const tabs = new BroadcastChannel('outbox');
@@ -46,7 +46,7 @@ function openDatabase() {
   return new Promise((resolve, reject) => {
     const opening = indexedDB.open('parley');
     opening.onupgradeneeded = () => opening.result.createObjectStore('outbox');
-    setTimeout(reject, OPEN_MS, new Error('its database does not answer.'));
+    setTimeout(reject, OPEN_MS, new Error('its database is not responding.'));
     opening.onerror = () => reject(opening.error);
     opening.onsuccess = () => {
       const db = opening.result;
@@ -99,7 +99,7 @@ async function transact(change, mayRepeat = true) {
     database = null;
     if (mayRepeat) return transact(change, false);
     if (!reloadOffer.isConnected) $('banner').after(reloadOffer);
-    throw new Error(`This browser cannot store what you send: ${/** @type {Error | null} */ (error)?.message}`);
+    throw new Error(`This browser could not save your message: ${/** @type {Error | null} */ (error)?.message}`);
   }
 }
 

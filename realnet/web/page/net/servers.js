@@ -32,7 +32,7 @@ import { FAILOVER_MS, isLoss } from './outage.js';
  * @property {{POST: {seed: string, uri: string, qr: boolean[][], code?: string, why?: string}}} authenticator
  */
 
-export const NO_ANSWER = 'The server does not answer.';
+export const NO_ANSWER = 'The server is not responding.';
 const REQUEST_MS = 45000;
 const SLOW_MS = 1200; // a request that takes so long makes the page check its server
 const ATTEMPTS = 4; // of a request that keeps failing although a server is ready

@@ -60,12 +60,12 @@ const describe = (a) =>
     a.shown && `@${a.name}`,
     roleOf(a),
     ways?.waysOf(a),
-    a.devices ? count(a.devices, 'device') : !isUnclaimed(a) && 'no device',
+    a.devices ? count(a.devices, 'device') : !isUnclaimed(a) && 'no devices',
     a.online && 'online',
     a.fileBytes && `${size(a.fileBytes)} of files`,
-    a.tokenHolder && `token given to ${a.tokenHolder}`,
-    a.lastRefusal && `last refusal: ${a.lastRefusal.error}`,
-    a.givenUp && `${count(a.givenUp.count, 'event')} given up`,
+    a.tokenHolder && `token issued to ${a.tokenHolder}`,
+    a.lastRefusal && `last error: ${a.lastRefusal.error}`,
+    a.givenUp && `${count(a.givenUp.count, 'event')} dropped`,
   ]
     .filter(Boolean)
     .join(' · ');
@@ -73,7 +73,7 @@ const describe = (a) =>
 /** @returns {Section} */
 export function accountsSection() {
   const { content, update } = searchList({
-    label: 'Find by name, role or state',
+    label: 'Search by name, role or status',
     async page(/** @type {string | undefined} */ from) {
       ways = await signingIn();
       const { accounts, next } = (await askNow({ listAccounts: { from } })).accounts;
@@ -155,7 +155,7 @@ export async function manageAccount(name, uid) {
   const a = await findAccount(name, uid);
   if (!a)
     return [
-      el('p.hint', 'This server runs an older version, which shows no roles, states and devices.'),
+      el('p.hint', 'This server runs an older version that does not report roles, statuses or devices.'),
       renderActions(name, uid, null),
     ];
   return [
@@ -168,7 +168,7 @@ export async function manageAccount(name, uid) {
     isUnclaimed(a) && [
       el(
         'p.hint',
-        `${name} has no password yet, and chooses one with a personal invite. A new invite replaces the last.`,
+        `${name} has not set a password yet and needs a personal invite. A new invite replaces the previous one.`,
       ),
       el(
         'div.buttons',
@@ -176,14 +176,17 @@ export async function manageAccount(name, uid) {
       ),
     ],
     a.hasToken &&
-      el('p.hint', a.tokenHolder ? `Its token was given to ${a.tokenHolder}.` : 'It is not known who got its token.'),
+      el(
+        'p.hint',
+        a.tokenHolder ? `Its token was issued to ${a.tokenHolder}.` : 'There is no record of who received its token.',
+      ),
     renderRefusal(a),
     renderGivenUp(a),
     a.bot &&
       uid !== state.me.uid &&
       el('div.buttons', (await directory()).renderTokenActions(a), (await directory()).offerBotSettings(a)),
     uid === state.me.uid
-      ? el('p.hint', 'This is you. Only another administrator can change your role, or suspend you.')
+      ? el('p.hint', 'This is your account. Only another administrator can change your role or suspend you.')
       : renderActions(name, uid, a),
     el('h3', 'Devices'),
     await (await directory()).listDevices(name, uid, () => showAccount(name, uid)),
@@ -212,14 +215,14 @@ async function change(name, uid, command, passwords) {
  * @param {() => unknown} action
  */
 async function confirmRestriction(name, kind, label, text, action) {
-  dialog(`${label}?`, el('p.hint', 'Asking the server…'));
+  dialog(`${label}?`, el('p.hint', 'Loading…'));
   const isShown = thisDialog();
   const { dismissFromWarnings, holdField, holdScheduled, renderConsequences, tryBelongings, waysBack } =
     await directory();
   const b = await tryBelongings(name);
   const back = b && kind === 'suspend' ? await waysBack(name) : undefined;
   if (!isShown()) return;
-  const choice = checkbox('Revoke the tokens of these bots', 'revoke');
+  const choice = checkbox('Revoke these bots’ tokens', 'revoke');
   const hold = el('div', { hidden: true }, holdField());
   choice.onchange = (event) => (hold.hidden = !inputOf(event).checked);
   /** @type {Set<string>} kept for a retry, when the server no longer lists these bots */
@@ -262,27 +265,27 @@ function renderActions(name, uid, a) {
   const restrict = (label, text, action) =>
     button(label, () => confirmRestriction(name, label === 'Suspend' ? 'suspend' : 'demote', label, text, action));
   const promote = () =>
-    grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is an administrator'));
+    grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is now an administrator'));
   return el(
     'div.buttons',
     !a?.admin &&
       offer(
         'Make administrator',
-        `${name} can invite, suspend, change the settings, and reset any password.`,
+        `${name} will be able to invite and suspend people, change settings and reset any password.`,
         promote,
         '.primary',
       ),
     (!a || a.admin) &&
       restrict(
         'Make member',
-        `${name} is no administrator any more. The invites and reset links that they made end.`,
-        give({ setRole: { name } }, 'is a member'),
+        `${name} will no longer be an administrator. Their invites and reset links will be revoked.`,
+        give({ setRole: { name } }, 'is now a member'),
       ),
     a?.guest &&
       offer(
         'Make member',
-        `${name} sees all public rooms and all people, and can create rooms.`,
-        () => grant(name, 'Make member', give({ setRole: { name } }, 'is a member')),
+        `${name} will be able to see all people and public rooms, and create rooms.`,
+        () => grant(name, 'Make member', give({ setRole: { name } }, 'is now a member')),
         '.primary',
       ),
     a &&
@@ -290,17 +293,22 @@ function renderActions(name, uid, a) {
       supports('guests') &&
       restrict(
         'Make guest',
-        `${name} stays in their rooms, and sees no others. Remove them from those that they should not read, such as #general.`,
-        give({ setRole: { name, guest: true } }, 'is a guest'),
+        `${name} will stay in their current rooms but will not see any others. Remove them from rooms they should not read, such as #general.`,
+        give({ setRole: { name, guest: true } }, 'is now a guest'),
       ),
     !a?.suspended &&
       restrict(
         'Suspend',
-        `${name} is signed out, and cannot sign in. Their messages stay.`,
-        give({ suspend: { name } }, 'is suspended'),
+        `${name} will be signed out and unable to sign in. Their messages will be kept.`,
+        give({ suspend: { name } }, 'was suspended'),
       ),
     (!a || a.suspended) &&
-      offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
+      offer(
+        'Reactivate',
+        `${name} will be able to sign in again.`,
+        give({ resume: { name } }, 'can sign in again'),
+        '.primary',
+      ),
     supports('offboarding') && button('Offboard', () => offboard(name, uid)),
     !state.hello.policy.openAuth &&
       !a?.bot &&
@@ -319,23 +327,27 @@ async function createLink(name, uid, isInvite = false) {
     createReset: { name, hash, lifeNs: nanoseconds(isInvite ? INVITE_DAYS * 24 : RESET_HOURS) },
   }).catch((error) => {
     const text =
-      (error.code === 'E_SUSPENDED' && 'is suspended. Resume the account first') ||
-      (error.code === 'E_BAD_RESET' && isInvite && 'has chosen a password meanwhile');
+      (error.code === 'E_SUSPENDED' && 'is suspended. Reactivate the account first') ||
+      (error.code === 'E_BAD_RESET' && isInvite && 'has already set a password');
     throw text ? new Error(`${name} ${text}.`) : error;
   });
   if (!isShown()) return; // the user has gone on, and nobody has the code
   const link = `${state.url}/reset#${name}.${code}`;
-  const hint = `Pass it on to ${name} in private: whoever has it can take the account. It is not shown again.`;
+  const hint = `Send this link to ${name} privately, because anyone who has it can take over the account. It will not be shown again.`;
   if (isInvite)
-    showLink(`Personal invite for ${name}`, `${link}/welcome`, `${hint} It works once, for ${INVITE_DAYS} days.`);
-  else showLink(`Reset the password of ${name}`, link, hint);
+    showLink(
+      `Personal invite for ${name}`,
+      `${link}/welcome`,
+      `${hint} It can be used once and expires in ${INVITE_DAYS} days.`,
+    );
+  else showLink(`Reset password for ${name}`, link, hint);
 }
 
 /** @param {string} name @param {number} uid */
 function offerReset(name, uid) {
   const setPassword = async () => {
     const { holdField, holdScheduled } = await directory();
-    const hint = 'All their devices are signed out, and the invites and reset links that they made end.';
+    const hint = 'All their devices will be signed out, and their invites and reset links will be revoked.';
     const fields = [newPasswordField('newPassword', hint), holdField()];
     formDialog(`New password for ${name}`, fields, 'Set password', async ({ hold, ...passwords }) => {
       await change(name, uid, { resetPassword: { name } }, passwords);
@@ -343,10 +355,10 @@ function offerReset(name, uid) {
     });
   };
   const text =
-    `You get a link with which ${name} chooses a new password, so nobody else learns it. Their other devices are then signed out, and their invites end. ` +
-    `The link works once, for ${RESET_HOURS} hours, and replaces an earlier one.`;
+    `Create a link that lets ${name} choose a new password. Using it signs out their other devices and revokes their invites. ` +
+    `The link can be used once, expires in ${RESET_HOURS} hours and replaces any previous link.`;
   dialog(
-    `Reset the password of ${name}`,
+    `Reset password for ${name}`,
     form(el('p', text), 'Create a reset link', () => createLink(name, uid)),
     el('p.hint', 'Or ', button('set a password yourself', setPassword, '.link'), '.'),
   );

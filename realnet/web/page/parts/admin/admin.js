@@ -38,7 +38,7 @@ const SECTIONS = new Map([
   ['webhooks', { title: 'Webhooks', make: hooksSection }],
   ['reports', { title: 'Reports', make: reportsSection }],
   ['retention', { title: 'Retention', make: retentionSection }],
-  ['record', { title: 'Record', make: recordSection }],
+  ['record', { title: 'Audit log', make: recordSection }],
   ['settings', { title: 'Settings', make: settingsSection }],
   ['cluster', { title: 'Cluster', make: clusterSection }],
 ]);
@@ -46,10 +46,10 @@ const UPDATE_MS = 10000;
 
 addRefusals({
   E_BAD_RETENTION: 'Messages can be kept for 1 to 36,500 days.',
-  E_NO_PASSWORDS: 'This cluster has no passwords.',
-  E_NO_SUCH_REPORT: 'That report is closed already.',
-  E_NOT_CONFIRMED: 'That is not its name. Nothing was changed.',
-  E_TOO_MANY_INVITES: 'There are too many open invites.',
+  E_NO_PASSWORDS: 'This cluster does not use passwords.',
+  E_NO_SUCH_REPORT: 'That report is already closed.',
+  E_NOT_CONFIRMED: 'The name does not match. Nothing was changed.',
+  E_TOO_MANY_INVITES: 'There are too many active invites.',
 });
 
 const links = [...SECTIONS].map(([name, { title }]) => el('a', { href: `#/admin/${name}` }, title));
@@ -88,7 +88,7 @@ export async function showSection(name, signal) {
             (/** @type {Error} */ thrown) => thrown,
           );
     const code = error instanceof Refusal && error.code;
-    const text = code === 'E_OFFLINE' ? 'Waiting for the connection…' : (error?.message ?? '');
+    const text = code === 'E_OFFLINE' ? 'Waiting for a connection…' : (error?.message ?? '');
     if (problem.textContent !== text) fill(problem, text);
     body.hidden = code === 'E_NOT_ADMIN';
     body.ariaBusy = null;

@@ -4,8 +4,8 @@ import { el } from '../../lib/dom.js';
 
 const REMEDIES = new Map([
   ['not_in_channel', 'A bot must be added to a room before it can post there.'],
-  ['channel_not_found', 'The name was wrong, or the room was private and the bot no member.'],
-  ['unknown_method', 'Parley has only the core of Slack’s Web API.'],
+  ['channel_not_found', 'The name was wrong, or the bot is not a member of that private room.'],
+  ['unknown_method', 'Parley supports only the core of Slack’s Web API.'],
 ]);
 
 /** @param {number} ms */
@@ -15,7 +15,7 @@ const dateOf = (ms) => new Date(ms).toLocaleString([], { dateStyle: 'medium', ti
 export function renderRefusal({ lastRefusal: r }) {
   if (!r) return null;
   const call = r.channel ? `${r.method} in ${r.channel}` : r.method;
-  return el('p', 'Last refusal: ', el('strong', r.error), `, for ${call}, ${dateOf(r.date)}. `, REMEDIES.get(r.error));
+  return el('p', 'Last error: ', el('strong', r.error), `, for ${call}, ${dateOf(r.date)}. `, REMEDIES.get(r.error));
 }
 
 /** @param {Received.Account} bot */
@@ -24,9 +24,9 @@ export function renderGivenUp({ givenUp: g }) {
   const message = g.channel ? `message ${g.seq} in ${g.channel}` : `message ${g.seq}`;
   return el(
     'p',
-    'Unanswered events given up: ',
+    'Unacknowledged events dropped: ',
     el('strong', `${g.count}`),
-    `. The last was ${g.event}, for ${message}, ${dateOf(g.date)}. `,
-    'If the bot does not need such events, turn them off in its settings.',
+    `. The latest was ${g.event}, for ${message}, ${dateOf(g.date)}. `,
+    'If the bot does not need these events, turn them off in its settings.',
   );
 }

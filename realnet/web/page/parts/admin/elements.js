@@ -99,7 +99,7 @@ export function searchList({ label, page, words, summary, render, order }) {
       cursor = answer.next;
     }
     showRows(list, (order && !cursor ? found.sort(order) : found).slice(0, rows), render);
-    setText(status, typed && found.length === 0 ? 'Nothing matches.' : `${cursor ? 'At least ' : ''}${summary(found)}`);
+    setText(status, typed && found.length === 0 ? 'No results.' : `${cursor ? 'At least ' : ''}${summary(found)}`);
     more.hidden = found.length <= rows;
   }
 
@@ -151,7 +151,7 @@ export function showLink(title, link, hint) {
         () => fill(copy, 'Copied'),
         () => {
           textFields(theDialog())[0].select();
-          throw new Error('The browser does not let the page copy it. Copy it from the field.');
+          throw new Error('Your browser blocked copying. Copy the text from the field.');
         },
       ),
     '.primary',

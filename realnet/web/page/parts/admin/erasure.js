@@ -9,7 +9,7 @@ import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { directory, oneLine, titleOf } from '../../chat/people.js';
 
-export const FINAL = 'That cannot be undone. Backups keep their copies until they are deleted.';
+export const FINAL = 'This cannot be undone. Existing backups keep their copies until they are deleted.';
 
 /** @param {Received.ErasurePreview} preview */
 export const filesIn = ({ files }) =>
@@ -47,7 +47,7 @@ export async function deleteRoom(room) {
   const reply = await askNow({ previewErasure: { kind: 'PREVIEW_KIND_ROOM', name: nameOfRoom(room) } });
   const { preview } = reply;
   const title = titleOf(preview);
-  const text = `The room is erased for all its members, with ${count(preview.messages, 'message')} and ${filesIn(preview)}. Its name becomes free.`;
+  const text = `The room will be erased for everyone, including ${count(preview.messages, 'message')} and ${filesIn(preview)}. Its name will become available.`;
   if (!isShown()) return;
   confirmByName(`Delete ${title}?`, text, title, 'Delete room', async (typed) => {
     await runNow({ deleteRoom: { room: preview.room, name: `#${typed}` } }, null, aboutMessage(reply));
@@ -62,9 +62,9 @@ export async function eraseAccount(name, uid) {
   const { preview } = reply;
   if (uid && preview.uid !== uid) throw new Refusal('E_RECREATED');
   const text =
-    `${preview.deleted ? 'This account is deleted already.' : 'The account is deleted, and its name becomes free.'} ` +
-    `All its messages and reactions are erased, in rooms and in direct conversations. It has ${filesIn(preview)}${preview.files?.files ? ', which go too' : ''}. ` +
-    'Its name stays where the messages stood.';
+    `${preview.deleted ? 'This account has already been deleted.' : 'The account will be deleted and its name will become available.'} ` +
+    `All its messages and reactions in rooms and DMs will be erased. It has ${filesIn(preview)}${preview.files?.files ? ', which will also be erased' : ''}. ` +
+    'Its name will still appear in place of the messages.';
   const { renderConsequences, tryBelongings } = await directory();
   const belongings = await tryBelongings(name);
   if (!isShown()) return;
@@ -76,7 +76,7 @@ export async function eraseAccount(name, uid) {
     async (typed) => {
       if (typed.toLowerCase() !== preview.name.toLowerCase()) throw new Refusal('E_NOT_CONFIRMED');
       await runNow({ eraseUser: { name: preview.name, uid: preview.uid } }, null, aboutMessage(reply));
-      toast(`${preview.name} is erased.`);
+      toast(`${preview.name} was erased.`);
     },
     belongings?.uid === preview.uid && renderConsequences(belongings, 'erase'),
   );
@@ -90,13 +90,13 @@ export async function eraseAccount(name, uid) {
  * @param {string} [hint]
  */
 export function askForDeleted(verb, text, next, hint) {
-  const fields = [el('p', text), field('Its account name', 'name', { maxLength: 64 }, hint)];
+  const fields = [el('p', text), field('Account name', 'name', { maxLength: 64 }, hint)];
   dialog(
     `${verb} a deleted account`,
     form(fields, 'Continue', ({ name }) =>
       next(bare(name).replace(/ \((deleted|bot)\)$/, '')).catch((error) => {
         throw ['E_NO_SUCH_USER', 'E_BAD_NAME'].includes(error.code)
-          ? Object.assign(new Error(`No deleted account of that name is left to ${verb.toLowerCase()}.`), {
+          ? Object.assign(new Error(`There is no deleted account with that name to ${verb.toLowerCase()}.`), {
               field: 'name',
             })
           : error;
@@ -108,7 +108,7 @@ export function askForDeleted(verb, text, next, hint) {
 export const eraseDeleted = () =>
   askForDeleted(
     'Erase',
-    'The messages of a deleted account stay until it is erased. If several have had the name, the last one that is not erased is meant.',
+    'A deleted account’s messages remain until you erase it. If several accounts had this name, the most recent unerased one is used.',
     eraseAccount,
-    'Or the name of a webhook.',
+    'You can also enter a webhook’s name.',
   );

@@ -38,18 +38,18 @@ export function describeFiles(files, members) {
   const facts = [
     {
       title: stored ? `${amount(stored, files.stored_bytes)} stored` : 'No files are stored',
-      lines: [!bucket && 'Every server keeps a copy of each on its disk.'],
+      lines: [!bucket && 'Every server stores a copy of each file on its disk.'],
     },
     lost && {
-      title: `${count(lost, 'file')} lost${givenUp ? `, ${givenUp} given up by an operator` : ''}`,
+      title: `${count(lost, 'file')} lost${givenUp ? `, ${givenUp} marked as lost by an operator` : ''}`,
       lines: [
-        'No server has a copy. `parleyd files` lists them, and `parleyd files import BACKUP` brings copies back from a backup.',
+        'No server has a copy. List them with `parleyd files`, or restore them with `parleyd files import BACKUP`.',
       ],
       bad: lost > givenUp ? 'Lost' : '',
     },
     waits && {
-      title: 'A change of members waits',
-      lines: [waits, 'If no copy of a file is left, `parleyd files lost ID` lets the change go on.'],
+      title: 'A membership change is waiting',
+      lines: [waits, 'If a file has no remaining copies, run `parleyd files lost ID` to let the change continue.'],
       bad: 'Waiting',
     },
     bucket && describeBucket(files, members),
@@ -61,27 +61,27 @@ export function describeFiles(files, members) {
 function describeBucket({ bucket, in_bucket: n, in_bucket_bytes: bytes, bucket_read_only: readOnly }, members) {
   const errors = members.flatMap(({ id, files }) => (files?.bucket_error ? `${id}: ${files.bucket_error}` : []));
   const restored =
-    'This cluster was restored, so it only reads the bucket. If it replaces the old cluster, confirm that with `parleyd files bucket URL`.';
+    'This cluster was restored, so the bucket is read-only. If it replaces the old cluster, confirm with `parleyd files bucket URL`.';
   return {
     title: 'Bucket',
-    lines: [`\`${bucket}\` has ${amount(n, bytes)}.`, readOnly && restored, ...errors],
-    bad: errors.length ? 'Failing' : readOnly && 'Read only',
+    lines: [`\`${bucket}\` contains ${amount(n, bytes)}.`, readOnly && restored, ...errors],
+    bad: errors.length ? 'Failing' : readOnly && 'Read-only',
   };
 }
 
 /** @param {Server} server @returns {Fact} */
 function describeCopies({ id, state, files }) {
   if (!files)
-    return { title: id, lines: [state === 'down' ? 'Not known while it is down.' : 'It says nothing about files.'] };
-  if (files.scanning) return { title: id, lines: ['It is still listing the files on its disk.'] };
+    return { title: id, lines: [state === 'down' ? 'Unknown while the server is down.' : 'No file status reported.'] };
+  if (files.scanning) return { title: id, lines: ['Still scanning the files on its disk.'] };
   const { held, lacking, damaged, no_room: noRoom } = files;
   return {
     title: id,
     lines: [
-      `It holds ${amount(held, files.held_bytes)}${lacking ? `, and lacks ${amount(lacking, files.lacking_bytes)}` : ''}.`,
-      Boolean(damaged) && `${count(damaged ?? 0, 'damaged copy is', 'damaged copies are')} set aside.`,
-      noRoom && 'Its disk has no room for more files.',
+      `Stores ${amount(held, files.held_bytes)}${lacking ? ` and is missing ${amount(lacking, files.lacking_bytes)}` : ''}.`,
+      Boolean(damaged) && `${count(damaged ?? 0, 'corrupt copy is', 'corrupt copies are')} quarantined.`,
+      noRoom && 'No disk space for more files.',
     ],
-    bad: noRoom ? 'No room' : damaged ? 'Damaged' : Boolean(lacking) && 'Lacking',
+    bad: noRoom ? 'Disk full' : damaged ? 'Corrupt' : Boolean(lacking) && 'Missing files',
   };
 }

@@ -15,7 +15,7 @@ export function hooksSection() {
   /** @type {(hook: Received.Hook) => Element} */
   let render;
   const { content, update } = searchList({
-    label: 'Find by name, room or maker',
+    label: 'Search by name, room or creator',
     async page() {
       const [{ renderHook }, reply] = await Promise.all([directory(), askNow({ listHooks: {} })]);
       render = (hook) => renderHook(hook, reply);
@@ -29,7 +29,7 @@ export function hooksSection() {
   });
   return {
     content: [
-      el('p.hint', 'A room’s owner makes a webhook under Details of the room. Bots are under Accounts.'),
+      el('p.hint', 'Room owners create webhooks in the room’s Details. Bots are listed under Accounts.'),
       content,
     ],
     update,

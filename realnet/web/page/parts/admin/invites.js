@@ -16,14 +16,22 @@ const idOf = (hash) => [...atob(hash).slice(0, 4)].map((c) => c.charCodeAt(0).to
 function describe({ hash, by, uses, admins, guests, leftNs }) {
   const [id, people] = [idOf(hash ?? ''), count(uses - admins, guests ? 'guest' : 'member')];
   const title = `For ${[admins && count(admins, 'administrator'), uses > admins && people].filter(Boolean).join(', then ')}`;
-  return { hash: hash ?? '', id, title, text: `Ends in ${duration(leftNs / 1e6)} · by ${by || 'an operator'} · ${id}` };
+  return {
+    hash: hash ?? '',
+    id,
+    title,
+    text: `Expires in ${duration(leftNs / 1e6)} · by ${by || 'an operator'} · ${id}`,
+  };
 }
 
 /** @param {ReturnType<typeof describe>} invite */
 function renderInvite({ hash, id, title, text }) {
   const revoke = () =>
-    confirm(`Revoke the invite ${id}?`, 'Its link stops working. Accounts that were made with it stay.', 'Revoke', () =>
-      runNow({ revokeInvite: { hash } }).then(() => toast('The invite is revoked.')),
+    confirm(
+      `Revoke invite ${id}?`,
+      'The link will stop working. Accounts created with it are not affected.',
+      'Revoke',
+      () => runNow({ revokeInvite: { hash } }).then(() => toast('Invite revoked.')),
     );
   return el(
     'li',
@@ -38,7 +46,7 @@ export function invitesSection() {
   const list = el('ul.entries');
   async function update() {
     const { open } = (await askNow({ listInvites: {} })).invites;
-    setText(status, open.length ? count(open.length, 'open invite') : 'No invite is open.');
+    setText(status, open.length ? count(open.length, 'active invite') : 'No active invites.');
     showRows(list, open.map(describe), renderInvite);
   }
   return { content: [el('div.buttons', button('New invite', showInvite, '.primary')), status, list], update };
@@ -46,16 +54,16 @@ export function invitesSection() {
 
 export function showInvite() {
   const fields = [
-    field('For how many people', 'uses', { type: 'number', value: '1', min: '1', max: '10000' }),
-    field('For how many days', 'days', { type: 'number', value: '7', min: '1', max: '365' }),
+    field('Number of people', 'uses', { type: 'number', value: '1', min: '1', max: '10000' }),
+    field('Expires after (days)', 'days', { type: 'number', value: '7', min: '1', max: '365' }),
     el(
       'fieldset',
-      el('legend', 'They become'),
+      el('legend', 'Invite as'),
       checkbox('Members', 'role', { type: 'radio', value: 'member', checked: true }),
       supports('guests') && checkbox('Guests', 'role', { type: 'radio', value: 'guest' }),
       checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
       supports('guests') &&
-        el('small', 'A guest sees only the rooms that somebody adds them to, and the people there.'),
+        el('small', 'Guests can only see the rooms they are added to and the people in those rooms.'),
     ),
   ];
   dialog(
@@ -69,14 +77,14 @@ export function showInvite() {
         createInvite: { hash, uses: Number(uses), lifeNs: nanoseconds(Number(days) * 24), ...rights },
       }).catch((error) => {
         throw error.code === 'E_REGISTRATION_CLOSED'
-          ? new Error(`${error.message} Change that under Administration, Settings.`)
+          ? new Error(`${error.message} You can change this in Administration > Settings.`)
           : error;
       });
       if (!isShown()) return; // the user has gone on, and nobody has the code
       showLink(
         'Invite people',
         `${state.url}/join#${code}`,
-        `Pass it on in private; it is not shown again. It works in a browser and with parley join. Under Invites it is ${idOf(hash)}.` +
+        `Share this link privately. It will not be shown again. It works in a browser or with parley join, and is listed under Invites as ${idOf(hash)}.` +
           (role === 'guest' ? ' Once a guest has signed up, add them to rooms.' : ''),
       );
     }),

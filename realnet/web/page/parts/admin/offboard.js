@@ -27,7 +27,7 @@ import { askForDeleted } from './erasure.js';
 
 addRefusals({
   E_BAD_HANDOVER:
-    'That account cannot take over. Name another member or administrator, who is not suspended and not a bot.',
+    'That account cannot take over. Choose a member or administrator who is not suspended and is not a bot.',
 });
 
 /**
@@ -62,10 +62,10 @@ const renderHook = (hook) => [hook.name, el('small', ' in ', headingOf({ name: h
 /** @param {number} uid of who leaves */
 function handoverField(uid) {
   const node = field(
-    'Hand over to',
+    'Transfer to',
     'to',
     { value: state.me.name, maxLength: 33, required: false },
-    'The account name of somebody who stays.',
+    'The account name of the person who takes over.',
   );
   const able = everybody().filter((p) => p.uid !== uid && !p.guest && !p.bot && !p.suspended);
   node.children[0].setAttribute('list', 'handover');
@@ -92,15 +92,15 @@ async function renderBotHooks(b) {
     const bot = await tryBelongings(name);
     // the others are not asked, so that timeouts do not add up
     if (!bot) {
-      items.push(`Those of ${bots.slice(i).join(', ')} could not be listed.`);
+      items.push(`The webhooks of ${bots.slice(i).join(', ')} could not be listed.`);
       break;
     }
-    items.push(...bot.hooks.map((hook) => [renderHook(hook), el('small', ` · of ${name}`)]));
+    items.push(...bot.hooks.map((hook) => [renderHook(hook), el('small', ` · owned by ${name}`)]));
   }
   return part(
-    'Webhooks of bots',
+    'Bots’ webhooks',
     items,
-    `The bots keep them, and ${b.name} may know their URLs. Under Webhooks, take each over and replace its URL, or revoke it.`,
+    `The bots keep these webhooks, and ${b.name} may know their URLs. In Webhooks, take over each one and replace its URL, or revoke it.`,
   );
 }
 
@@ -114,37 +114,37 @@ function renderPlan(b, botHooks) {
     el(
       'p',
       b.deleted
-        ? `${b.name} is deleted. ${b.hooks.length + b.bots.length > 0 ? 'This still works:' : 'No webhook or token is known to be theirs.'}`
-        : `${labelOf(b.name)} ${b.suspended ? 'stays' : 'will be'} suspended${b.admin ? ', and loses the role of administrator' : ''}. Their messages stay.`,
+        ? `${b.name} has been deleted. ${b.hooks.length + b.bots.length > 0 ? 'The following still work:' : 'They have no known webhooks or tokens.'}`
+        : `${labelOf(b.name)} ${b.suspended ? 'will stay' : 'will be'} suspended${b.admin ? ' and will lose the administrator role' : ''}. Their messages will be kept.`,
     ),
     b.rooms.length + b.hooks.length > 0 && handoverField(b.uid),
     part(
       'Rooms',
       b.rooms.map((r) => renderRoom(r, 'no other owner')),
-      'A room with no other owner goes to that person, if they are a member. Otherwise administrators manage it. Nobody is added to a room.',
-      checkbox('Archive those that get no owner, which stops their webhooks', 'archiveRooms'),
+      'Rooms with no other owner are transferred to that person if they are already a member. Otherwise, administrators manage those rooms.',
+      checkbox('Archive rooms left without an owner, which stops their webhooks', 'archiveRooms'),
     ),
     part(
       'Webhooks',
       b.hooks.map(renderHook),
-      'They go to that person, and keep their URLs.',
+      'These are transferred to that person and keep their URLs.',
       checkbox('Revoke them instead', 'endHooks'),
     ),
     part(
       'Bots',
       b.bots,
-      `${b.name} got their tokens, so these are revoked. A bot stops until it gets a new one.${supports('holds') ? ' Its scheduled messages are held for review.' : ''}`,
+      `${b.name} received these bots’ tokens, so the tokens will be revoked. Each bot stops until it gets a new token.${supports('holds') ? ' Its scheduled messages will be held for review.' : ''}`,
       checkbox('Keep the tokens instead', 'keepTokens'),
     ),
-    part('Other bots', b.otherBots, 'It is not known who got their tokens, so these stay.'),
+    part('Other bots', b.otherBots, 'There is no record of who received these bots’ tokens, so they will be kept.'),
     botHooks,
-    part('Invites', links, 'They end.'),
+    part('Invites', links, 'These will be revoked.'),
     part(
       'Devices',
-      b.devices.map((d) => el('bdi', d.label || 'A device without a name')),
-      'They are signed out.',
+      b.devices.map((d) => el('bdi', d.label || 'Unnamed device')),
+      'These will be signed out.',
     ),
-    b.more && el('p.hint', 'There is more than is listed here. It is treated alike.'),
+    b.more && el('p.hint', 'Not everything is listed here. Unlisted items are handled the same way.'),
   ];
 }
 
@@ -158,34 +158,34 @@ async function showDone(b, did, isShown) {
   const { stepsElsewhere, tryBelongings } = await directory();
   const after = await tryBelongings(b.name);
   const botHooks = await renderBotHooks(b); // again, as the tokens worked while the question was open
-  if (!isShown()) return toast(`${b.name} is offboarded.`);
+  if (!isShown()) return toast(`${b.name} was offboarded.`);
   dialog(
-    `${b.name} is offboarded`,
-    !b.deleted && el('p', 'The account is suspended, and signed out everywhere.'),
+    `${b.name} was offboarded`,
+    !b.deleted && el('p', 'The account is suspended and signed out on all devices.'),
     stepsElsewhere(b, true).map((step) => el('p.caution', step)),
     part(
       'Rooms',
       (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')),
-      'Under Rooms, you can make a member the owner of a room that has none.',
+      'You can assign an owner to these rooms under Rooms.',
     ),
     !did.endHooks &&
       part(
         'Webhooks',
         b.hooks.map(renderHook),
-        `${did.to} has them now. ${b.name} may still know their URLs, which can be replaced under Webhooks.`,
+        `${did.to} now owns these webhooks. ${b.name} may still know their URLs, which you can replace under Webhooks.`,
       ),
     part(
       'Bots',
       b.bots,
-      `${did.keepTokens ? `${b.name} can still use them` : 'They are stopped'}. Give each a new token under Accounts.`,
+      `${did.keepTokens ? `${b.name} can still use them` : 'These bots are stopped'}. Give each a new token under Accounts.`,
     ),
     botHooks,
     part(
-      'Rooms that only these bots own',
+      'Rooms owned only by these bots',
       b.rooms
         .filter((r) => r.owners.length > 0 && r.owners.every((name) => b.bots.includes(name)))
         .map((r) => renderRoom(r, '')),
-      'To hand them to a person, offboard the bots too.',
+      'To transfer these rooms to a person, offboard the bots too.',
     ),
     // the answer to the first attempt may have been lost
     b.suspended &&
@@ -193,7 +193,7 @@ async function showDone(b, did, isShown) {
       b.hooks.length === 0 &&
       el(
         'p.hint',
-        `If ${b.name} was offboarded before, bots may still need new tokens, and webhooks new URLs. See Accounts and Webhooks.`,
+        `If ${b.name} was offboarded before, bots may still need new tokens, and webhooks may need new URLs. See Accounts and Webhooks.`,
       ),
     el('div.buttons', button('Done', closeDialog, '.primary')),
   );
@@ -207,7 +207,7 @@ export async function offboard(name, uid) {
   if (uid && b.uid !== uid) throw new Refusal('E_RECREATED');
   if (!uid && !b.deleted)
     throw new Error(
-      `An account called ${b.name} exists. If you mean that one, choose it in the list. Otherwise see Webhooks, and the bots’ accounts.`,
+      `An account named ${b.name} exists. To offboard it, choose it from the list. For the deleted account, check Webhooks and the bots’ accounts.`,
     );
   const { addressField, dismissFromWarnings, renderMembership, waysBack } = await directory();
   const [botHooks, back] = await Promise.all([renderBotHooks(b), waysBack(b.name)]);
@@ -229,7 +229,7 @@ export async function offboard(name, uid) {
           ...(values.refuse ? { refuse: values.refuse } : {}),
         };
         if (b.hooks.length > 0 && !to && !command.endHooks)
-          throw Object.assign(new Error('Name who takes the webhooks over, or revoke them.'), { field: 'to' });
+          throw Object.assign(new Error('Choose who takes over the webhooks, or revoke them.'), { field: 'to' });
         const give = async () => {
           const isStillShown = thisDialog();
           await runNow({ offboard: command }, null, aboutMessage(reply));
@@ -251,6 +251,6 @@ export async function offboard(name, uid) {
 export const offboardDeleted = () =>
   askForDeleted(
     'Offboard',
-    'The webhooks of a deleted account go on, and so do the tokens of bots that it got.',
+    'A deleted account’s webhooks keep working, as do any bot tokens that it received.',
     offboard,
   );

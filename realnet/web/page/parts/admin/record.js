@@ -22,7 +22,7 @@ const inWords = (text) =>
 export function recordSection() {
   const status = el('p.hint', { role: 'status' });
   const list = el('ul.entries.record');
-  const more = Object.assign(button('Older ones', showOlder), { hidden: true });
+  const more = Object.assign(button('Show older', showOlder), { hidden: true });
   /** @type {Received.ActionList} the newest first, without gaps */
   let shown = { actions: [], next: 0 };
 
@@ -42,8 +42,8 @@ export function recordSection() {
     setText(
       status,
       shown.actions.length
-        ? 'What administrators and operators did, the newest first. It never has what a message said.'
-        : 'Nothing is recorded yet.',
+        ? 'Actions by administrators and operators, newest first. Message text is never logged.'
+        : 'The audit log is empty.',
     );
     more.hidden = !shown.next;
   }

@@ -61,8 +61,8 @@ export function reportsSection() {
     setText(
       status,
       open
-        ? `${count(open, 'open report')}, the oldest first.`
-        : 'No report is open. People report a message with its action Report.',
+        ? `${count(open, 'open report')}, oldest first.`
+        : 'No open reports. Anyone can report a message from its menu.',
     );
     more.hidden = !next;
     (await erasing()).showOpenReports(open);
@@ -76,7 +76,7 @@ function renderCase({ m, where, reports }) {
   const place = isRoom({ name: where })
     ? ['in ', headingOf({ name: where })]
     : [
-        'in the conversation of ',
+        'in the conversation between ',
         where
           .replace(/:\d+$/, '')
           .split(',')
@@ -84,8 +84,8 @@ function renderCase({ m, where, reports }) {
       ];
   const dismiss = () =>
     confirm(
-      'Dismiss the report?',
-      `${m.body ? 'The message stays. ' : ''}All reports on it are closed, and nobody is told.`,
+      'Dismiss this report?',
+      `${m.body ? 'The message will be kept. ' : ''}All reports about it will be closed without notifying anyone.`,
       'Dismiss',
       () => runNow({ dismissReport: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)),
       '.primary',
@@ -114,7 +114,7 @@ function renderCase({ m, where, reports }) {
           reason && [': ', el('bdi', reason)],
           ' ',
           el('small', dayAndTime(date)),
-          m.body && m.edited > position && el('p', el('b', 'Edited after this report. The reported text is erased.')),
+          m.body && m.edited > position && el('p', el('b', 'Edited after this report. The reported text was erased.')),
         ),
       ),
     ),
@@ -127,7 +127,7 @@ function renderCase({ m, where, reports }) {
         ),
       Object.assign(button('Dismiss', dismiss), { id: `${id}-dismiss` }),
       joined().some((c) => c.id === m.conversation && c.first <= m.seq) &&
-        el('a', { href: linkToMessage(m) }, 'Show in its conversation'),
+        el('a', { href: linkToMessage(m) }, 'View in conversation'),
     ),
   );
 }

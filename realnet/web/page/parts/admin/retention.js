@@ -31,8 +31,8 @@ export function retentionSection() {
     if (!supports('erasure')) throw new Refusal('E_OLDER_SERVER');
     showRows(cluster, [await clusterRetention()], (seconds) =>
       row('retention-cluster', () => chooseRetention(), {
-        title: 'The whole team',
-        text: 'Direct conversations, groups, and rooms without a retention of their own.',
+        title: 'Team default',
+        text: 'Applies to DMs, group DMs and rooms without their own retention policy.',
         after: el('span.value', shown(seconds)),
       }),
     );
@@ -57,16 +57,16 @@ export function retentionSection() {
   const content = [
     el(
       'p.hint',
-      'Messages and their files are erased when they reach this age. Members see what holds in each conversation.',
+      'Messages and their files are erased when they reach this age. Members can see the policy for each conversation.',
     ),
     cluster,
     el(
       'div.group',
-      el('h3', 'Rooms with their own'),
+      el('h3', 'Rooms with their own policy'),
       rooms,
       el(
         'p.hint',
-        'To give a room its own retention, open it under ',
+        'To set a room’s retention policy, open it from ',
         el('a', { href: '#/admin/rooms' }, 'all rooms'),
         '.',
       ),
@@ -95,7 +95,7 @@ function secondsOf(typed) {
       all === Number(high + low).toLocaleString() ? high + low : all,
     );
   if (/^\d+$/.test(digits) && Number(digits) >= 1 && Number(digits) <= MAX_DAYS) return Number(digits) * DAY_SEC;
-  const text = `Nothing was changed. The days must be a whole number from 1 to ${MAX_DAYS.toLocaleString()}. To turn retention off, choose “Keep everything”.`;
+  const text = `Nothing was changed. The number of days must be a whole number from 1 to ${MAX_DAYS.toLocaleString()}. To turn retention off, choose “Keep everything”.`;
   throw Object.assign(new Error(text), { field: 'days' });
 }
 
@@ -111,13 +111,13 @@ export async function chooseRetention(room) {
   if (!wasShown()) return;
   /** @param {string} label @param {string} value @param {boolean} checked */
   const choice = (label, value, checked) => checkbox(label, 'keep', { type: 'radio', value, checked });
-  const limited = choice('Erase after some days', 'days', own > 0);
+  const limited = choice('Erase after a number of days', 'days', own > 0);
   const oninput = () => limited.querySelector('input')?.click();
   const fields = [
     el(
       'fieldset.choices',
       el('legend.unseen', 'Retention'),
-      room && choice(`As the whole team: ${shown(inherited).toLowerCase()}`, '0', own === 0),
+      room && choice(`Use the team default: ${shown(inherited).toLowerCase()}`, '0', own === 0),
       choice('Keep everything', room ? `${FOREVER}` : '0', room ? own < 0 : own === 0),
       limited,
     ),
@@ -131,11 +131,11 @@ export async function chooseRetention(room) {
         maxLength: 20,
         oninput,
       },
-      `From 1 to ${MAX_DAYS.toLocaleString()}. You see how much would go before anything is erased.`,
+      `From 1 to ${MAX_DAYS.toLocaleString()}. You can review what would be erased before you confirm.`,
     ),
   ];
   dialog(
-    `Retention of ${room ? titleOf(room) : 'the cluster'}`,
+    `Retention for ${room ? titleOf(room) : 'the cluster'}`,
     form(fields, 'Continue', ({ keep, days }) =>
       confirmRetention(room, keep === 'days' ? secondsOf(days) : Number(keep), inherited),
     ),
@@ -149,31 +149,31 @@ async function confirmRetention(room, seconds, inherited) {
   if (!isShown()) return;
   const { messages, conversations, imported, pins } = reply.preview;
   const inForce = room ? seconds || inherited : seconds;
-  const where = room ? `in ${titleOf(room)}` : 'in all conversations, except rooms with a retention of their own';
+  const where = room ? `in ${titleOf(room)}` : 'in all conversations except rooms with their own policy';
   async function save() {
     await runNow(
       { setRetention: { ...(room ? { room: room.id } : { cluster: true }), seconds } },
       null,
       aboutMessage(reply),
     );
-    toast('The retention is saved.');
+    toast('Retention policy saved.');
   }
   if (inForce <= 0)
     return confirm(
       'Keep everything?',
-      `Nothing is erased for its age ${where}. What was erased does not come back.`,
+      `Messages will no longer be erased automatically ${where}. Erased messages cannot be recovered.`,
       'Save',
       save,
       '.primary',
     );
   const now = messages
-    ? `This erases ${count(messages, 'message')} and ${filesIn(reply.preview)} now${room ? '' : `, in ${count(conversations, 'conversation')}`}.`
+    ? `This will erase ${count(messages, 'message')} and ${filesIn(reply.preview)} immediately${room ? '' : `, in ${count(conversations, 'conversation')}`}.`
     : imported
-      ? 'This erases nothing now.'
-      : 'No message is that old yet.';
+      ? 'Nothing will be erased immediately.'
+      : 'No messages are that old yet.';
   const staying = imported
     ? [
-        ` ${count(imported, 'imported message')} with an older date will stay, because age counts from the import. To count by their dates, an operator runs `,
+        ` ${count(imported, 'imported message')} with an older date will be kept, because their age is measured from the import. To use the original dates, an operator can run `,
         el('code', 'parleyd retention --imported by-date'),
         '.',
       ]
@@ -183,7 +183,7 @@ async function confirmRetention(room, seconds, inherited) {
     [
       el('b', now),
       pins > 0 && ` That includes ${count(pins, 'pinned message')}.`,
-      ` From now on, messages and files are erased at that age ${where}. ${FINAL}`,
+      ` From now on, messages and files will be erased at that age ${where}. ${FINAL}`,
       ...staying,
     ],
     messages ? 'Erase and save' : 'Save',

@@ -36,7 +36,7 @@ const stateOf = (r) => (r.importing ? 'Importing' : r.archived ? 'Archived' : ''
 /** @returns {Section} */
 export function roomsSection() {
   const { content, update } = searchList({
-    label: 'Find by name, owner or state',
+    label: 'Search by name, owner or status',
     async page(/** @type {number | undefined} */ after) {
       const { rooms, more } = (await askNow({ listAllRooms: { after } })).rooms;
       return { items: rooms, next: more ? rooms.at(-1)?.id : 0 };
@@ -74,9 +74,9 @@ async function renderClosed(id) {
     return [
       el(
         'p',
-        'This conversation is being imported, and appears when that has finished. If the import was stopped, an operator can run it again.',
+        'This conversation will appear when its import finishes. If the import was interrupted, an operator can run it again.',
       ),
-      el('p.hint', 'Deleting it drops what has been imported of it.'),
+      el('p.hint', 'Deleting it discards everything imported into it so far.'),
       el(
         'div.buttons',
         button('Delete room', () => deleteRoom(r)),
@@ -89,8 +89,8 @@ async function renderClosed(id) {
     el(
       'p.hint',
       r.archived
-        ? 'It is archived.'
-        : 'Only its members can see into this room. Administrators manage it if it has no owner left.',
+        ? 'This room is archived.'
+        : 'Only members can view this room. Administrators can manage it if it has no owner.',
     ),
     (await directory()).renderErasure({ ...r, retentionSec }),
   ];
@@ -113,13 +113,15 @@ function showRoom(r) {
       members,
     } = reply.listing;
     if (part.isConnected) fill($('dialog-title'), titleOf(c)); // it may have been renamed
-    const managers = hasOwner(members) ? 'Its owners manage it.' : 'It has no owner, so administrators manage it.';
+    const managers = hasOwner(members)
+      ? 'This room is managed by its owners.'
+      : 'This room has no owner, so administrators manage it.';
     return [
       c.topic && directed(el('p', renderLine(c.topic))),
       el(
         'p.hint',
-        c.archived ? 'It is archived.' : managers,
-        (c.member || !c.private) && [' ', el('a', { href: linkTo(c.id) }, 'Open the room')],
+        c.archived ? 'This room is archived.' : managers,
+        (c.member || !c.private) && [' ', el('a', { href: linkTo(c.id) }, 'Open room')],
       ),
       renderRoom(reply.listing, () => showRoom(r)),
     ];

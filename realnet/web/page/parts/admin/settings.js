@@ -16,129 +16,138 @@ import { row, showRows } from './elements.js';
  */
 const WORDS = {
   'Team': {
-    'team-name': ['Team name', 'Shown above the conversations, in invitations, and to everybody who signs in.'],
+    'team-name': ['Team name', 'Shown in the sidebar, in invites and on the sign-in page.'],
   },
-  'Signing up and in': {
-    'registration': ['Who can sign up', 'Whether new people can create an account, and need an invite for it.'],
+  'Sign-up and sign-in': {
+    'registration': ['Who can sign up', 'Whether people can create accounts, and whether they need an invite.'],
     'company-sign-in': [
-      'Company sign-in',
-      'If it is required, only guests and bots sign in with a password. Who has not linked their account needs a reset link once they are signed out.',
+      'Single sign-on (SSO)',
+      'If SSO is required, only guests and bots can use a password. Anyone who has not linked their account will need a reset link after signing out.',
     ],
     'second-factor': [
       'Two-factor authentication',
-      'If it is required, people with only a password add a passkey or an app when they sign in.',
+      'If 2FA is required, people who only have a password must add a passkey or an authenticator app when they sign in.',
     ],
     'session-max': [
-      'Stay signed in for',
-      'How long a device stays signed in. If it is off, only company accounts have a limit: 30 days.',
+      'Session duration',
+      'How long a device stays signed in. If this is off, only SSO sessions expire, after 30 days.',
     ],
     'unconfirmed-max': [
-      'If company sign-in is down',
-      'How long people stay signed in while your company’s sign-in cannot confirm them.',
+      'SSO outage grace period',
+      'How long people stay signed in while your SSO provider is unavailable.',
     ],
     'session-idle': [
-      'Unused devices',
-      'How long a device that is not in use stays signed in. If it is off, that is 90 days.',
+      'Idle device timeout',
+      'How long an unused device stays signed in. If this is off, the timeout is 90 days.',
     ],
     'login-policy': [
-      'Devices at a time',
-      'With one, a sign-in ends the session elsewhere. Changing to one signs out everybody who has several, also you.',
+      'Simultaneous devices',
+      'With one device, signing in ends any other session. Switching to one signs out everyone who has multiple devices, including you.',
     ],
-    'contact': ['Whom to ask', 'Shown under “Forgot your password?”, also to strangers.'],
+    'contact': ['Support contact', 'Shown publicly under “Forgot your password?”.'],
     'min-password': [
-      'Shortest password',
-      'How many characters a new password needs. Existing passwords go on working. A server’s own --min-password wins.',
+      'Minimum password length',
+      'Applies to new passwords only. A server’s --min-password flag overrides this setting.',
     ],
     'hide-names': [
       'Hide who has an account',
-      'Whether a sign-in with an unknown name gets the same answer as a wrong password.',
+      'Whether signing in with an unknown account name gives the same error as an incorrect password.',
     ],
-    'auth': ['Passwords', 'Whether signing in needs one. This is fixed when Parley is set up.'],
+    'auth': ['Passwords', 'Whether a password is required to sign in. This cannot be changed after setup.'],
     'max-devices': ['Devices per account', 'How many browsers and terminals one account can be signed in on.'],
     'max-logins': ['Sign-ins per day', 'How often one account can sign in on a new device in a day.'],
-    'max-invites': ['Open invites', 'How many open invites one administrator can have.'],
+    'max-invites': ['Active invites', 'How many active invites one administrator can have.'],
   },
   'Messages': {
-    'max-body': ['Longest message', '1 KiB is about 1,000 Latin letters, or 340 Chinese characters.'],
+    'max-body': ['Maximum message size', '1 KiB is about 1,000 Latin letters, or 340 Chinese characters.'],
     'send-rate': [
       'Messages per second',
-      'How fast one account can go on writing. 0 turns off this limit and several others.',
+      'The sustained sending rate per account. 0 turns off this limit and several others.',
     ],
-    'send-burst': ['Messages at once', 'How many one account can send before the limit per second applies.'],
+    'send-burst': ['Message burst', 'How many messages an account can send before the per-second limit applies.'],
     'daily-bytes': ['Text per day', 'How much one account can write in a day. 1 MiB is about a million letters.'],
     'max-queue': [
-      'Waiting messages',
-      'How many can wait for somebody who is away. Then further direct messages are refused.',
+      'Undelivered messages',
+      'How many messages can be queued for someone who is offline. Further DMs are rejected.',
     ],
     'edit': [
       'Editing',
-      'For how long authors can edit a message. An edit erases the earlier text. Only an operator can change this.',
+      'How long authors can edit their messages. Editing erases the previous text. Only an operator can change this.',
     ],
-    'take-back': ['Deleting', 'For how long authors can delete a message. Only an operator can change this.'],
+    'take-back': ['Deleting', 'How long authors can delete their messages. Only an operator can change this.'],
     'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
-    'max-scheduled': ['Scheduled per account', 'How many scheduled messages and reminders one account can have.'],
-    'cluster-scheduled': ['Scheduled in all', 'How many scheduled messages and reminders all accounts can have.'],
-    'add-emoji': ['Custom emoji', 'Who can add the team’s own emoji. Guests never can.'],
+    'max-scheduled': ['Scheduled items per account', 'How many scheduled messages and reminders one account can have.'],
+    'cluster-scheduled': [
+      'Scheduled items in total',
+      'How many scheduled messages and reminders the whole team can have.',
+    ],
+    'add-emoji': ['Custom emoji', 'Who can add custom emoji. Guests cannot.'],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
   },
   'Rooms': {
-    'max-members': ['Members of a room', 'How many people one room can have.'],
-    'max-rooms': ['Active rooms per creator', 'How many of the rooms that one account has created can be active.'],
-    'max-created': ['All rooms per creator', 'How many rooms one account can create, counting archived ones.'],
+    'max-members': ['Members per room', 'How many people one room can have.'],
+    'max-rooms': ['Active rooms per creator', 'How many active rooms one account can create.'],
+    'max-created': ['Total rooms per creator', 'How many rooms one account can create, including archived rooms.'],
     'max-joined': ['Joined rooms', 'How many active rooms one account can join or create.'],
-    'max-added': ['People added, in all', 'How many memberships one account can make by adding people to rooms.'],
-    'max-added-person': ['Rooms per added person', 'To how many rooms one account can add the same person.'],
-    'max-added-room': ['People added to one room', 'How many people a member who is no owner can add to a room.'],
-    'cluster-rooms': ['Rooms in all', 'How many active rooms the team can have.'],
-    'cluster-memberships': ['Memberships in all', 'How many members all rooms can have together.'],
+    'max-added': ['People added in total', 'How many times one account can add people to rooms.'],
+    'max-added-person': ['Rooms per added person', 'How many rooms one account can add the same person to.'],
+    'max-added-room': ['People added to one room', 'How many people a member who is not an owner can add to a room.'],
+    'cluster-rooms': ['Total rooms', 'How many active rooms the team can have.'],
+    'cluster-memberships': ['Total memberships', 'The maximum number of members across all rooms.'],
   },
   'Files': {
-    'max-file': ['Largest file', 'How large one file can be.'],
-    'file-quota': ['Files per account', 'How much the files of one account can take in all.'],
-    'guest-daily-files': ['Uploads of a guest per day', 'How much one guest can upload in a day.'],
-    'file-quota-cluster': ['Files in all', 'How much all files can take together.'],
+    'max-file': ['Maximum file size', 'The largest file that can be uploaded.'],
+    'file-quota': ['Storage per account', 'How much space one account’s files can use.'],
+    'guest-daily-files': ['Daily uploads per guest', 'How much one guest can upload in a day.'],
+    'file-quota-cluster': ['Total storage', 'How much space all files can use.'],
   },
   'Notifications': {
     'push': [
       'Push notifications',
-      'Whether the servers notify devices on which Parley is closed. The browsers’ push services cannot read the text. Only an operator can change this.',
+      'Whether devices are notified while Parley is closed. Browser push services cannot read the text. Only an operator can change this.',
     ],
-    'push-delay': ['Time to read first', 'How long a message can be read elsewhere before a notification is sent.'],
+    'push-delay': [
+      'Notification delay',
+      'How long to wait for a message to be read on another device before sending a push notification.',
+    ],
     'push-hosts': [
-      'More push services',
-      'Hosts that the servers send to, besides those of Google, Mozilla, Microsoft and Apple. Only an operator can change this.',
+      'Additional push services',
+      'Push service hosts to allow in addition to those of Google, Mozilla, Microsoft and Apple. Only an operator can change this.',
     ],
   },
   'Backups': {
-    'backup-every': ['Time between backups', 'How often each server makes one. A server’s own schedule wins.'],
-    'backup-keep': ['Backups to keep', 'How many each server keeps. It deletes older ones.'],
+    'backup-every': [
+      'Time between backups',
+      'How often each server creates a backup. A server’s own schedule overrides this setting.',
+    ],
+    'backup-keep': ['Backups to keep', 'How many backups each server keeps. Older backups are deleted.'],
     'backup-recipient': [
       'Encryption',
-      'The public keys for which backups are encrypted. Without one of the secret keys, nobody can restore them. Only an operator can change this.',
+      'The public keys used to encrypt backups. Restoring requires one of the matching private keys. Only an operator can change this.',
     ],
   },
   'Other': {
-    'lease': ['Time until offline', 'For how many seconds a silent device still counts as in use.'],
-    'page-accounts': ['Names loaded at once', 'How many names a list can load in one step.'],
-    'page-messages': ['Messages loaded at once', 'How many messages a conversation can load in one step.'],
+    'lease': ['Offline timeout', 'How many seconds an unresponsive device still counts as online.'],
+    'page-accounts': ['Names per page', 'How many names a list can load per request.'],
+    'page-messages': ['Messages per page', 'How many messages a conversation can load per request.'],
   },
 };
 
 /** @type {Record<string, string | undefined>} the words for a value, by NAME=VALUE */
 const CHOICES = {
-  'registration=open': 'Anybody',
+  'registration=open': 'Anyone',
   'registration=invite': 'Invited people',
-  'registration=closed': 'Nobody',
+  'registration=closed': 'No one',
   'login-policy=exclusive': 'One',
-  'login-policy=multi': 'Several',
-  'auth=password': 'Needed',
+  'login-policy=multi': 'Multiple',
+  'auth=password': 'Required',
   'auth=open': 'None',
   'hide-names=on': 'On',
   'hide-names=off': 'Off',
   'take-back=day': 'For a day',
-  'take-back=always': 'At any age',
+  'take-back=always': 'At any time',
   'edit=day': 'For a day',
-  'edit=always': 'At any age',
+  'edit=always': 'At any time',
   'company-sign-in=optional': 'Optional',
   'company-sign-in=required': 'Required',
   'second-factor=optional': 'Optional',
@@ -251,7 +260,10 @@ export function settingsSection() {
       );
     }
   }
-  return { content: [el('p.hint', 'A change holds at once, on all servers.'), groups.map((g) => g.element)], update };
+  return {
+    content: [el('p.hint', 'Changes take effect immediately on all servers.'), groups.map((g) => g.element)],
+    update,
+  };
 }
 
 /** @param {Setting} s */
@@ -276,14 +288,14 @@ function renderField({ name, value, title, choices, range, allowed }) {
 /** @param {Setting} s */
 function showSetting(s) {
   const text = el('p', s.text);
-  const hint = el('p.hint', 'In commands and refusals it is called ', el('code', s.name), '.');
+  const hint = el('p.hint', 'In commands and error messages, this setting is called ', el('code', s.name), '.');
   if (s.fixed) return dialog(s.title, text, el('p', el('b', s.shown)), hint);
   return formDialog(s.title, [text, renderField(s), hint], 'Save', async (values) => {
     const value = asValue(s, values.value.trim());
     await runNow({ set: { name: s.name, value } }).catch((error) => {
       if (error.code === 'E_NO_PROVIDER') throw new Error('An operator must run parleyd sso set first.');
       if (error.code === 'E_LINK_NEEDED')
-        throw new Error('Link your own account first, under Settings and Signing in.');
+        throw new Error('Link your own account first, in Settings > Sign-in methods.');
       const wanted = s.range
         ? `The value must be ${IN_BYTES.includes(s.name) ? 'a size' : 'a whole number'} from ${s.range}`
         : `Allowed: ${s.allowed}`;
@@ -291,7 +303,7 @@ function showSetting(s) {
         ? Object.assign(new Error(`Nothing was changed. ${wanted}.`), { field: 'value' })
         : error;
     });
-    toast(`“${s.title}” is saved.`);
+    toast(`“${s.title}” saved.`);
     refreshPolicy();
   });
 }

@@ -13,7 +13,7 @@ import { row, searchList } from './elements.js';
 /** @returns {Section} */
 export function userGroupsSection() {
   const { content, update } = searchList({
-    label: 'Find by name or member',
+    label: 'Search by name or member',
     async page() {
       if (!supports('userGroups')) throw new Refusal('E_OLDER_SERVER');
       await readUserGroups(askNow);
@@ -30,7 +30,7 @@ export function userGroupsSection() {
   const create = () => showFromDirectory('Create a user group', (loaded) => loaded.editUserGroup());
   return {
     content: [
-      el('p.hint', 'A user group lets people mention several others by one name, such as @oncall.'),
+      el('p.hint', 'User groups let you mention several people with one name, such as @oncall.'),
       supports('userGroups') && el('div.buttons', button('Create a user group', create, '.primary')),
       content,
     ],

@@ -67,24 +67,26 @@ export function showAccount() {
     el(
       'ul.rows.menu-rows',
       supports('profiles') && entry('Edit profile', 'Your name, photo and status', editProfile),
-      entry('Notifications', 'This device, pauses and quiet hours', () =>
+      entry('Notifications', 'This device, do not disturb and quiet hours', () =>
         showPart('Notifications', notifying, (loaded) => loaded.showNotifications()),
       ),
       entry('Devices', 'Where you are signed in', showDevices),
-      !multiLogin && !guest && entry('Several devices', 'This team allows one at a time', offerSeveralDevices),
+      !multiLogin && !guest && entry('Multiple devices', 'This team allows one at a time', offerSeveralDevices),
       !openAuth &&
         !bot &&
         supports('signInMethods') &&
-        entry('Signing in', linked || providerPage ? 'Your company account, and more' : 'Passkeys and codes', () =>
-          showPart('Signing in', signingIn, (loaded) => loaded.showWays()),
+        entry(
+          'Sign-in methods',
+          linked || providerPage ? 'SSO and other methods' : 'Passkeys and two-factor authentication',
+          () => showPart('Sign-in methods', signingIn, (loaded) => loaded.showWays()),
         ),
       !openAuth && !bot && !linked && entry('Change password', '', changePassword),
       entry('Blocked people', '', showBlocked),
       supports('customEmoji') &&
-        entry('Custom emoji', 'The team’s own', () =>
+        entry('Custom emoji', 'Add or remove your team’s emoji', () =>
           showPart('Custom emoji', picking, (loaded) => loaded.showTeamEmoji()),
         ),
-      entry('Help', 'Keys and formatting', showHelp),
+      entry('Help', 'Formatting and keyboard shortcuts', showHelp),
     ),
     el(
       'div.buttons.leaving',
@@ -102,8 +104,8 @@ const entry = (label, hint, action) => el('li', button(label, action, '.quiet'),
 function offerSeveralDevices() {
   formDialog(
     'One device at a time',
-    el('p', 'Signing in on another device ends this session. An administrator can change that for everybody.'),
-    'Allow several devices',
+    el('p', 'Signing in on another device signs you out here. An administrator can change this for everyone.'),
+    'Allow multiple devices',
     allowSeveralDevices,
   );
 }
@@ -112,14 +114,14 @@ export async function allowSeveralDevices() {
   if (!state.me.admin) {
     return dialog(
       'One device at a time',
-      el('p', 'Only an administrator can change this here. Whoever runs a server can do it with:'),
+      el('p', 'Only an administrator can change this here. An operator can also run:'),
       el('pre', 'parleyd set login-policy multi --data DIR'),
     );
   }
   const stillShown = thisDialog();
   await run({ set: { name: 'login-policy', value: 'multi' } }); // after a sign-in, the page is not online yet
   state.hello.policy.multiLogin = true;
-  if (stillShown()) dialog('Several devices', el('p', 'Everybody can now be signed in on several devices at once.'));
+  if (stillShown()) dialog('Multiple devices', el('p', 'Everyone can now be signed in on multiple devices.'));
 }
 
 /** @template T @param {string} title @param {() => Promise<T>} loader @param {(loaded: T) => unknown} show */
@@ -140,7 +142,9 @@ async function showBlocked() {
     'Blocked people',
     el(
       'p.hint',
-      names.length ? 'To unblock somebody, open the conversation and its Details.' : 'You have blocked nobody.',
+      names.length
+        ? 'To unblock someone, open your conversation with them and choose Details.'
+        : 'You have not blocked anyone.',
     ),
     el(
       'ul.rows',
@@ -159,12 +163,12 @@ async function changePassword() {
     proof.field,
     newPasswordField('newPassword'),
     checkbox('Sign out my other devices', 'others'),
-    holdField('Holding also signs out your other devices.'),
+    holdField('This also signs out your other devices.'),
     endedInvites(state.me.name),
   ];
   formDialog('Change password', fields, 'Change password', async ({ others, hold, ...passwords }) => {
     await proof.run({ passwd: { closeOthers: Boolean(others || hold) } }, passwords);
-    toast(`Your password is changed.${hold ? ` ${await holdScheduled(state.me.name)}` : ''}`);
+    toast(`Password changed.${hold ? ` ${await holdScheduled(state.me.name)}` : ''}`);
   });
 }
 
@@ -175,7 +179,7 @@ async function changePassword() {
  */
 export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
   const proof = await askForProof(task);
-  dialog('Delete your account?', el('p.hint', 'Asking the server…'));
+  dialog('Delete your account?', el('p.hint', 'Loading…'));
   const isShown = thisDialog();
   const consequences = renderConsequences(await tryBelongings(state.me.name), 'delete');
   if (!isShown()) return;
@@ -183,19 +187,19 @@ export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
     supports('erasure') &&
     el(
       'fieldset',
-      el('legend', 'What you wrote'),
-      checkbox('Keep it', 'fate', { type: 'radio', value: 'keep', checked: true }),
-      checkbox('Erase it', 'fate', { type: 'radio', value: 'erase' }),
+      el('legend', 'Your messages'),
+      checkbox('Keep them', 'fate', { type: 'radio', value: 'keep', checked: true }),
+      checkbox('Erase them', 'fate', { type: 'radio', value: 'erase' }),
       el(
         'small.meaning',
-        'Erasing takes all your messages, reactions and files from everybody. Your account’s name stays where they stood. Backups may still have them.',
+        'Erasing removes all your messages, reactions and files for everyone. Your account name will still appear in their place, and backups may still contain them.',
       ),
     );
   const fields = [
     why && el('p', why),
     el(
       'p',
-      `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`,
+      `This cannot be undone. ${choice ? 'Your profile will be deleted' : 'Your messages will be kept'}, and your account name will become available.`,
     ),
     consequences,
     choice,
@@ -222,13 +226,13 @@ async function signOut() {
   if (!unsent)
     return confirm(
       'Sign out?',
-      'This browser’s storage does not work, so it may keep copies of your last messages. Clear this site’s data to remove them.',
+      'This browser’s storage is not working, so it may keep copies of your recent messages. Clear this site’s data to remove them.',
       'Sign out',
       go,
     );
   const { length } = unsent;
   return length
-    ? confirm('Sign out?', `This browser will forget ${count(length, 'unsent message')}.`, 'Sign out', go)
+    ? confirm('Sign out?', `Signing out will discard ${count(length, 'unsent message')}.`, 'Sign out', go)
     : go();
 }
 

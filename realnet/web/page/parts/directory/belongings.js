@@ -42,10 +42,10 @@ export function stepsElsewhere(b, shutsOut) {
         shutsOut &&
           providerPage &&
           !p?.guest &&
-          `Remove ${b.name} at ${providerName || 'your provider'} too. A company account that is not linked here may get a new account if it has another name.`,
+          `Remove ${b.name} at ${providerName || 'your provider'} too. Otherwise, they may be able to create a new account through SSO under a different name.`,
         b.admin &&
           contact &&
-          `People who cannot sign in are sent to “${isolated(contact)}”. If that is ${b.name}, change “Whom to ask” under Administration, Settings.`,
+          `People who cannot sign in are told to contact “${isolated(contact)}”. If that is ${b.name}, change “Support contact” in Administration > Settings.`,
       ].filter(Boolean);
 }
 
@@ -58,23 +58,22 @@ export function renderConsequences(b, change) {
   const rooms = list(b.rooms.filter((r) => r.owners.length === 0).map(titleOf));
   const lines = [
     b.lastAdmin &&
-      `${who} ${is} the last administrator. Without one, warnings and reports reach nobody. Make somebody else an administrator first.`,
+      `${who} ${is} the last administrator. Without an administrator, no one receives warnings or reports. Make someone else an administrator first.`,
     hooks &&
       change === 'suspend' &&
-      `These webhooks stop until ${who} ${is} resumed${supports('webhookTakeover') ? ', or somebody takes them over' : ''}: ${hooks}.`,
+      `These webhooks will stop until ${who} ${is} reactivated${supports('webhookTakeover') ? ' or someone takes them over' : ''}: ${hooks}.`,
     hooks &&
       deletes &&
       b.suspended &&
-      `These webhooks end for good${supports('webhookTakeover') ? ', unless somebody takes them over first' : ''}: ${hooks}.`,
-    hooks && change !== 'suspend' && !b.suspended && `These webhooks go on, with the same URLs: ${hooks}.`,
+      `These webhooks will be revoked permanently${supports('webhookTakeover') ? ' unless someone takes them over first' : ''}: ${hooks}.`,
+    hooks && change !== 'suspend' && !b.suspended && `These webhooks will keep working with the same URLs: ${hooks}.`,
     rooms && change !== 'demote' && `These rooms have no other owner: ${rooms}.`,
-    b.bots.length > 0 &&
-      `${who} got the tokens of these bots, and can read and write with them until they are revoked: ${list(b.bots)}.`,
-    b.admin && b.otherBots.length > 0 && `It is not known who got the tokens of these bots: ${list(b.otherBots)}.`,
-    deletes && b.userGroups?.length > 0 && `This takes them out of these user groups: ${list(b.userGroups)}.`,
-    b.invites.length > 0 && `This ends ${count(b.invites.length, 'invite')}.`,
-    b.resetLinks > 0 && `This ends ${count(b.resetLinks, 'reset link')}.`,
-    deletes && b.groups > 0 && `This closes ${count(b.groups, 'group')}, which the others can still read.`,
+    b.bots.length > 0 && `${who} received these bots’ tokens and can use them until they are revoked: ${list(b.bots)}.`,
+    b.admin && b.otherBots.length > 0 && `There is no record of who received these bots’ tokens: ${list(b.otherBots)}.`,
+    deletes && b.userGroups?.length > 0 && `This removes the account from these user groups: ${list(b.userGroups)}.`,
+    b.invites.length > 0 && `This revokes ${count(b.invites.length, 'invite')}.`,
+    b.resetLinks > 0 && `This revokes ${count(b.resetLinks, 'reset link')}.`,
+    deletes && b.groups > 0 && `This closes ${count(b.groups, 'group DM')}, which the other members can still read.`,
     change === 'erase' && b.reports > 0 && `This closes ${count(b.reports, 'open report')}.`,
     ...stepsElsewhere(b, change !== 'demote' && b.uid !== state.me.uid),
   ].filter(Boolean);

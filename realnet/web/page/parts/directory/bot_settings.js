@@ -17,7 +17,7 @@ const EVENT_NAMES = [
   ['message.channels', 'Messages in public rooms'],
   ['message.groups', 'Messages in private rooms'],
   ['message.im', 'Direct messages'],
-  ['message.mpim', 'Messages in groups'],
+  ['message.mpim', 'Messages in group DMs'],
   ['app_mention', 'Mentions of the bot'],
 ];
 const ALL_EVENTS = 2 ** EVENT_NAMES.length - 1; // stored as 0
@@ -26,7 +26,7 @@ const ALL_EVENTS = 2 ** EVENT_NAMES.length - 1; // stored as 0
 const eventChoices = (events) =>
   el(
     'fieldset.choices',
-    el('legend', 'Events that it gets'),
+    el('legend', 'Subscribed events'),
     ...EVENT_NAMES.map(([name, meaning], bit) =>
       checkbox(`${meaning} (${name})`, name, { checked: Boolean((events || ALL_EVENTS) & (1 << bit)) }),
     ),
@@ -57,34 +57,36 @@ function showSettings(bot) {
   /** @type {import('../../lib/dom.js').Child[]} */
   const fields = [
     field(
-      'Repeat window, in seconds',
+      'Deduplication window, in seconds',
       'repeat',
       seconds(repeatSec, 3600),
-      'Within this time, the same message to the same place is posted only once, even if it was meant twice. Empty: off.',
+      'Identical messages to the same conversation within this time are posted only once, even if intended. Leave empty to turn off.',
     ),
     field(
       'Backlog, in seconds',
       'backlog',
       seconds(backlogSec, 30 * 24 * 3600),
-      'When the bot connects, it skips the events that are older than this. Empty: it gets all.',
+      'When the bot connects, it skips events older than this. Leave empty to deliver all events.',
     ),
-    checkbox('Tell it of edited and deleted messages', 'edits', { checked: editEvents }),
+    checkbox('Send events for edited and deleted messages', 'edits', { checked: editEvents }),
   ];
   const hasAllOptions = supports('botEventOptions');
   const hasLegacyOptions = supports('legacyOptions');
   if (hasAllOptions) {
-    const label = 'As in Parley 0.4: a history begins with the newest message, and an update replaces the whole text';
+    const label = 'As in Parley 0.4: history starts with the newest message, and an update replaces the whole text';
     fields.push(
-      checkbox('Repeat an unanswered event without end', 'forever', { checked: retryForever }),
+      checkbox('Retry unacknowledged events indefinitely', 'forever', { checked: retryForever }),
       checkbox(label, 'legacy', { checked: legacyApi }),
       hasLegacyOptions && [
         mentionsField(legacyMentions),
-        checkbox('As in Parley 0.5: keep retrying unanswered events, up to 512', 'retries', { checked: legacyRetries }),
+        checkbox('As in Parley 0.5: keep retrying unacknowledged events, up to 512', 'retries', {
+          checked: legacyRetries,
+        }),
       ],
       eventChoices(events),
     );
   }
-  formDialog(`Settings of ${name}`, fields, 'Save', async (values) => {
+  formDialog(`Settings for ${name}`, fields, 'Save', async (values) => {
     await checkSame(name, uid);
     for (const [option, was, value] of [
       [REPEAT_WINDOW, repeatSec, Number(values.repeat)],
@@ -97,7 +99,7 @@ function showSettings(bot) {
       [LEGACY_RETRIES, Number(legacyRetries), Number(hasLegacyOptions ? 'retries' in values : legacyRetries)],
     ])
       if (value !== was) await runNow({ setBotOption: { name, option, value } });
-    toast(`The settings of ${name} are saved.`);
+    toast(`Saved the settings for ${name}.`);
   });
 }
 
@@ -108,15 +110,15 @@ function showSettings(bot) {
  */
 export function offerHookSettings({ id, name, legacyMentions }, listed, showAgain) {
   const show = () =>
-    formDialog(`Settings of ${name}`, mentionsField(legacyMentions), 'Save', async (values) => {
+    formDialog(`Settings for ${name}`, mentionsField(legacyMentions), 'Save', async (values) => {
       const isShown = thisDialog();
       const change = { id, option: LEGACY_MENTIONS, value: Number('mentions' in values) };
       await runNow({ setHookOption: change }, null, aboutMessage(listed));
-      toast(`The settings of ${name} are saved.`);
+      toast(`Saved the settings for ${name}.`);
       if (isShown()) await showAgain?.();
     });
   return (
     supports('legacyOptions') &&
-    Object.assign(button('Settings', show), { id: `set-${id}`, ariaLabel: `Settings of ${name}` })
+    Object.assign(button('Settings', show), { id: `set-${id}`, ariaLabel: `Settings for ${name}` })
   );
 }

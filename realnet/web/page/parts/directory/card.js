@@ -38,9 +38,9 @@ const PARTS = /** @type {const} */ ([
     name: 'displayName',
     label: 'Display name',
     most: 80,
-    hint: 'In any script. Without one, others see your account name.',
+    hint: 'If you leave this empty, people see your account name.',
   },
-  { name: 'title', label: 'Title', most: 80, hint: 'What you do here.' },
+  { name: 'title', label: 'Title', most: 80, hint: 'Your role on the team.' },
   { name: 'status', label: 'Status', most: 140, hint: 'For example: 🌴 Away until Monday' },
 ]);
 const STATUS_PART = 4;
@@ -58,7 +58,7 @@ export function writeTo(names) {
 export function showCard(name, back) {
   const card = el('div.profile');
   const isMe = name.toLowerCase() === state.me.name.toLowerCase();
-  const message = button(isMe ? 'Notes to yourself' : 'Message', () => writeTo([name]), isMe ? '' : '.primary');
+  const message = button(isMe ? 'Message yourself' : 'Message', () => writeTo([name]), isMe ? '' : '.primary');
   dialog(
     'Profile',
     card,
@@ -91,7 +91,7 @@ function renderCard(name, isMissing) {
   const p = personOf(name);
   const facts = p
     ? [
-        p.bot && 'A program',
+        p.bot && 'Bot',
         p.admin ? 'Administrator' : p.guest ? 'Guest' : !p.bot && 'Member',
         absenceOf(p) || (state.online && (isOnline(name) ? 'online' : 'away')),
       ]
@@ -104,12 +104,7 @@ function renderCard(name, isMissing) {
       'div',
       el('h3', el('bdi', p?.displayName || p?.name || name), p?.bot && botMark()),
       p?.title && el('p', el('bdi', p.title)),
-      el(
-        'p.hint',
-        p
-          ? [el('bdi', { dir: 'ltr' }, `@${p.name}`), ` · ${facts}`]
-          : isMissing && 'Nobody whom you can see has this name.',
-      ),
+      el('p.hint', p ? [el('bdi', { dir: 'ltr' }, `@${p.name}`), ` · ${facts}`] : isMissing && 'Account not found.'),
     ),
     p?.status && el('p.status', directed(el('bdi', renderLine(p.status)))),
   ];
@@ -143,7 +138,7 @@ export async function editProfile() {
       photoField(),
       fields,
       end && end.element,
-      el('p.hint', `Your account name stays ${state.me.name}. You sign in with it, and others mention you by it.`),
+      el('p.hint', `Your account name is still ${state.me.name}. It is used for signing in and for @mentions.`),
     ],
     'Save',
     async (values) => {
@@ -153,7 +148,7 @@ export async function editProfile() {
       if (end && (parts & STATUS_PART || end.isChanged()))
         parts = (await end.save(status)) ? parts & ~STATUS_PART : parts | STATUS_PART;
       if (parts) await runIfSupported('profiles', { setProfile: { parts, displayName, title, status } });
-      toast('Your profile is saved.');
+      toast('Profile saved.');
       askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
     },
   );

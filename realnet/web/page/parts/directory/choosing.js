@@ -16,7 +16,7 @@ const personButton = (name, action) =>
 
 export function showDirectory() {
   const list = new PeopleList({
-    label: 'Find by name, title or role',
+    label: 'Search by name, title or role',
     row: (name) => personButton(name, () => showCard(name, () => back(name))),
   });
   const showUserGroups = () => showFromDirectory('User groups', (loaded) => loaded.showUserGroups());
@@ -43,7 +43,7 @@ export function chooseOne(title, leaveOut, take, hint = '') {
 export function chooseRecipients() {
   /** @type {Set<string>} */
   const chosen = new Set();
-  const chips = el('ul.chips', { ariaLabel: 'Chosen' });
+  const chips = el('ul.chips', { ariaLabel: 'Selected' });
   const go = button('', () => writeTo([...chosen]), '.primary');
   const bar = el('div.chosen', chips, go);
   const isOther = (/** @type {string} */ name) => name !== state.me.name;
@@ -62,7 +62,7 @@ export function chooseRecipients() {
             type: 'checkbox',
             id: `tick-${name}`,
             checked: chosen.has(name),
-            ariaLabel: `Write to ${labelOf(name)} in a group`,
+            ariaLabel: `Add ${labelOf(name)} to a group DM`,
             onclick: () => toggle(name),
           }),
         ),
@@ -92,12 +92,12 @@ export function chooseRecipients() {
           'li',
           Object.assign(
             button([nameOf(name), el('span', '×')], () => toggle(name)),
-            { ariaLabel: `Leave out ${labelOf(name)}` },
+            { ariaLabel: `Remove ${labelOf(name)}` },
           ),
         ),
       ),
     );
-    fill(go, chosen.size > 1 ? `Write to these ${chosen.size}` : 'Write');
+    fill(go, chosen.size > 1 ? `Message ${chosen.size} people` : 'Message');
     bar.hidden = chosen.size === 0;
     chips.scrollTop = chips.scrollHeight;
     list.draw();
@@ -128,10 +128,11 @@ export function chooseRecipients() {
   list.field.append(
     el(
       'small',
-      supports('groupConversations') && `For a group, tick 2 to ${MAX_OTHERS} people, or type a comma after each.`,
+      supports('groupConversations') &&
+        `For a group DM, select 2 to ${MAX_OTHERS} people or separate their names with commas.`,
     ),
   );
-  dialog('Write to somebody', list.field, bar, list.element);
+  dialog('New message', list.field, bar, list.element);
   draw();
   list.start();
 }

@@ -29,14 +29,14 @@ export function leaveRooms() {
   const fields = [
     el(
       'p.hint',
-      `You stay in the rooms in which you have written${supports('cleanupKeepsPrivateRooms') ? ', and in groups' : ''}. ` +
-        'To get back into a private room you need a new invitation, which may not bring its history back.',
+      `You will stay in rooms where you have posted${supports('cleanupKeepsPrivateRooms') ? ', and in group DMs' : ''}. ` +
+        'To rejoin a private room you need a new invitation, which may not restore its history.',
     ),
-    field('Added by', 'name', { maxLength: 33, required: false }, 'Without a name, you leave the archived rooms.'),
+    field('Added by', 'name', { maxLength: 33, required: false }, 'Leave this empty to leave your archived rooms.'),
   ];
-  formDialog('Leave many rooms', fields, 'Leave', async ({ name }) => {
+  formDialog('Leave multiple rooms', fields, 'Leave', async ({ name }) => {
     const did = await repeat({ leaveRooms: { invitedBy: bare(name) } });
-    toast(`You have left ${count(did.memberships, 'room')}.`);
+    toast(`You left ${count(did.memberships, 'room')}.`);
   });
 }
 
@@ -44,20 +44,25 @@ export function cleanRooms() {
   const fields = [
     el(
       'p.hint',
-      'People whom the account has added, and who have written nothing there, are taken out. ',
+      'People who were added by this account and never posted will be removed. ',
       supports('cleanupKeepsPrivateRooms')
-        ? 'Private rooms keep their members, and groups stay open. For a colleague who leaves, use Offboard under Accounts.'
+        ? 'Private rooms keep their members, and group DMs stay open. For a colleague who is leaving, use Offboard under Accounts.'
         : 'This cannot be undone.',
     ),
     // no name would mean other rooms
-    field('Created by', 'name', { maxLength: 33, pattern: '\\s*@?[^@\\s]+\\s*' }, 'The account may be deleted.'),
+    field(
+      'Created by',
+      'name',
+      { maxLength: 33, pattern: '\\s*@?[^@\\s]+\\s*' },
+      'You can also enter a deleted account.',
+    ),
     supports('cleanupKeepsPrivateRooms') &&
       checkbox(
-        'It is spam: also close groups, and take people out of private rooms. They lose the history for good',
+        'This is spam: also close group DMs and remove people from private rooms. They lose the history permanently',
         'spam',
       ),
   ];
-  formDialog('Archive all rooms of an account', fields, 'Archive', async ({ name, spam }) => {
+  formDialog('Archive all rooms created by an account', fields, 'Archive', async ({ name, spam }) => {
     const did = await repeat({ cleanRooms: { name: bare(name), ...(spam ? { spam: true } : {}) } });
     toast(`Archived ${count(did.rooms, 'room')}.`);
   });

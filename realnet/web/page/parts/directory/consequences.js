@@ -23,17 +23,17 @@ function later(find) {
 /** @param {Received.Summary} room */
 export const hiddenHistory = (room) =>
   room.private && !room.sharedHistory
-    ? 'New members do not see earlier messages, until an owner chooses Share history.'
+    ? 'New members cannot see earlier messages until an owner chooses Share history.'
     : '';
 
 /** @param {Received.Summary} room */
 export function afterLeaving(room) {
-  if (!room.private && !state.me.guest) return 'It disappears from your list.';
+  if (!room.private && !state.me.guest) return 'The room will be removed from your sidebar.';
   return [
-    'You will not see its messages again.',
+    'You will lose access to its messages.',
     room.private &&
       room.members === 1 &&
-      el('b', ' You are its last member: nobody can read it or open it again, not even an administrator.'),
+      el('b', ' You are the last member, so no one will be able to read or reopen it, not even an administrator.'),
   ];
 }
 
@@ -42,7 +42,7 @@ export const stoppedHooks = (room) =>
   later(async () => {
     const names = (await askNow({ listHooks: { room: { id: room.id } } })).hooks.hooks.map((hook) => hook.name);
     return names.length
-      ? ` That stops ${count(names.length, 'webhook')}, whose posts will be refused: ${listed(names)}.`
+      ? ` This stops ${count(names.length, 'webhook')}, whose posts will be rejected: ${listed(names)}.`
       : '';
   });
 
@@ -54,7 +54,7 @@ export const endedInvites = (name) =>
     later(async () => {
       const { length } = (await askNow({ listInvites: {} })).invites.open.filter((invite) => invite.by === name);
       return length
-        ? `A new password ends ${count(length, 'open invite')} of ${name}. Whoever has not joined yet needs a new link.`
+        ? `Changing the password revokes ${count(length, 'active invite')} created by ${name}. Anyone who has not joined yet will need a new link.`
         : '';
     }),
   );

@@ -19,16 +19,16 @@ export async function waysBack(name) {
   );
   const invites = reply?.invites.open.filter((v) => v.by !== name) ?? [];
   const boxes = invites.map((v) =>
-    checkbox(`End the invite by ${v.by || 'an operator'}, with ${count(v.uses, 'use')} left`, 'invite'),
+    checkbox(`Revoke the invite from ${v.by || 'an operator'}, with ${count(v.uses, 'use')} left`, 'invite'),
   );
   const hints = [
-    (!reply || invites.length > 0) && `${name} may know an open invite, and could join again under another name.`,
+    (!reply || invites.length > 0) && `${name} may have an active invite link and could rejoin under another name.`,
     settings?.settings.settings.some((s) => s.name === 'registration' && s.value === 'open') &&
-      'Anybody can sign up without an invite. Settings can change that.',
+      'Anyone can sign up without an invite. You can change this in Settings.',
   ].filter(Boolean);
   const matters = hints.length > 0 && !personOf(name)?.bot;
   return {
-    node: matters ? el('section.belongings', el('h3', 'Ways back in'), el('p.hint', hints.join(' ')), boxes) : '',
+    node: matters ? el('section.belongings', el('h3', 'Ways to rejoin'), el('p.hint', hints.join(' ')), boxes) : '',
     async close() {
       for (const [i, { hash }] of invites.entries())
         if (hash && boxes[i].querySelector('input')?.checked) await runNow({ revokeInvite: { hash } });
@@ -42,10 +42,10 @@ export const addressField = (b) =>
   state.hello.policy.providerPage &&
   !b.deleted &&
   field(
-    'Company address to refuse',
+    'SSO email address to block',
     'refuse',
     { type: 'email', multiple: true, required: false },
-    `Optional. Nobody gets a new account with it until ${b.name} is resumed or deleted.`,
+    `Optional. This address cannot be used for a new account until ${b.name} is reactivated or deleted.`,
   );
 
 /**

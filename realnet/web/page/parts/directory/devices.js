@@ -21,8 +21,8 @@ export function showDevices() {
 function lastUse({ current, online, idleNs }) {
   if (current || online) return current ? 'This device' : 'Online';
   const hours = idleNs / 1e6 / HOUR_MS;
-  if (hours < 1) return 'Used in the last hour';
-  return `Used about ${hours < 48 ? count(Math.round(hours), 'hour') : count(Math.round(hours / 24), 'day')} ago`;
+  if (hours < 1) return 'Active in the last hour';
+  return `Active about ${hours < 48 ? count(Math.round(hours), 'hour') : count(Math.round(hours / 24), 'day')} ago`;
 }
 
 /** @param {string} name @param {number} uid @param {() => unknown} showAgain after a change */
@@ -36,7 +36,7 @@ export async function listDevices(name, uid, showAgain) {
       {
         name,
         title: 'Sign out?',
-        text: ['This signs out ', what, '. Whoever can sign in to the account can come back.'],
+        text: ['This will sign out ', what, '. Anyone with the account’s credentials can sign in again.'],
         label: 'Sign out',
       },
       async (holdIfChosen) => {
@@ -50,7 +50,7 @@ export async function listDevices(name, uid, showAgain) {
   const rows = devices
     .sort((a, b) => Number(b.current) - Number(a.current) || b.since - a.since)
     .map((d) => {
-      const label = () => el('bdi', d.label || 'A device without a name');
+      const label = () => el('bdi', d.label || 'Unnamed device');
       return el(
         'li',
         el('div.stack', label(), el('small', lastUse(d)), el('small', `Signed in ${dateAndTime(d.since)}`)),
@@ -59,7 +59,7 @@ export async function listDevices(name, uid, showAgain) {
     });
   const all = isOwn ? 'all other devices' : 'all devices';
   return [
-    rows.length ? el('ul.rows.devices', rows) : el('p.hint', `${name} is signed in nowhere.`),
+    rows.length ? el('ul.rows.devices', rows) : el('p.hint', `${name} is not signed in on any device.`),
     devices.filter((d) => !d.current).length > 1 &&
       el('div.buttons', button(`Sign out ${all}`, end(isOwn ? all : `${all} of ${name}`, { all: true }))),
   ];

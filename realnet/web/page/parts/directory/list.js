@@ -153,12 +153,12 @@ export class PeopleList {
       (name) => el('li', row(name)),
     );
     this.#more.hidden = found.length <= this.#wanted;
-    const none = this.typed ? 'Nobody fits that.' : 'There is nobody else.';
+    const none = this.typed ? 'No matching people.' : 'No one else is here yet.';
     const text = found.length > 0 ? count(found.length, 'person', 'people') : this.#isAnswered && none;
     fill(
       this.#status,
       text,
-      text && state.me.guest && `${found.length > 0 ? '.' : ''} As a guest, you see the people in your rooms.`,
+      text && state.me.guest && `${found.length > 0 ? '.' : ''} As a guest, you can only see the people in your rooms.`,
     );
   }
 

@@ -12,7 +12,7 @@ import { drafts, signs } from '../../chat/waiting.js';
 /** @param {Received.Summary} c */
 export function listChoice(c) {
   const key = `star:${c.id}`;
-  const star = checkbox('Star: keep it at the top of my list', 'star', {
+  const star = checkbox('Star this conversation', 'star', {
     checked: Boolean(choiceOf(key)),
     onchange: (event) =>
       toggleChoice(key).catch((error) => {
@@ -37,10 +37,10 @@ function close(c) {
   if (next) goTo(linkTo(next.c.id));
   toast(
     sign?.waits
-      ? `${titleOf(c)} leaves your list once you have read all of it.`
+      ? `${titleOf(c)} will be hidden from your sidebar once you have read it.`
       : drafts.some((d) => d.conversation === c.id)
-        ? `${titleOf(c)} stays in your list while it has a draft.`
-        : `${titleOf(c)} is closed until it has a new message.`,
+        ? `${titleOf(c)} stays in your sidebar while it has a draft.`
+        : `${titleOf(c)} is closed until a new message arrives.`,
   );
   return choose(`closed:${c.id}`, `${(sign?.c ?? c).last}`);
 }

@@ -6,7 +6,7 @@ import { askNow } from '../../net/connection.js';
 import { uploading } from '../../chat/on_demand.js';
 import { askAbout, avatarOf, personOf, runIfSupported } from '../../chat/people.js';
 
-const HINT = 'PNG, JPEG, GIF or WebP. Others see its middle, as a square.';
+const HINT = 'PNG, JPEG, GIF or WebP. Your photo is cropped to a square.';
 
 /**
  * @type {AbortController | null} of the last upload, which a later choice replaces. It goes on when the dialog closes
@@ -24,7 +24,7 @@ export function photoField() {
   const choose = button('', () => input.click());
   const remove = button(
     'Remove',
-    () => change('Your photo is removed.', () => runIfSupported('profiles', { setPhoto: { file: 0 } })),
+    () => change('Photo removed.', () => runIfSupported('profiles', { setPhoto: { file: 0 } })),
     '.quiet',
   );
 
@@ -59,7 +59,7 @@ export function photoField() {
     if (!file) return;
     const bar = el('progress', { ariaLabel: 'Upload' });
     fill(status, 'Uploading… ', bar);
-    change('Your photo is saved.', async (signal) =>
+    change('Photo saved.', async (signal) =>
       (await uploading()).setPhoto(file, {
         signal,
         onprogress: (/** @type {number} */ part) => {

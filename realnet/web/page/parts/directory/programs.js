@@ -31,15 +31,15 @@ import { confirmRevocation } from './hold.js';
 /** @typedef {{id: number, name: string, archived: boolean}} Room */
 
 addRefusals({
-  E_BAD_TOKEN: 'That token cannot be used. Try again to get another.',
-  E_IS_BOT: 'A bot has a token, and no password. An administrator can give it a new token.',
-  E_NO_SUCH_HOOK: 'That webhook is revoked already, or you do not manage its room.',
-  E_NOT_A_BOT: 'That account is a person’s. Only bots have tokens.',
+  E_BAD_TOKEN: 'That token is not valid. Try again to generate a new one.',
+  E_IS_BOT: 'Bots use a token instead of a password. An administrator can create a new token.',
+  E_NO_SUCH_HOOK: 'That webhook is already revoked, or you do not manage its room.',
+  E_NOT_A_BOT: 'That account belongs to a person. Only bots have tokens.',
   E_TOO_MANY_HOOKS({ result }) {
     const [limit, most] = (result?.label ?? '').split('=');
     return limit === 'own-hooks'
-      ? `You have made ${Number(most).toLocaleString()} webhooks, counting revoked ones. Ask another owner to make this one.`
-      : `A room may have ${most} webhooks. Revoke one first.`;
+      ? `You have created ${Number(most).toLocaleString()} webhooks, including revoked ones. Ask another owner to create this one.`
+      : `A room can have up to ${most} webhooks. Revoke one first.`;
   },
 });
 
@@ -70,7 +70,7 @@ function copyButton(label, text, shown, style) {
         () => {
           if (shown instanceof HTMLInputElement) shown.select();
           else getSelection()?.selectAllChildren(shown);
-          throw new Error('The browser does not let the page copy it. It is selected: copy it yourself.');
+          throw new Error('Your browser blocked copying. Copy the selected text manually.');
         },
       ),
     style,
@@ -117,10 +117,10 @@ function showSecret(title, { label, secret, hint, lead, token, payload, done }) 
 export function showHooks(room) {
   const part = el('div.parts');
   dialog(
-    `Webhooks of ${titleOf(room)}`,
+    `Webhooks for ${titleOf(room)}`,
     el(
       'p.hint',
-      'A webhook is a secret URL at which a program posts to this room. It takes what Slack’s incoming webhooks take.',
+      'A webhook is a secret URL that lets an app post to this room. It accepts the same format as Slack’s incoming webhooks.',
     ),
     part,
   );
@@ -133,9 +133,9 @@ export function showHooks(room) {
             'ul.hooks',
             hooks.map((hook) => renderHook(hook, reply, () => showHooks(room))),
           )
-        : el('p', 'This room has no webhook.'),
+        : el('p', 'This room has no webhooks.'),
       room.archived
-        ? el('p.hint', 'Nothing is posted while the room is archived.')
+        ? el('p.hint', 'Webhooks cannot post while the room is archived.')
         : el(
             'div.buttons',
             button('New webhook', () => createHook(room), '.primary'),
@@ -156,12 +156,12 @@ export function renderHook(hook, listed, showAgain) {
   const revoke = () =>
     confirm(
       `Revoke the webhook ${name}?`,
-      `Its URL stops working. What it has posted to ${titleOf({ name: roomName })} stays.`,
+      `Its URL will stop working. Its messages in ${titleOf({ name: roomName })} will be kept.`,
       'Revoke',
       async () => {
         const isShown = thisDialog();
         await runNow({ revokeHook: { id } }, null, aboutMessage(listed));
-        toast(`The webhook ${name} is revoked.`);
+        toast(`Revoked the webhook ${name}.`);
         if (isShown()) await showAgain?.();
       },
     );
@@ -173,7 +173,7 @@ export function renderHook(hook, listed, showAgain) {
       ' ',
       el(
         'small',
-        `Made by ${maker}, ${when(date)} · ${lastDate ? `last used ${dateAndTime(lastDate)}` : 'never used'}`,
+        `Created by ${maker}, ${when(date)} · ${lastDate ? `last used ${dateAndTime(lastDate)}` : 'never used'}`,
       ),
       stopped && el('small.stopped', ` Stopped: ${stopped}`),
     ),
@@ -189,11 +189,11 @@ export function renderHook(hook, listed, showAgain) {
 
 /** @param {string} name @param {{name: string}} room @param {string} token @param {() => unknown} done */
 function showURL(name, room, token, done) {
-  showSecret(`The webhook ${name}`, {
+  showSecret(`Webhook ${name}`, {
     label: 'URL',
     secret: urlOf(token),
-    hint: `Copy it now: it is not shown again. Whoever has it can post to ${titleOf(room)}.`,
-    lead: 'To try it:',
+    hint: `Copy this URL now, because it will not be shown again. Anyone who has it can post to ${titleOf(room)}.`,
+    lead: 'To test it:',
     token,
     payload: { text: 'Hello' },
     done,
@@ -209,13 +209,13 @@ function showURL(name, room, token, done) {
 function takeHook({ id, name, roomName, maker }, listed, done) {
   const isMine = maker === state.me.name;
   const fields = isMine
-    ? el('p', 'Its present URL stops working.')
+    ? el('p', 'The current URL will stop working.')
     : [
-        el('p', `You become its maker, so it works whatever happens to the account of ${maker}.`),
+        el('p', `You will become its owner, so it will no longer depend on ${maker}’s account.`),
         checkbox(`Replace its URL, which ${maker} may know`, 'renew'),
       ];
   dialog(
-    isMine ? `Give ${name} a new URL?` : `Take over the webhook ${name}?`,
+    isMine ? `Replace the URL for ${name}?` : `Take over the webhook ${name}?`,
     form(fields, isMine ? 'Replace URL' : 'Take over', async ({ renew }) => {
       const isShown = thisDialog();
       const drawn = isMine || renew ? await drawToken() : undefined;
@@ -225,7 +225,9 @@ function takeHook({ id, name, roomName, maker }, listed, done) {
           : error;
       });
       if (drawn && isShown()) return showURL(name, { name: roomName }, drawn.token, done);
-      toast(drawn ? `The new URL of ${name} was not shown. Give it another.` : `The webhook ${name} is yours.`);
+      toast(
+        drawn ? `The new URL for ${name} could not be shown. Replace it again.` : `You now own the webhook ${name}.`,
+      );
       if (isShown()) await done();
     }),
   );
@@ -237,7 +239,7 @@ function createHook(room) {
     'Name',
     'name',
     { maxLength: 64, required: false, placeholder: 'webhook' },
-    `Its messages appear under this name, marked as a bot’s. ${NAME_RULE}`,
+    `Messages appear under this name with a bot label. ${NAME_RULE}`,
   );
   dialog(
     `New webhook for ${titleOf(room)}`,
@@ -247,7 +249,7 @@ function createHook(room) {
       const { token, hash } = await drawToken();
       await runIfSupported('webhooks', { createHook: { room: { id: room.id }, name, hash } });
       if (!isShown())
-        return toast(`The webhook ${name} was made, but its URL was not shown. Revoke it, and make another.`);
+        return toast(`The webhook ${name} was created, but its URL could not be shown. Revoke it and create another.`);
       showURL(name, room, token, () => showHooks(room));
     }),
   );
@@ -262,12 +264,12 @@ async function giveToken(name, give) {
   const isShown = thisDialog();
   const { token, hash } = await drawToken();
   await give(hash);
-  if (!isShown()) return toast(`The token of ${name} was not shown. Give the bot a new one.`);
-  showSecret(`The token of ${name}`, {
+  if (!isShown()) return toast(`The token for ${name} could not be shown. Create a new token.`);
+  showSecret(`Token for ${name}`, {
     label: 'Token',
     secret: token,
-    hint: 'Copy it now: it is not shown again. The bot signs in with its name, and with the token as its password.',
-    lead: 'Add the bot to rooms as you add a person. It can then also post like this:',
+    hint: 'Copy this token now, because it will not be shown again. The bot signs in with its name and uses the token as its password.',
+    lead: 'Add the bot to rooms like any other member. It can then post like this:',
     token,
     payload: { channel: '#general', text: 'Hello' },
     done: closeDialog,
@@ -276,7 +278,10 @@ async function giveToken(name, give) {
 
 export function createBot() {
   const fields = [
-    el('p.hint', 'A bot is an account for a program that reads and answers. To post only, a room’s webhook is enough.'),
+    el(
+      'p.hint',
+      'A bot is an account for an app that reads and replies to messages. If the app only posts, use a webhook instead.',
+    ),
     field('Name', 'name', { maxLength: 64 }, NAME_RULE),
   ];
   dialog(
@@ -294,11 +299,11 @@ export function renderTokenActions({ name, uid, hasToken }) {
   /** @param {string} [hash] without it, the bot has no token */
   const set = (hash) => checkSame(name, uid).then(() => runNow({ setBotToken: { name, hash } }));
   const effect =
-    `${hasToken ? 'Its present token stops working, and its devices are signed out.' : 'With it, a program can sign in as this bot.'} ` +
-    'Whoever has the new token can read the bot’s private rooms and direct conversations, with their history.';
+    `${hasToken ? 'The current token will stop working, and the bot will be signed out.' : 'The token lets an app sign in as this bot.'} ` +
+    'Anyone who has the new token can read the bot’s private rooms and DMs, including their history.';
   const renew = () =>
     confirmRevocation(
-      { name, title: `Give ${name} a new token?`, text: effect, label: 'Create token', style: '.primary' },
+      { name, title: `Create a new token for ${name}?`, text: effect, label: 'Create token', style: '.primary' },
       async (holdIfChosen) => {
         await giveToken(name, set);
         await holdIfChosen();
@@ -308,13 +313,13 @@ export function renderTokenActions({ name, uid, hasToken }) {
     confirmRevocation(
       {
         name,
-        title: `Revoke the token of ${name}?`,
-        text: 'The bot is signed out, and cannot sign in or post until it gets a new token. Its messages stay.',
+        title: `Revoke the token for ${name}?`,
+        text: 'The bot will be signed out and cannot sign in or post until it has a new token. Its messages will be kept.',
         label: 'Revoke',
       },
       async (holdIfChosen) => {
         await set();
-        toast(`The token of ${name} is revoked.`);
+        toast(`Revoked the token for ${name}.`);
         await holdIfChosen();
       },
     );

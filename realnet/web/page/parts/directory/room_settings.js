@@ -12,7 +12,7 @@ import { administration } from '../../chat/on_demand.js';
 import { oneLine, runIfSupported, titleOf } from '../../chat/people.js';
 import { showHooks } from './programs.js';
 
-const RULE = 'Up to 80 letters and digits in any script, with . _ or - between them. Spaces become hyphens.';
+const RULE = 'Up to 80 letters and digits in any language, with . _ or - between them. Spaces become hyphens.';
 
 /** @param {string} typed */
 export const roomName = (typed) =>
@@ -34,10 +34,10 @@ export const explainName = (name) => (error) => {
   const text =
     (error.code === 'E_BAD_NAME' &&
       needsLongNames &&
-      `Until the servers are upgraded, a name is shorter and simpler: ${NAME_RULE}`) ||
+      `Until the servers are upgraded, stricter rules apply: ${NAME_RULE}`) ||
     (error.code === 'E_NOT_ALLOWED' &&
       name.toLowerCase() === '#general' &&
-      'The name #general is kept for the room that newcomers join.');
+      'The name #general is reserved for the room that new members join.');
   throw text ? Object.assign(new Error(text), { field: 'name' }) : error;
 };
 
@@ -56,7 +56,7 @@ export const renderRetention = ({ retentionSec }, control) =>
     'Retention',
     retentionSec
       ? `Messages and files are erased after ${keptFor(retentionSec)}.`
-      : 'Messages and files are kept without a limit.',
+      : 'Messages and files are kept indefinitely.',
     control,
   );
 
@@ -99,15 +99,15 @@ function renderOptions(c, manages, showAgain) {
   return [
     (manages || c.ownersOnly) &&
       setting(
-        'Writing',
-        c.ownersOnly ? 'Only owners begin messages. Others reply in threads.' : 'All members begin messages.',
-        manages && change(c.ownersOnly ? 'Allow everybody' : 'Limit to owners', 'OWNERS_ONLY', !c.ownersOnly),
+        'Posting permissions',
+        c.ownersOnly ? 'Only owners can post. Everyone can reply in threads.' : 'Everyone can post.',
+        manages && change(c.ownersOnly ? 'Allow everyone' : 'Limit to owners', 'OWNERS_ONLY', !c.ownersOnly),
       ),
     (setsJoining || c.autoJoin) &&
       setting(
-        'Newcomers',
-        c.autoJoin ? 'Every new member of the team is added.' : 'They join if they want to.',
-        setsJoining && change(c.autoJoin ? 'Stop adding' : 'Add newcomers', 'AUTO_JOIN', !c.autoJoin),
+        'Default room',
+        c.autoJoin ? 'New team members are added automatically.' : 'New team members are not added automatically.',
+        setsJoining && change(c.autoJoin ? 'Remove default' : 'Make default', 'AUTO_JOIN', !c.autoJoin),
       ),
   ];
 }
@@ -126,7 +126,7 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
       `Rename ${title}`,
       [
         roomNameField(c.name.slice(1)),
-        el('p.hint', 'The old name still leads here, so links and scripts keep working.'),
+        el('p.hint', 'The old name will redirect here, so links and scripts keep working.'),
       ],
       'Rename',
       ({ name }) => configure('RENAME', roomName(name)).catch(explainName(roomName(name))),
@@ -135,20 +135,20 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
   const free = (name) =>
     confirm(
       `Free ${titleOf({ name })}?`,
-      'Links and scripts with this name stop working, and another room can take it.',
-      'Free the name',
+      'Links and scripts that use this name will stop working, and another room can take it.',
+      'Release name',
       () => configure('FREE_NAME', name),
     );
   const unarchive = () =>
     configure('UNARCHIVE').catch((error) => {
       throw error.code === 'E_NAME_TAKEN'
-        ? new Error(`Another room has the name ${title} now. Its owner must rename it and free that name first.`)
+        ? new Error(`Another room is now named ${title}. Its owner must rename it and release that name first.`)
         : error;
     });
   const share = () =>
     confirm(
       'Share the history?',
-      `All members of ${title}, also later ones${c.guests ? ' and its guests' : ''}, can read everything that was ever said in it.`,
+      `All current and future members of ${title}${c.guests ? ', including guests,' : ''} will be able to read its full history.`,
       'Share',
       () => configure('SHARE_HISTORY'),
       '.primary',
@@ -156,7 +156,7 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
   const hide = () =>
     confirm(
       'Hide the history?',
-      'Each member, you too, can then read only what was said since they joined.',
+      'Members, including you, will only be able to read messages sent after they joined.',
       'Hide',
       () => configure('HIDE_HISTORY'),
     );
@@ -167,18 +167,18 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
     c.archived &&
       setting(
         'Archived',
-        'Nobody can write here.',
+        'No one can post here.',
         manages && (members.length > 0 || !c.private) && button('Unarchive', unarchive),
       ),
     changes && key !== '#general' && setting('Name', title, button('Rename', rename)),
     oldNames.map((name) =>
       setting(
-        'Old name',
-        [titleOf({ name }), ' still leads here.'],
+        'Previous name',
+        [titleOf({ name }), ' redirects here.'],
         changes &&
           Object.assign(
-            button('Free', () => free(name)),
-            { ariaLabel: `Free ${name}` },
+            button('Release', () => free(name)),
+            { ariaLabel: `Release ${name}` },
           ),
       ),
     ),
@@ -186,15 +186,15 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
       setting(
         'History',
         c.sharedHistory
-          ? 'Members read all of it, whenever they joined.'
-          : 'Members read only what was said since they joined.',
+          ? 'Members can read the full history.'
+          : 'Members can only read messages sent after they joined.',
         changes && c.member && (c.sharedHistory ? button('Hide history', hide) : button('Share history', share)),
       ),
     supports('roomOptions') && !c.archived && renderOptions(c, changes, showAgain),
     manages &&
       setting(
         'Webhooks',
-        'Programs post here, such as alerts or builds.',
+        'Let apps post here, such as alerts or build results.',
         button('Manage webhooks', () => showHooks(c)),
       ),
     renderErasure(c),

@@ -101,10 +101,7 @@ function listRooms(archived) {
       ({ c }) => `${c.id}`,
       ({ c }) => renderListed(c),
     );
-    fill(
-      found,
-      rooms.length > 0 && (hits.length > 0 ? count(hits.length, 'room') : 'No room has that in its name or topic.'),
-    );
+    fill(found, rooms.length > 0 && (hits.length > 0 ? count(hits.length, 'room') : 'No matching rooms.'));
     fill(
       more,
       hits.length > most &&
@@ -129,7 +126,7 @@ function listRooms(archived) {
   });
   const actions = [
     !state.me.guest && button('Create a room', createRoom, '.primary'),
-    button('Leave many', leaveRooms),
+    button('Leave multiple', leaveRooms),
     state.me.admin && button('Clean up', cleanRooms),
   ];
   const others =
@@ -154,12 +151,12 @@ function listRooms(archived) {
       goesOn = listing.more;
       draw();
     }
-    return archived && rooms.length === 0 && el('p.hint', 'There are none that you may read.');
+    return archived && rooms.length === 0 && el('p.hint', 'There are no rooms that you can view.');
   });
 }
 
 export function createRoom() {
-  const fields = [roomNameField(), topicField(), checkbox('Private: only members see it', 'closed')];
+  const fields = [roomNameField(), topicField(), checkbox('Private: only members can see it', 'closed')];
   formDialog('Create a room', fields, 'Create', async ({ name, topic, closed }) => {
     const isShown = thisDialog();
     const { result } = await changeRoom('CREATE', { name: roomName(name) }, { topic, private: Boolean(closed) }).catch(
@@ -174,10 +171,13 @@ export const showDetails = (c) => (isRoom(c) ? roomDetails(c) : c.group ? groupD
 
 /** @type {Record<Alerts, [label: string, meaning: string]>} */
 const ALERTS = {
-  '': ['Default', 'Mentions and followed threads notify you. All messages count as unread.'],
-  all: ['All messages', 'All messages notify you. Replies in a thread do if you follow it, or are mentioned.'],
-  mentions: ['Mentions only', 'Mentions and followed threads notify you. Only mentions count as unread.'],
-  mute: ['Mute', 'Nothing notifies you. Mentions leave a silent mark in your list.'],
+  '': ['Default', 'Get notified about mentions and threads you follow. All messages count as unread.'],
+  all: [
+    'All messages',
+    'Get notified about every message, and about replies that mention you or are in threads you follow.',
+  ],
+  mentions: ['Mentions only', 'Get notified about mentions and threads you follow. Only mentions count as unread.'],
+  mute: ['Mute', 'No notifications. Mentions still show a badge in your sidebar.'],
 };
 
 let showAlerts = () => {}; // in the last dialog that has the choice
@@ -197,7 +197,7 @@ function alertChoice(c) {
   const meaning = el('small.meaning');
   const node = el(
     'fieldset',
-    el('legend', 'Notify and count'),
+    el('legend', 'Notifications'),
     offered.map((value) =>
       checkbox(ALERTS[value][0], 'alerts', { type: 'radio', value, onchange: () => choose(value) }),
     ),
@@ -233,12 +233,12 @@ function roomDetails(room) {
 function groupDetails(c) {
   const rest = el('div.parts');
   const text = c.archived
-    ? 'One of its people has gone, so this group is closed.'
-    : 'The people of a group do not change. With other people, you begin another group.';
+    ? 'This group DM is closed because one of its members has left.'
+    : 'You cannot add people to a group DM. Start a new one instead.';
   const leave = () =>
-    confirm('Leave this group?', 'You will not see its messages again.', 'Leave', () => changeRoom('LEAVE', c));
+    confirm('Leave this group DM?', 'You will lose access to its messages.', 'Leave', () => changeRoom('LEAVE', c));
   dialog(
-    'Group',
+    'Group DM',
     el('p.hint', text),
     c.id && [alertChoice(c), renderRetention(c)],
     c.archived && el('div.buttons', button('Leave', leave)),
@@ -290,12 +290,12 @@ export function renderRoom(listing, showAgain) {
       hiddenHistory(c),
     );
   const setTopic = () =>
-    formDialog(`Topic of ${title}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
+    formDialog(`Topic for ${title}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
   const archive = () =>
     confirm(
       `Archive ${title}?`,
       [
-        'Members can still read it, but nobody can write. Its names become free, and it can be brought back until another room takes its name.',
+        'Members can still read the room, but no one can post. Its names become available, and it can be unarchived until another room takes its name.',
         stoppedHooks(c),
       ],
       'Archive',
@@ -307,8 +307,8 @@ export function renderRoom(listing, showAgain) {
     confirm(
       `Remove ${labelOf(user)} from ${title}?`,
       c.private && !c.sharedHistory
-        ? `${labelOf(user)} loses all of its messages. Being added again does not bring them back.`
-        : `${labelOf(user)} ${c.private || personOf(user)?.guest ? 'cannot read the room any more' : 'can still read the room, and join it again'}.`,
+        ? `${labelOf(user)} will lose access to its messages, even if they are added again.`
+        : `${labelOf(user)} ${c.private || personOf(user)?.guest ? 'will no longer be able to read the room' : 'will still be able to read and rejoin the room'}.`,
       'Remove',
       change('REMOVE', { user }),
     );
@@ -318,7 +318,7 @@ export function renderRoom(listing, showAgain) {
       ? change('ROLE', { user })()
       : confirm(
           `Stop being an owner of ${title}?`,
-          'Only somebody who manages the room can make you an owner again.',
+          'Only someone who manages the room can make you an owner again.',
           'Make member',
           change('ROLE', { user }),
         );
@@ -376,7 +376,7 @@ function personDetails(c) {
     );
   dialog(titleOf(c), card, c.id && [alertChoice(c), renderRetention(c)], rest, account);
   leadBackHere('the details', () => personDetails(c));
-  if (c.partner === state.me.uid) return fill(rest, el('p.hint', 'These are notes to yourself.'));
+  if (c.partner === state.me.uid) return fill(rest, el('p.hint', 'This is your space for notes to yourself.'));
   if (account)
     load(account, async () => [
       el('h3', 'As an administrator'),
@@ -390,7 +390,7 @@ function personDetails(c) {
       await Promise.all([loadConversations(), isShown() && personDetails(c)]);
     };
     return [
-      el('p.hint', 'Direct messages of people you block do not reach you. They are not told, but can find it out.'),
+      el('p.hint', 'You will not receive DMs from people you block. They are not notified, but may be able to tell.'),
       el('div.buttons', button(blocked ? 'Unblock' : 'Block', toggle)),
     ];
   });

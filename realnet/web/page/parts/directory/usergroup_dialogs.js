@@ -43,19 +43,19 @@ const limitOf = (reply) => Number(reply.result?.label?.split('=')[1]).toLocaleSt
 
 addRefusals({
   E_NO_SUCH_USER_GROUP: DELETED,
-  E_TOO_MANY_USER_GROUPS: (reply) => `There may be ${limitOf(reply)} user groups. Delete one first.`,
+  E_TOO_MANY_USER_GROUPS: (reply) => `Your team can have up to ${limitOf(reply)} user groups. Delete one first.`,
   E_USER_GROUP_FULL: (reply) =>
-    `A user group may have ${limitOf(reply)} ${reply.result?.label?.includes('managers') ? 'managers' : 'members'}.`,
+    `A user group can have up to ${limitOf(reply)} ${reply.result?.label?.includes('managers') ? 'managers' : 'members'}.`,
 });
 
 /** @type {Record<string, string | undefined>} codes that mean something more exact here */
 const CAUSES = {
   E_BAD_NAME:
-    'That name cannot be used. See the rule below it. here, channel, everyone, parley and system are reserved.',
-  E_BAD_TEXT: `A description is one line of up to ${MAX_DESCRIPTION} visible characters.`,
-  E_NAME_TAKEN: 'An account or another user group has that name.',
-  E_NOT_ALLOWED: 'You may not change the members of this user group.',
-  E_TOO_LARGE: `A description may have ${MAX_DESCRIPTION} characters.`,
+    'That name is not valid. Check the requirements below the field. The names here, channel, everyone, parley and system are reserved.',
+  E_BAD_TEXT: `A description must be a single line of up to ${MAX_DESCRIPTION} characters.`,
+  E_NAME_TAKEN: 'An account or another user group already has that name.',
+  E_NOT_ALLOWED: 'You do not have permission to change this user group’s members.',
+  E_TOO_LARGE: `A description can have up to ${MAX_DESCRIPTION} characters.`,
 };
 
 let drawAgain = () => {};
@@ -88,7 +88,7 @@ function showFollowing(title, id, render) {
   dialog(title, part, asking);
   return follow(asking, (isRead) => {
     const group = allUserGroups().find((g) => g.id === id);
-    const why = state.me.guest ? 'You see nobody in this user group, or it was deleted.' : DELETED;
+    const why = state.me.guest ? 'This user group was deleted or has no members that you can see.' : DELETED;
     fill(part, group ? render(group) : isRead && el('p.hint', why));
   });
 }
@@ -150,9 +150,9 @@ export function showUserGroups() {
         ),
       ),
     );
-    fill(status, count(found.length, 'user group'), !state.me.admin && '. Administrators make them.');
+    fill(status, count(found.length, 'user group'), !state.me.admin && '. Administrators can create user groups.');
   }
-  const find = field('Find by name, description or member', 'find', {
+  const find = field('Search by name, description or member', 'find', {
     required: false,
     oninput(event) {
       typed = fold(inputOf(event).value.trim()).replace(/^@/, '');
@@ -184,12 +184,12 @@ function renderUserGroup(group) {
         'div',
         el('h3', `@${name}`),
         description && el('p', el('bdi', description)),
-        el('p.hint', 'It mentions those of its members who are in the conversation.'),
+        el('p.hint', 'Mentioning this group notifies its members who are in the conversation.'),
       ),
     ),
     el('h3', count(members.length, 'member')),
     renderPeople(group, members, mayChange && ((people) => change('REMOVE', { id, people }))),
-    state.me.guest && el('p.hint', 'As a guest, you see the people in your rooms.'),
+    state.me.guest && el('p.hint', 'As a guest, you can only see the people in your rooms.'),
     mayChange &&
       el(
         'div.buttons',
@@ -203,19 +203,22 @@ function renderUserGroup(group) {
         'div.setting',
         el(
           'p',
-          el('b', 'Who may change the members'),
+          el('b', 'Who can edit members'),
           ' ',
           el('span.hint', `${listed(group.membersManage ? [...managers, 'its members'] : managers)}.`),
         ),
-        state.me.admin && control('Choose', () => showFollowing('Who may change the members', id, renderManagers)),
+        state.me.admin && control('Choose', () => showFollowing('Who can edit members', id, renderManagers)),
       ),
     state.me.admin &&
       el(
         'div.buttons',
-        control('Rename or describe', () => editUserGroup(group)),
+        control('Edit details', () => editUserGroup(group)),
         control('Delete', () =>
-          confirm(`Delete @${name}?`, 'It will mention nobody, and its name becomes free.', 'Delete', () =>
-            change('DELETE', { id }),
+          confirm(
+            `Delete @${name}?`,
+            'Mentions of this group will stop working, and its name will become available.',
+            'Delete',
+            () => change('DELETE', { id }),
           ),
         ),
       ),
@@ -256,13 +259,13 @@ const addSomebody = (title, present, add) =>
 /** replaceMembers takes one step, so that no mention meets half a change. @param {UserGroup} group */
 function replaceMembers({ id, name, members }) {
   const value = namesOf(members).join(', ');
-  const hint = 'Account names, with commas between them. They replace the present members in one step.';
+  const hint = 'Enter account names, separated by commas. They replace all current members.';
   formDialog(`Members of @${name}`, field('Members', 'name', { value, required: false }, hint), 'Save', (values) => {
     const people = values.name.split(/[\s,@]+/).filter(Boolean);
     return thenShow(() =>
       change('MEMBERS', { id, people: people.join() }).catch((/** @type {Refusal} */ error) => {
         const unknown = error.code === 'E_NO_SUCH_USER' && people.find((other) => !personOf(other));
-        throw Object.assign(error, unknown && { message: `No account is called ${unknown}. Nothing was changed.` });
+        throw Object.assign(error, unknown && { message: `No account is named ${unknown}. Nothing was changed.` });
       }),
     );
   });
@@ -277,9 +280,9 @@ function renderManagers(group) {
     change('MANAGERS', { id, people: people.join(), membersManage });
   const guests = everybody().flatMap((p) => (p.guest ? p.name : []));
   return [
-    el('p.hint', `Administrators may always change who is in @${group.name}. A bot can be a manager too.`),
+    el('p.hint', `Administrators can always edit the members of @${group.name}. Bots can be managers too.`),
     renderPeople(group, managers, (name) => set(managers.filter((other) => other !== name))),
-    checkbox('Its members may too', 'members', {
+    checkbox('Members can also edit the group', 'members', {
       id: 'usergroup-members',
       checked: group.membersManage,
       onchange: (event) =>

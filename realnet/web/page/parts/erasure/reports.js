@@ -27,9 +27,9 @@ export function report(m) {
     renderSubject(m),
     el(
       'p',
-      'Administrators will see this message with its files, and that you have reported it. They see nothing else of a private conversation. ' +
-        'An edit erases the reported text, so quote what matters. ' +
-        'The author is not told, unless they are an administrator.',
+      'Administrators will see this message, its files and your name. They will not see the rest of a private conversation. ' +
+        'Editing a message erases the reported text, so quote the relevant part. ' +
+        'The author is not notified unless they are an administrator.',
     ),
     field('Reason (optional)', 'reason', {
       required: false,
@@ -42,9 +42,11 @@ export function report(m) {
     const reason = oneLine(values.reason);
     const bytes = utf8(reason).length;
     if (bytes > MAX_REASON)
-      throw Object.assign(new Error(`This reason has ${bytes} bytes. It can have ${MAX_REASON}.`), { field: 'reason' });
+      throw Object.assign(new Error(`This reason is ${bytes} bytes long. The limit is ${MAX_REASON}.`), {
+        field: 'reason',
+      });
     await runNow({ reportMessage: { in: { id: m.conversation }, seq: m.seq, reason } }, null, aboutMessage(m));
-    toast('The message is reported to the administrators.');
+    toast('Message reported to the administrators.');
   });
 }
 
@@ -52,7 +54,7 @@ export function report(m) {
 export function remove(m) {
   confirm(
     'Remove this message?',
-    'It is erased for everybody, with its files and reactions, and readers see that you have removed it. That cannot be undone.',
+    'The message, its files and its reactions will be erased for everyone. People will see that you removed it. This cannot be undone.',
     'Remove',
     () =>
       runNow({ removeMessage: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)).then(countReports),

@@ -16,7 +16,7 @@ export { downloadLink, saveFile } from './source.js';
 
 const PREVIEW_PX = 800; // a server's previews are no larger
 const MAX_ANIMATION = 8 << 20; // bytes of a GIF that moves in the conversation. A larger one moves in the large view
-const NO_PICTURE = 'Cannot be shown as a picture';
+const NO_PICTURE = 'No preview available';
 
 const ICONS = {
   other: 'M5 2.5h6l4 4v11H5zM11 2.5v4h4M7.5 11h5M7.5 14h5',
@@ -82,9 +82,9 @@ function showFile(box, f, m, id) {
   /** @param {string} code */
   function failed(code) {
     if (isFinal(code)) return show(renderMissing(f, code));
-    if (!code) return show(renderCard(f, kind === 'picture' ? NO_PICTURE : 'This browser cannot play it'));
+    if (!code) return show(renderCard(f, kind === 'picture' ? NO_PICTURE : 'This browser cannot play this file'));
     retries.add(retry);
-    return show(button(describe(f, 'problem', 'Not loaded. Try again'), retry, '.file'));
+    return show(button(describe(f, 'problem', 'Could not load. Try again'), retry, '.file'));
   }
   // A browser decodes large pictures for which a server has no memory or time.
   // A small one without a preview is damaged.
@@ -116,7 +116,7 @@ function previewOf(f) {
 
 /** whyNoPicture is for a card where the user expects a picture. @param {Received.File} f */
 function whyNoPicture(f) {
-  if (f.width && f.type.startsWith('image/')) return 'Too many pixels to show';
+  if (f.width && f.type.startsWith('image/')) return 'Too large to preview';
   return /\.(png|jpe?g|gif|webp)$/i.test(f.name) ? NO_PICTURE : '';
 }
 

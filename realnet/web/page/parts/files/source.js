@@ -36,11 +36,10 @@ let leaving = null;
 
 /** @type {Record<string, string | undefined>} */
 const TEXTS = {
-  E_FILE_LOST: 'This file is lost: no server has a copy. An operator may find one in a backup.',
-  E_NO_SUCH_FILE:
-    'This file is no longer available. Its message was deleted or erased, or you may not see it any more.',
-  E_BUCKET: 'The servers cannot reach the bucket that has this file. Try again later.',
-  E_OFFLINE: 'No server answers, so the file cannot be loaded. Try again later.',
+  E_FILE_LOST: 'This file is lost because no server has a copy. An operator may be able to restore it from a backup.',
+  E_NO_SUCH_FILE: 'This file is no longer available. Its message was deleted or erased, or you no longer have access.',
+  E_BUCKET: 'The servers cannot reach the bucket that stores this file. Try again later.',
+  E_OFFLINE: 'The file cannot be loaded because no server is responding. Try again later.',
 };
 
 // Unavailable says why no server has sent a file.
@@ -189,10 +188,10 @@ export async function saveFile(file) {
     const share = () =>
       navigator.share({ files: [file] }).catch((/** @type {Error} */ error) => {
         if (error.name !== 'AbortError')
-          throw new Error('This device cannot save the file from here. Open Parley in Safari, and download it there.');
+          throw new Error('This device cannot save the file from here. Open Parley in Safari and download it there.');
       });
     // a tap counts only for a moment
-    return share().catch(() => confirm('The file is ready', el('bdi', file.name), 'Save or share', share, '.primary'));
+    return share().catch(() => confirm('Your file is ready', el('bdi', file.name), 'Save or share', share, '.primary'));
   }
   const href = URL.createObjectURL(file);
   el('a', { href, download: file.name }).click();

@@ -44,7 +44,7 @@ function renderChoice(guess, show) {
     el('option', { value: 'utf-8' }, 'UTF-8'),
   );
   select.value = guess;
-  return el('small', el('label', 'If it looks wrong, choose another encoding: ', select));
+  return el('small', el('label', 'If the text looks wrong, choose another encoding: ', select));
 }
 
 /** @param {Received.File} f */
@@ -53,7 +53,7 @@ async function renderContent(f) {
   const bytes = await readBeginning(f, MAX_BYTES);
   const certain = certainEncoding(bytes);
   if (!certain.startsWith('utf-16') && bytes.includes(0))
-    return el('div.file-text', el('small', 'This file is not text. You can download it.'));
+    return el('div.file-text', el('small', 'This is not a text file. You can download it instead.'));
   const lines = el('pre');
   const show = (/** @type {string} */ encoding) =>
     fill(lines, renderColours(new TextDecoder(encoding).decode(bytes, { stream: isCut }).replace(/\r\n?/g, '\n')));
@@ -62,7 +62,7 @@ async function renderContent(f) {
     'div.file-text',
     el('section', { tabIndex: 0 }, show(encoding)),
     !certain && renderChoice(encoding, show),
-    isCut && el('small', `These are the first ${size(MAX_BYTES)} of ${size(f.size)}. Download it for the rest.`),
+    isCut && el('small', `Showing the first ${size(MAX_BYTES)} of ${size(f.size)}. Download the file to see the rest.`),
   );
   // These keys would select another message, and a tap would open the actions.
   content.onkeydown = (event) => void (/^Arrow/.test(event.key) && !event.altKey && event.stopPropagation());

@@ -51,11 +51,11 @@ const control = (label, lines, onclick) =>
   el('button.file-action', { ariaLabel: label, title: label, onclick }, icon(lines));
 
 class Viewer {
-  #stage = el('section.stage', { tabIndex: 0, ariaLabel: 'Picture' }); // the keys scroll it while it is enlarged
+  #stage = el('section.stage', { tabIndex: 0, ariaLabel: 'Image' }); // the keys scroll it while it is enlarged
   #facts = el('p.hint');
   #position = el('span.position', { role: 'status' });
-  #previous = control('Previous picture', 'm12 4-6 6 6 6', () => this.#step(-1));
-  #next = control('Next picture', 'm8 4 6 6-6 6', () => this.#step(1));
+  #previous = control('Previous image', 'm12 4-6 6 6 6', () => this.#step(-1));
+  #next = control('Next image', 'm8 4 6 6-6 6', () => this.#step(1));
   #zoom = control('Actual size', ZOOM, () => this.#setZoom(!this.#isZoomed()));
   #download = el('span');
   #all;
@@ -98,7 +98,9 @@ class Viewer {
         image.isConnected &&
         this.#isOpen() &&
         showError(
-          code ? new Unavailable({ code }) : new Error('This browser cannot show the picture. You can download it.'),
+          code
+            ? new Unavailable({ code })
+            : new Error('This browser cannot display the image. You can download it instead.'),
         ),
     );
     clearErrors();

@@ -28,12 +28,12 @@ export async function audienceFor(from, to) {
   const isAll = outside.length >= (isRoom(to) ? to.members - 1 : othersIn(to).length);
   if (outside.length > NAMED) outside.splice(NAMED - 1, Infinity, `${outside.length - NAMED + 1} others`);
   const why = isPublic
-    ? 'guests see only their own rooms'
+    ? 'guests can only see their own rooms'
     : `${isRoom(from) ? titleOf(from) : 'its conversation'} is private`;
   if (outside.length > 0)
     return { text: `${listed(outside)} cannot read it, because ${why}.`, missing: isAll ? 'all' : 'some' };
   // no server tells since when a member can read
   if (isRoom(from) && from.private && !from.sharedHistory && readers.length > 0)
-    return { text: `Those who joined ${titleOf(from)} after it was written cannot read it.`, missing: 'some' };
+    return { text: `People who joined ${titleOf(from)} after it was sent cannot read it.`, missing: 'some' };
   return { text: `${titleOf(to)} can read it.`.replace(/^#/, 'All members of #'), missing: 'nobody' };
 }

@@ -48,10 +48,11 @@ async function jump(c, root, since) {
   const onThatDay = fits ? near : !root && (await searchDay(c, since));
   const m = onThatDay || near;
   if (!isShown()) return;
-  if (!m) throw new Error('There are no messages here any more.');
+  if (!m) throw new Error('There are no messages left in this conversation.');
   closeDialog();
   goTo(root ? linkToThread(c.id, root, m.seq) : linkTo(c.id, m.seq));
-  if (!onThatDay) toast(`There is no message of ${day(since)}. This is the ${m.date < since ? 'last' : 'next'} one.`);
+  if (!onThatDay)
+    toast(`There are no messages from ${day(since)}. Showing the ${m.date < since ? 'last' : 'next'} message.`);
 }
 
 /**

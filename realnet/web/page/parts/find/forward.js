@@ -59,7 +59,7 @@ const takesMessages = (c) => isWritable(c) && !c.repliesOnly;
 // Recipient is a field in which the user chooses a conversation. A typed name counts only once it is chosen.
 class Recipient {
   name = '';
-  #field = field('To', 'to', { role: 'combobox', placeholder: 'Room, person or group', maxLength: 300 });
+  #field = field('To', 'to', { role: 'combobox', placeholder: 'Room, person or group DM', maxLength: 300 });
   #input = textFields(this.#field)[0];
   #list = new OptionList(this.#input, (option) => this.#take(option));
   #directory = new Directory(() => this.name || this.offer());
@@ -95,7 +95,7 @@ class Recipient {
       .slice(0, OFFERED)
       .map((option) => ({ ...option, href: undefined, unread: 0 }));
     this.#list.show('Rooms and people', options, part ? options[0] : undefined);
-    fill(this.#note, options.length === 0 && 'You can write to no room or person of that name.');
+    fill(this.#note, options.length === 0 && 'No matching rooms or people that you can message.');
   }
 
   /** @param {KeyboardEvent} event */
@@ -113,13 +113,13 @@ class Recipient {
     const guests = guestsIn(c);
     this.#input.value = titleOf(c);
     this.#list.close();
-    fill(this.#note, guests && `${count(guests, 'guest reads', 'guests read')} there. `, whoCannotRead([this.name]));
+    fill(this.#note, guests && `That conversation has ${count(guests, 'guest')}. `, whoCannotRead([this.name]));
     this.#changed();
   }
 }
 
 /** @type {Audience} */
-const UNKNOWN = { text: 'The page cannot find out now who may read it.', missing: 'some' };
+const UNKNOWN = { text: 'Could not check who can read this message.', missing: 'some' };
 
 /** @type {Forwarding | null} the one that was opened last */
 let forwarding = null;
@@ -132,7 +132,7 @@ export function offerForward(row) {
 }
 
 class Forwarding {
-  #preview = el('section.linked', { tabIndex: 0, ariaLabel: 'The message' });
+  #preview = el('section.linked', { tabIndex: 0, ariaLabel: 'Message' });
   #to = new Recipient(() => this.#recipientChanged());
   #comment = el('textarea', { name: 'comment', rows: 2, dir: 'auto' });
   #note = el('p.audience', { role: 'status' });
@@ -180,7 +180,7 @@ class Forwarding {
     fill(
       this.#preview,
       el('small', el('b', authorOf(m.name, m.program)), ` · ${dayAndTime(m.date)}`),
-      m.body ? renderText(textOf(m)) : el('p.notice', 'This message is gone.'),
+      m.body ? renderText(textOf(m)) : el('p.notice', 'This message no longer exists.'),
       filesOf(m).map((f) => el('p.name', renderClip(f.name))),
     );
   }
@@ -196,7 +196,7 @@ class Forwarding {
       this.#note,
       text,
       missing !== 'nobody' &&
-        el('small', ' Everybody there can read a copy. It stays if the original is changed or deleted.'),
+        el('small', ' Everyone there can read a copy, and it will remain if the original is edited or deleted.'),
     );
   }
 
@@ -225,12 +225,12 @@ class Forwarding {
     const wasTold = Boolean(this.#audience);
     if (!name) throw Object.assign(new Error('Choose a room or a person from the list.'), { field: 'to' });
     const c = await findPerson(name);
-    if (!c || !takesMessages(c)) throw new Error('You cannot write there. Choose another room or person.');
+    if (!c || !takesMessages(c)) throw new Error('You cannot post there. Choose another room or person.');
     await this.#looking;
     const missing = this.#audience?.missing;
     if (!isShown() || name !== this.#to.name || (!wasTold && missing !== 'nobody')) return;
     if (!isCopy && missing === 'all')
-      throw new Error('Nobody there can read it. Send a copy, or choose somebody else.');
+      throw new Error('No one there can read this message. Send a copy or choose someone else.');
     const comment = await withAccountNames(this.#comment.value.trim());
     const isWanted = comment !== null && (await mayPost(c, comment));
     if (!$('app').isConnected) return; // the browser was signed out meanwhile
@@ -239,13 +239,13 @@ class Forwarding {
     const isStillShown = thisDialog();
     if (isCopy && !outage()) await this.#readAgain();
     const files = isCopy ? await fetchCopies(this.#m) : [];
-    if (!this.#m.body) throw new Error('The message is gone, so nothing was sent.');
+    if (!this.#m.body) throw new Error('Nothing was sent because the message no longer exists.');
     if (!isStillShown()) return;
     const words = isCopy ? withCopy(comment, this.#m, files) : `${comment}\n${wholeLink(this.#hash)}`.trim();
     await send(c, words, comment, files);
     closeDialog();
-    const done = `${isCopy ? 'A copy goes' : 'Forwarded'} to ${titleOf(c)}.`;
-    toast(outage() ? `It goes to ${titleOf(c)} when the connection is back.` : done);
+    const done = `${isCopy ? 'Sent a copy' : 'Forwarded'} to ${titleOf(c)}.`;
+    toast(outage() ? `The message will be sent to ${titleOf(c)} when you reconnect.` : done);
   }
 }
 
@@ -260,7 +260,7 @@ on('changed', (c) => c.gone && forwarding?.follow((m) => (m.conversation === c.i
 function fetchCopies(m) {
   const files = filesOf(m).filter((f) => !f.lost);
   if (files.reduce((sum, f) => sum + f.size, 0) > MAX_COPIED)
-    throw new Error('Its files are too large to copy here. Download them, and send them yourself.');
+    throw new Error('The files are too large to copy. Download them and attach them yourself.');
   return Promise.all(files.map(async (f) => (await fileViews()).fetchCopy(f)));
 }
 
@@ -295,7 +295,7 @@ function withCopy(comment, m, files) {
 /** @param {Conversation} c @param {string} words @param {string} comment the user's own part of them @param {File[]} files */
 async function send(c, words, comment, files) {
   const text = bodyOf(words, files);
-  if (excessOf(text) > 0) throw new Error(`The comment is too long by ${count(excessOf(text), 'byte')}.`);
+  if (excessOf(text) > 0) throw new Error(`The comment is ${count(excessOf(text), 'byte')} too long.`);
   const command = { send: { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body: words } };
   const attached = files.length > 0 && { files: files.map((await uploading()).attach), words };
   await post({ command, text, ...attached, untold: '', comment, to: c.name, conversation: c.id, root: 0 });

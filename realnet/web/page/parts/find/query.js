@@ -16,7 +16,8 @@ const NEWER_FILTER = /(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|ty
 const AUTHOR_WITHOUT_SIGN = /(?<=(?:^|\s)[-−－]?from[:：])(?=\p{L})/giu;
 const MAX_ALIAS_BYTES = 1024;
 
-const olderServer = () => new Error('This server runs an older version of Parley. Filters work once it is upgraded.');
+const olderServer = () =>
+  new Error('This server runs an older version of Parley. Filters will work once it is upgraded.');
 
 /** @param {Sent.Search} query */
 const excludes = ({ words = '' }) => /(^|\s)[-−－][^\s>-]/.test(words.replace(/"[^"]*"/g, '""'));
@@ -66,7 +67,8 @@ export async function readQuery(typed) {
 /** accountCalled gives any name back that is no display name, nor a word of one. */
 function accountCalled(name = '') {
   const fits = personOf(name) || name[0] === '#' ? [] : directoryOf(everybody())(name);
-  if (fits.length > 1) throw new Error(`${name} fits ${listed(fits.map((p) => `@${p.name}`))}. Give one of these.`);
+  if (fits.length > 1)
+    throw new Error(`${name} matches ${listed(fits.map((p) => `@${p.name}`))}. Use one of these names.`);
   return fits[0]?.name ?? name;
 }
 
@@ -107,12 +109,14 @@ export async function askFor(query) {
 
 /** adviceOn says why a search may have missed something. @param {Sent.Search} query @param {number} hits */
 export function adviceOn(query, hits) {
-  if (!supports('forgivingSearch')) return ' This server runs an older version of Parley, and finds only whole words.';
+  if (!supports('forgivingSearch'))
+    return ' This server runs an older version of Parley that only matches whole words.';
   if (hits) return '';
   const { words = '', ...filters } = query;
-  if (excludes(query)) return ' A minus leaves a word out. To find such a word, put it in quotes.';
-  if (/["“”„«»＂]/.test(words)) return ' Quotes keep words exact. Try without them.';
+  if (excludes(query))
+    return ' A minus sign excludes a word. To search for a word that starts with one, put it in quotes.';
+  if (/["“”„«»＂]/.test(words)) return ' Quotes require an exact match. Try removing them.';
   if (/\S\s+\S/.test(words) || Object.values(filters).some(Boolean))
-    return ' A message must fit all words and filters. Try fewer.';
-  return ' Check the spelling, or try only the beginning of the word.';
+    return ' Results must match all words and filters. Try using fewer.';
+  return ' Check the spelling, or try just the start of the word.';
 }

@@ -115,8 +115,8 @@ async function load(query) {
     status,
     hits.firstChild
       ? `${count(hits.childElementCount, 'message')}, newest first.`
-      : `No ${found.next ? 'recent ' : ''}message matches.`,
-    found.indexed < index && ' The index is catching up; newer messages may be missing.',
+      : `No ${found.next ? 'recent ' : ''}messages found.`,
+    found.indexed < index && ' Indexing is still in progress, so newer messages may be missing.',
     adviceOn(query, hits.childElementCount),
   );
   fill(more, found.next && button('Older messages', () => load({ ...query, before: found.next })));

@@ -120,7 +120,7 @@ export function startSwitcher(form, meanwhile) {
     onlyHere,
     el(
       'small',
-      'A word also finds its other forms. "Quotes" keep words exact, and a minus leaves out. Filters:',
+      'Search also matches other forms of a word. Use "quotes" for an exact match and -word to exclude a word. Filters:',
       el(
         'span.examples',
         [

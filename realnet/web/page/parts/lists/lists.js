@@ -41,7 +41,10 @@ function unlistedMentions(rooms, items) {
     .filter((c) => c.mentions > items.filter(({ m }) => m.conversation === c.id && m.seq > c.read).length)
     .map(titleOf)
     .join(', ');
-  return names && `More unread mentions wait in ${names}. This list lacks those from before the servers were upgraded.`;
+  return (
+    names &&
+    `You have more unread mentions in ${names}. Mentions from before the servers were upgraded are not listed here.`
+  );
 }
 
 /** @param {HTMLElement} part */
@@ -63,7 +66,7 @@ export function showMentions(part) {
       renderItem(item, linkToMessage(item.m), isUnseen(item.m) && el('span.replies', el('span.badge.mention', 'new'))),
     lacks: (items) => unlistedMentions(rooms, items),
     empty:
-      'Nobody has mentioned you yet. Messages with your name or user group, @channel or @here, and replies to you are listed here.',
+      'No mentions yet. Replies to you and messages that mention you, your user groups, @channel or @here will appear here.',
   });
 }
 
@@ -103,7 +106,7 @@ export function showSaved(part) {
         null,
         removal('Done', () => setSaved(item.m, false)),
       ),
-    empty: 'Nothing is saved. Save a message to come back to it later. Only you see this list.',
+    empty: 'No saved messages. Choose Save message in a message’s menu to keep it here. Only you can see this list.',
   });
 }
 
@@ -148,7 +151,7 @@ export const showPins = (part) =>
         el('small', 'Pinned by ', nameOf(activityOf(item.m).pinnedBy)),
         isWritable(c) && removal('Unpin', () => pin(item.m, true)),
       ),
-    empty: `Nothing is pinned in ${titleOf(c)}. Select a message and choose Pin to keep it here for everybody.`,
+    empty: `No pinned messages in ${titleOf(c)}. Choose Pin in a message’s menu to keep it here for everyone.`,
   }));
 
 /** @param {HTMLElement} place */
@@ -164,7 +167,7 @@ export async function showFiles(place) {
         ' · ',
         timeOf(m.date, when),
       ]),
-    empty: `Nobody has shared a file in ${titleOf(c)} yet. Paste or drop one, or use the paperclip beside your message.`,
+    empty: `No files have been shared in ${titleOf(c)} yet. Paste or drop a file, or use the paperclip next to the message field.`,
   }));
 }
 

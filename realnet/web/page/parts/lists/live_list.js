@@ -38,7 +38,7 @@ class LiveList {
   items = [];
   #rows = el('ul.rows.listed', { onkeydown: moveFocus });
   #hint = el('p.hint', { role: 'status' });
-  #older = button('Older ones', () => this.#extend());
+  #older = button('Show older', () => this.#extend());
   #more = el('div.buttons');
   elements = [this.#rows, this.#hint, this.#more];
   #pages = 0; // that were read

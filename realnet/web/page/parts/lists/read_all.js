@@ -10,7 +10,7 @@ import { acceptRoom, signs } from '../../chat/waiting.js';
 // offerReadAll marks what waits now. A message that arrives while the question is open stays unread.
 export function offerReadAll() {
   const waiting = [...signs.conversations.values()].filter((s) => s.waits || s.threads.length > 0);
-  if (waiting.length === 0) return toast('Nothing is unread.');
+  if (waiting.length === 0) return toast('No unread messages.');
   const about = aboutMessage(state);
   /** @type {Command[]} */
   const marks = waiting.flatMap(({ c: { id, last }, threads }) => [
@@ -19,14 +19,14 @@ export function offerReadAll() {
       markThread: { in: { id }, root, seq: activityOf({ conversation: id, seq: root }).lastReply },
     })),
   ]);
-  const mentions = signs.mentions ? `, with ${count(signs.mentions, 'mention')} of you` : '';
+  const mentions = signs.mentions ? `, including ${count(signs.mentions, 'mention')}` : '';
   confirm(
-    'Mark everything as read?',
-    `This marks what waits in ${count(waiting.length, 'conversation')}${mentions}. It holds on all your devices.`,
+    'Mark all as read?',
+    `This marks ${count(waiting.length, 'conversation')} as read on all your devices${mentions}.`,
     'Mark as read',
     async () => {
       await Promise.all([...marks.map((mark) => runNow(mark, null, about)), ...waiting.map(acceptRoom)]);
-      speak('Everything is marked as read.');
+      speak('Marked all as read.');
     },
     '.primary',
   );

@@ -93,7 +93,11 @@ class Card {
     fill(
       this.#more,
       reply?.thread.more &&
-        el('a', { href: linkToThread(this.conversation, this.seq, this.replies.at(-1)?.seq) }, 'Read on in the thread'),
+        el(
+          'a',
+          { href: linkToThread(this.conversation, this.seq, this.replies.at(-1)?.seq) },
+          'Read more in the thread',
+        ),
     );
     this.render();
   }
@@ -117,7 +121,7 @@ class Card {
           'div',
           el(
             'a',
-            { id: `followed${m.index}`, href: linkToThread(c.id, m.seq), title: 'Open the thread' },
+            { id: `followed${m.index}`, href: linkToThread(c.id, m.seq), title: 'Open thread' },
             el('h2', el('span.name', audienceOf(c)), ' ', fresh && el('span.badge.mention', fresh)),
             el(
               'small',
@@ -255,10 +259,7 @@ export class ThreadsView {
     this.#clear();
     const visit = this.#visit;
     this.#element.focus();
-    fill(
-      this.#end,
-      el('p.hint', state.online ? 'Asking the server…' : 'Your threads appear when the connection is back.'),
-    );
+    fill(this.#end, el('p.hint', state.online ? 'Loading…' : 'Your threads will load when you reconnect.'));
     await this.#extend([], 0).catch(showError);
     if (visit !== this.#visit || !this.#cards[0]?.first || document.activeElement !== this.#element) return;
     this.#answer(this.#cards[0]);
@@ -287,11 +288,8 @@ export class ThreadsView {
     fill(
       this.#end,
       rest.length > 0 || next
-        ? button('Older ones', () => this.#extend(rest, next))
-        : el(
-            'p.hint.none',
-            'You follow no threads yet. You follow one when you begin it, reply in it, or are mentioned in it.',
-          ),
+        ? button('Show older', () => this.#extend(rest, next))
+        : el('p.hint.none', 'No threads yet. Threads that you start, reply to or are mentioned in will appear here.'),
     );
   }
 

@@ -25,10 +25,10 @@ const MEMORY = 'web push'; // in localStorage
 const WAIT_MS = 15000; // without a connection to its push service, Chromium never answers
 const REPAIRS_PER_HOUR = 3;
 const NO_SERVICE =
-  'The browser does not reach its push service. It may be turned off in the browser’s settings, or blocked by the network.';
+  'Your browser cannot reach its push service. The service may be turned off in the browser’s settings or blocked by your network.';
 const NO_WORKER =
-  'The browser does not let Parley run in the background. Leave the private window, or tell an operator if the browser distrusts this site’s certificate.';
-const NO_SERVER = 'The servers do not answer.';
+  'Your browser does not allow Parley to run in the background. Leave private browsing, or contact an operator if the browser does not trust this site’s certificate.';
+const NO_SERVER = 'The servers are not responding.';
 
 const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);
 /** @type {ServiceWorkerRegistration | undefined} set once the worker runs */
@@ -65,10 +65,10 @@ export function hasWebPush() {
 // obstacle says why this device cannot subscribe, whatever its user does here.
 export function obstacle() {
   if (!supports('notificationSettings'))
-    return 'For notifications with Parley closed, an operator has to upgrade the servers, and run parleyd upgrade.';
+    return 'To enable notifications while Parley is closed, an operator must upgrade the servers and run parleyd upgrade.';
   if (notifyState()?.off) return new Refusal('E_PUSH_OFF').message;
   if (!workers) return NO_WORKER;
-  return window.PushManager ? '' : 'This browser has no Web Push.';
+  return window.PushManager ? '' : 'This browser does not support push notifications.';
 }
 
 /**
@@ -123,7 +123,7 @@ function subscribeBrowser(manager, key) {
     .catch((/** @type {Error} */ error) => {
       throw Object.assign(
         new Error(
-          `${error.name === 'AbortError' ? NO_SERVICE : 'The browser has not subscribed.'} It says: ${error.message}`,
+          `${error.name === 'AbortError' ? NO_SERVICE : 'Your browser could not subscribe.'} Details: ${error.message}`,
         ),
         { name: error.name },
       );
@@ -142,7 +142,7 @@ const unsubscribeBrowser = async (subscription) => subscription && inTime(subscr
 function countRepair() {
   const recent = (memory().repairs ?? []).filter((date) => Math.abs(Date.now() - date) < 3600000);
   if (recent.length >= REPAIRS_PER_HOUR)
-    throw new Error(failure() || 'The browser’s push service keeps dropping this device. Choose Try again.');
+    throw new Error(failure() || 'Your browser’s push service keeps unsubscribing this device. Choose Try again.');
   memorize({ repairs: [...recent, Date.now()] });
 }
 
@@ -236,7 +236,7 @@ export async function turnOn() {
   if (permission() !== 'granted') {
     store('notify', before);
     settingsChanged();
-    throw new Error('The browser has not allowed notifications.');
+    throw new Error('Your browser has not allowed notifications.');
   }
   // that is a subscription with another key, which reconcile replaces
   if (error && error.name !== 'InvalidStateError') noteFailure(error);

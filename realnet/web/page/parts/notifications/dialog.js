@@ -47,7 +47,7 @@ import {
 import { show } from './shown.js';
 
 const MORNING = 8; // the hour at which a pause until tomorrow ends
-const ANSWER = 'Answer the browser’s question. It may stand beside the address.';
+const ANSWER = 'Allow notifications in your browser’s prompt, which may appear next to the address bar.';
 const BELL_OFF = 'M8 4.4A4.5 4.5 0 0 1 14.5 8.5V11M13 14H4l1.5-2.5v-3q0-1 .4-1.9M8.5 16.5h3M3.5 3.5l13 13';
 
 // Safari on an iPhone or iPad has notifications only for pages on the Home Screen.
@@ -94,7 +94,7 @@ export function showNotifications() {
     'Notifications',
     el(
       'p.hint',
-      'You are notified of direct messages, mentions, and threads that you follow. Change that for a conversation under its Details.',
+      'You are notified about direct messages, mentions and threads you follow. You can change this for each conversation in Details.',
     ),
     section(
       'device',
@@ -105,12 +105,12 @@ export function showNotifications() {
       !state.hello.policy.multiLogin &&
         el(
           'p.hint',
-          'This cluster allows one device at a time. Once you sign in on another, this one gets no notifications.',
+          'This team allows one device at a time. If you sign in on another device, this one stops receiving notifications.',
         ),
     ),
     supports('notificationSettings')
       ? [
-          section('pause', 'Pause on all devices', part(el('div.notify'), describePause, renderPause)),
+          section('pause', 'Pause notifications on all devices', part(el('div.notify'), describePause, renderPause)),
           section(
             'quiet',
             'Quiet hours',
@@ -124,7 +124,7 @@ export function showNotifications() {
             part(el('div'), () => settings().hideText, renderHideText),
           ),
         ]
-      : el('p.hint', 'A pause, quiet hours and hiding the text also need upgraded servers.'),
+      : el('p.hint', 'Pausing, quiet hours and hiding message previews also require upgraded servers.'),
   );
   $('dialog-title').focus(); // not a field of the quiet hours, far below
   prepare();
@@ -134,16 +134,16 @@ function describeDevice() {
   const off = (/** @type {string} */ why) => ({ text: 'Notifications are off.', why });
   if (needsHomeScreen()) {
     return off(
-      'An iPhone or iPad notifies only from the Home Screen. Tap Share, then Add to Home Screen. Open Parley from there, sign in, and come back to this dialog.',
+      'On an iPhone or iPad, notifications only work from the Home Screen. Tap Share, then Add to Home Screen. Open Parley from there, sign in and return to this dialog.',
     );
   }
-  if (!permission()) return off('This browser has no notifications.');
+  if (!permission()) return off('This browser does not support notifications.');
   if (permission() === 'denied') {
     return off(
-      'The browser blocks notifications of this site. Allow them behind the icon beside the address, or for an installed Parley in the system’s settings. Private windows may have none.',
+      'Your browser is blocking notifications from this site. Allow them using the icon next to the address bar, or in your system settings if you installed Parley. Private windows may not support notifications.',
     );
   }
-  if (!isOn()) return off(obstacle() && `They can work only while Parley is open. ${obstacle()}`);
+  if (!isOn()) return off(obstacle() && `Notifications only work while Parley is open. ${obstacle()}`);
   if (hasWebPush() && untaken)
     return {
       text: 'Notifications are on, but the servers cannot reach this device.',
@@ -152,16 +152,16 @@ function describeDevice() {
   if (hasWebPush()) {
     const delay = count(Math.round((notifyState()?.delayMs ?? 0) / 1000), 'second');
     return {
-      text: `Notifications are on, also when Parley is closed. They come for what you have not read anywhere within ${delay}.`,
+      text: `Notifications are on, even when Parley is closed. You are notified about messages that you have not read on any device within ${delay}.`,
       why: '',
     };
   }
   const restored =
     notifyState()?.unconfirmed &&
-    'The cluster was restored from a backup. It pushes nothing until an operator has confirmed that.';
+    'The cluster was restored from a backup. Push notifications are paused until an operator confirms the restore.';
   const plain =
     location.protocol !== 'https:'
-      ? ' This page has no HTTPS, which some browsers and push services need. An operator can give it a domain.'
+      ? ' This site does not use HTTPS, which some browsers and push services require. An operator can set up a domain.'
       : '';
   return {
     text: 'Notifications are on, but only while Parley is open.',
@@ -172,7 +172,7 @@ function describeDevice() {
 function describeButtons() {
   const mayAsk = Boolean(permission()) && permission() !== 'denied';
   const lacksPush = isOn() && !obstacle() && !notifyState()?.endpoint;
-  const start = !isOn() ? 'Turn on' : lacksPush && (failure() ? 'Try again' : 'Also when Parley is closed');
+  const start = !isOn() ? 'Turn on' : lacksPush && (failure() ? 'Try again' : 'Even when Parley is closed');
   return { start: mayAsk && start, isOn: isOn(), hasWebPush: hasWebPush() };
 }
 
@@ -222,10 +222,10 @@ async function turnOnAndTest() {
 
 async function sendTest() {
   const advice =
-    'If nothing appears, allow this browser to notify in the system’s settings, and turn off Do Not Disturb.';
+    'If nothing appears, allow this browser’s notifications in your system settings and turn off Do Not Disturb.';
   if (!hasWebPush()) {
     await show('Parley', 'This is a test. Notifications work while Parley is open.', 'test');
-    return `The page has shown a notification. ${advice}`;
+    return `Test notification shown. ${advice}`;
   }
   const reply = await callOnce({ tryNotify: {} });
   if (reply.code === 'E_NOT_SUBSCRIBED') await replaceSubscription();
@@ -234,7 +234,7 @@ async function sendTest() {
   settingsChanged();
   if (untaken) return '';
   if (reply.code) throw new Refusal(reply.code, reply);
-  return `The push service has accepted a test. ${advice}`;
+  return `Test notification sent. ${advice}`;
 }
 
 // describePause is empty if there is none.
@@ -256,7 +256,7 @@ function renderPause(until) {
   const pause = (label, end) => button(label, () => changeSettings('pause', { pausedUntil: end() }));
   if (until)
     return [
-      el('p', `Paused ${until}. Afterwards you are notified of what you have not read.`),
+      el('p', `Paused ${until}. You will then be notified about anything you have not read.`),
       el(
         'div.buttons',
         named(
@@ -284,9 +284,9 @@ function describeQuiet() {
   if (quietFrom === quietTo) return '';
   const written = (/** @type {number} */ minutes) => clock(new Date(2000, 0, 1, 0, minutes));
   return [
-    `Quiet from ${written(quietFrom)} to ${written(quietTo)}${zone && `, in the time zone ${zone}`}.`,
-    isSilent() && !isPaused() && 'It is quiet now.',
-    zone !== ownZone() && `Save changes the zone to this device’s, ${ownZone()}.`,
+    `Quiet hours are from ${written(quietFrom)} to ${written(quietTo)}${zone && `, in the time zone ${zone}`}.`,
+    isSilent() && !isPaused() && 'Quiet hours are active now.',
+    zone !== ownZone() && `Saving switches to this device’s time zone, ${ownZone()}.`,
   ]
     .filter(Boolean)
     .join(' ');
@@ -331,14 +331,14 @@ function renderDay(day) {
 }
 
 const renderDays = () =>
-  el('fieldset', el('legend', 'No notifications all day on'), [1, 2, 3, 4, 5, 6, 0].map(renderDay));
+  el('fieldset', el('legend', 'Pause notifications all day on'), [1, 2, 3, 4, 5, 6, 0].map(renderDay));
 
 const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 /** @param {number[]} hours */
 function renderHours([quietFrom, quietTo]) {
   const isSet = quietFrom !== quietTo;
-  const box = checkbox('No notifications at certain hours of each day', 'quiet', {
+  const box = checkbox('Pause notifications during set hours each day', 'quiet', {
     id: 'notify-quiet-box',
     checked: isSet,
     onchange: (event) => toggled(event, isSet ? setQuiet(0, 0) : setQuiet(22 * 60, MORNING * 60)),
@@ -356,7 +356,7 @@ function renderHours([quietFrom, quietTo]) {
     'Save',
     async ({ from, to }) => {
       if (from === to)
-        throw Object.assign(new Error('Quiet hours must end at another time than they begin.'), { field: 'to' });
+        throw Object.assign(new Error('Quiet hours must start and end at different times.'), { field: 'to' });
       await setQuiet(minutesOf(from), minutesOf(to));
     },
     '',
@@ -370,7 +370,7 @@ const minutesOf = (time) => Number(time.slice(0, 2)) * 60 + Number(time.slice(3,
 
 /** @param {boolean} checked */
 function renderHideText(checked) {
-  return checkbox('Hide the text: show only who wrote, and where', 'hide', {
+  return checkbox('Hide message previews: show only the sender and conversation', 'hide', {
     id: 'notify-hide',
     checked,
     onchange: (event) => toggled(event, changeSettings('text', { hideText: inputOf(event).checked })),
@@ -413,7 +413,7 @@ const isWorthOffering = () =>
 function dismissOffer() {
   store('offered', 'yes');
   fill(offer);
-  toast('You can turn notifications on later, under Settings.');
+  toast('You can turn notifications on later in Settings.');
 }
 
 async function acceptOffer() {
@@ -422,7 +422,7 @@ async function acceptOffer() {
   if (permission() === 'default') offer.querySelector('p')?.replaceChildren(ANSWER);
   await turnOnAndTest().catch(() => {}); // the line below says that they are off
   fill(offer);
-  if (hasWebPush() && !untaken) return toast('Notifications are on. Pause them or turn them off under Settings.');
+  if (hasWebPush() && !untaken) return toast('Notifications are on. You can pause them or turn them off in Settings.');
   // No dialog opens by itself: the user may be writing by now.
   fill(
     offer,
@@ -458,7 +458,7 @@ on('outbox', async (box) => {
     offer,
     el(
       'div.offer',
-      el('p', 'Get notified when somebody answers?'),
+      el('p', 'Get notified when someone replies?'),
       el(
         'div.buttons',
         button(needsHomeScreen() ? 'Show me how' : 'Turn on notifications', acceptOffer),

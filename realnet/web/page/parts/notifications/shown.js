@@ -67,7 +67,9 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
     // a phone
     const registration = workerRegistration();
     if (!registration)
-      throw new Error('This browser does not let Parley show notifications. Leave the private window, if this is one.');
+      throw new Error(
+        'This browser does not allow Parley to show notifications. If this is a private window, use a regular one.',
+      );
     await registration.showNotification(title, {
       ...options,
       badge: '/icons/badge.png',

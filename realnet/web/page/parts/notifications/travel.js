@@ -37,8 +37,8 @@ function render() {
     wanted &&
       el(
         'div.offer',
-        el('p', `Your quiet hours follow the time in ${zone}, but this device is in ${here}.`),
-        el('div.buttons', button('Use local time', move), button('Keep them', keep, '.quiet')),
+        el('p', `Your quiet hours use the ${zone} time zone, but this device is in ${here}.`),
+        el('div.buttons', button('Use local time', move), button('Keep time zone', keep, '.quiet')),
       ),
   );
 }

@@ -21,14 +21,14 @@ const ABOUT_FILE = ['E_BAD_EMOJI_NAME', 'E_EMOJI_TAKEN', 'E_BAD_FILE', 'E_EMPTY'
 const sentence = (why) => `${why[0].toUpperCase()}${why.slice(1)}.`;
 
 addRefusals({
-  E_BAD_EMOJI_NAME: ({ why }) => sentence(why || 'that name cannot be used'),
-  E_EMOJI_TAKEN: ({ why }) => sentence(why || 'another picture has that name'),
-  E_NO_SUCH_EMOJI: 'That emoji is removed already.',
-  E_BAD_FILE: ({ why }) => sentence(why || 'the file does not fit its use'),
+  E_BAD_EMOJI_NAME: ({ why }) => sentence(why || 'that name is not valid'),
+  E_EMOJI_TAKEN: ({ why }) => sentence(why || 'another emoji has that name'),
+  E_NO_SUCH_EMOJI: 'That emoji has already been removed.',
+  E_BAD_FILE: ({ why }) => sentence(why || 'the file is not a supported image'),
   E_QUOTA: ({ result }) =>
     result?.label?.startsWith('cluster-emoji')
-      ? 'The team has as many emoji as it can have. Remove one first.'
-      : 'The servers have as many files as they can have.',
+      ? 'Your team has reached its custom emoji limit. Remove one first.'
+      : 'Your team has reached its file limit.',
 });
 
 /** @param {string} code @param {string} text */
@@ -43,11 +43,11 @@ const refusal = (code, text) => Object.assign(new Error(text), { code });
  */
 async function addEmoji(name, file, keys, signal) {
   if (file.size === 0) throw refusal('E_EMPTY', 'The file is empty.');
-  if (file.size > MAX_BYTES) throw refusal('E_TOO_LARGE', 'The file is too large: an emoji may have 256 KiB.');
+  if (file.size > MAX_BYTES) throw refusal('E_TOO_LARGE', 'The file is too large. An emoji can be up to 256 KiB.');
   const { uploadEmoji, withoutLocation } = await uploading();
   const bytes = await withoutLocation(file)
     .then((blob) => blob.arrayBuffer())
-    .catch(() => Promise.reject(refusal('E_BAD_FILE', 'The browser cannot read the file.')));
+    .catch(() => Promise.reject(refusal('E_BAD_FILE', 'Your browser cannot read the file.')));
   const sum = [...new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))]
     .map((byte) => byte.toString(16).padStart(2, '0'))
     .join('');
@@ -64,7 +64,7 @@ const keysOf = (list) => new Map(list.map((e) => [e.name, e.file?.key ?? '']));
 /** askForName is for a single picture. @param {File} file @param {Received.CustomEmoji[]} list */
 function askForName(file, list) {
   const value = emojiNameOfFile(file.name);
-  const hint = 'Lower-case letters, digits, _ and -. People write it between colons.';
+  const hint = 'Use lower-case letters, digits, _ and -. People type the name between colons.';
   dialog(
     'Add an emoji',
     form(
@@ -74,7 +74,7 @@ function askForName(file, list) {
         const isShown = thisDialog();
         const name = typedEmojiName(values.name.trim());
         const isNew = await addEmoji(name, file, keysOf(list));
-        toast(`:${name}: is ${isNew ? 'added' : 'there already'}.`);
+        toast(`:${name}: ${isNew ? 'was added' : 'already exists'}.`);
         if (isShown()) showTeamEmoji(name);
       },
     ),
@@ -109,7 +109,7 @@ async function addAll(chosen, list) {
   document.documentElement.classList.add('uploading'); // for chat/update.js
   const keys = keysOf(list);
   const totals = { added: 0, unchanged: 0, refused: 0 };
-  let end = nested > 0 ? ` Left out: ${count(nested, 'file')} in subfolders.` : '';
+  let end = nested > 0 ? ` Skipped ${count(nested, 'file')} in subfolders.` : '';
   for (const file of files) {
     try {
       stop.signal.throwIfAborted();
@@ -118,7 +118,7 @@ async function addAll(chosen, list) {
     } catch (thrown) {
       const { code = '', message } = /** @type {Error & {code?: string}} */ (thrown);
       if (!ABOUT_FILE.includes(code)) {
-        end = ` ${stop.signal.aborted ? 'Stopped.' : message} To go on, choose the same files again.`;
+        end = ` ${stop.signal.aborted ? 'Stopped.' : message} To continue, choose the same files again.`;
         break;
       }
       totals.refused++;
@@ -128,7 +128,7 @@ async function addAll(chosen, list) {
   }
   running = null;
   document.documentElement.classList.remove('uploading');
-  const text = `Of ${count(files.length, 'file')}, ${totals.added} added, ${totals.unchanged} unchanged, ${totals.refused} refused.${end}`;
+  const text = `${count(files.length, 'file')}: ${totals.added} added, ${totals.unchanged} unchanged, ${totals.refused} rejected.${end}`;
   bar.remove();
   fill(status, text);
   const hadFocus = buttons.contains(document.activeElement);
@@ -160,7 +160,7 @@ function renderRow({ name, by, mayRemove }) {
   const code = `:${name}:`;
   const remove = () =>
     confirm(
-      'Remove the emoji?',
+      'Remove this emoji?',
       ['Messages and reactions will show ', el('bdi', code), ' as text.'],
       'Remove',
       async () => {
@@ -188,10 +188,7 @@ function renderList(list, typed = '') {
     const found = list.filter((e) => e.name.includes(typedEmojiName(text.trim())));
     fill(rows, found.slice(0, MAX_ROWS).map(renderRow));
     const more = found.length - MAX_ROWS;
-    fill(
-      rest,
-      found.length === 0 ? 'No emoji has that name.' : more > 0 && `And ${more} more. Type a name to find them.`,
-    );
+    fill(rest, found.length === 0 ? 'No matching emoji.' : more > 0 && `And ${more} more. Type a name to find them.`);
   };
   const filter = el('input', {
     type: 'search',
@@ -200,7 +197,7 @@ function renderList(list, typed = '') {
     oninput: () => show(filter.value),
   });
   show(typed);
-  return [el('label.field', `Find among ${list.length} emoji`, filter), rows, rest];
+  return [el('label.field', `Search ${list.length} emoji`, filter), rows, rest];
 }
 
 /** @param {string} [added] the name of an emoji that is to be in sight */
@@ -211,18 +208,16 @@ export function showTeamEmoji(added = '') {
   load(part, async () => {
     const { list, mayAdd } = await askForEmoji();
     return [
-      mayAdd && el('div.buttons', chooser('Add pictures', false, list), chooser('Add a folder', true, list)),
+      mayAdd && el('div.buttons', chooser('Add images', false, list), chooser('Add a folder', true, list)),
       el(
         'p.hint',
         mayAdd
-          ? `${RULE} Several files are named by their file names.`
+          ? `${RULE} If you add several files, each emoji is named after its file.`
           : state.me.guest
             ? 'Guests cannot add emoji.'
-            : 'Only administrators add emoji here.',
+            : 'Only administrators can add emoji.',
       ),
-      list.length > 0
-        ? renderList(list, list.length > MAX_ROWS ? added : '')
-        : el('p', 'The team has no emoji of its own yet.'),
+      list.length > 0 ? renderList(list, list.length > MAX_ROWS ? added : '') : el('p', 'No custom emoji yet.'),
     ];
   });
 }

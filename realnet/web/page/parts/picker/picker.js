@@ -46,7 +46,7 @@ class Picker {
     TONES.map((name, i) => el('option', { value: `${i && i + 1}` }, `${withTone('✋', i && i + 1)} ${name}`)),
   );
   #tabs = el('div.tabs', { role: 'toolbar', ariaLabel: 'Categories' });
-  #grid = el('div.grid', { role: 'group', ariaLabel: 'Emoji. The arrow keys choose one.' });
+  #grid = el('div.grid', { role: 'group', ariaLabel: 'Emoji. Use the arrow keys to select one.' });
   #preview = el('p.preview', { ariaHidden: 'true' });
   #status = el('p.unseen', { role: 'status' });
   element = el(
@@ -131,7 +131,7 @@ class Picker {
     const found = typed ? search(typed, tone()) : null;
     const focused = this.#cells().findIndex((cell) => cell === document.activeElement);
     this.#undrawn = found
-      ? [{ title: found.length > 0 ? 'Results' : 'No emoji has that name', entries: found.slice(0, MAX_FOUND) }]
+      ? [{ title: found.length > 0 ? 'Results' : 'No matching emoji', entries: found.slice(0, MAX_FOUND) }]
       : [
           { title: 'Recent', entries: recentEmoji().map(entryOf) },
           ...this.#categories.map((c) => ({

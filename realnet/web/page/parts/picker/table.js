@@ -70,7 +70,7 @@ async function loadStandard() {
   const entries = [...allEmoji()]
     .filter(([emoji]) => !PARTS.test(emoji))
     .map(([emoji, names]) => ({ emoji, names: names.sort((a, b) => a.length - b.length) }));
-  if (entries.length === 0) throw new Error('The list of emoji cannot be loaded without a connection.');
+  if (entries.length === 0) throw new Error('Emoji cannot be loaded while you are offline.');
   const collator = new Intl.Collator('en-u-co-emoji');
   entries.sort((a, b) => collator.compare(a.emoji, b.emoji));
   if (collator.resolvedOptions().collation !== 'emoji')

@@ -14,7 +14,7 @@ import { providerName } from './provider.js';
 /** waysOf is empty for an account with only a password. @param {Account} a */
 export const waysOf = (a) =>
   [
-    a.linked && `company account${a.outsideRules ? ' outside the allowed domains and groups' : ''}`,
+    a.linked && `SSO${a.outsideRules ? ' outside the allowed domains and groups' : ''}`,
     a.app && 'authenticator app',
     a.passkeys && count(a.passkeys, 'passkey'),
   ]
@@ -45,7 +45,7 @@ export function countWays(all) {
   return Object.entries({
     linked: 'linked',
     password: 'with only a password',
-    removed: 'removed at the provider',
+    removed: 'removed at the SSO provider',
     doubt: 'not confirmed',
   })
     .flatMap(([word, text]) => (words.includes(word) ? `${words.filter((w) => w === word).length} ${text}` : []))
@@ -64,7 +64,7 @@ export function renderWays(a, offboard, offerReset) {
         'div.caution.parts',
         el(
           'p',
-          `${name} was signed out, because ${providerName()} no longer confirms their account. If they have left, offboard them. If not, they just sign in again.`,
+          `${name} was signed out because ${providerName()} no longer confirms their account. If they have left, offboard them. Otherwise, they can sign in again.`,
         ),
         el('div.buttons', button(`Offboard ${name}`, offboard, '.primary')),
       ),
@@ -78,14 +78,14 @@ export function renderWays(a, offboard, offerReset) {
           isOther &&
             (a.linked
               ? button('Unlink', () => confirmUnlink(name, uid, offerReset))
-              : button('Lost phone', () => helpWithLostPhone(name, uid))),
+              : button('Reset 2FA', () => helpWithLostPhone(name, uid))),
         ),
       ),
     state.hello.policy.providerRequired &&
       wordsOf(a).includes('unlinked') &&
       el(
         'p.hint',
-        `${name} has not linked a company account. They do it on a device that is still signed in, or with a reset link.`,
+        `${name} has not linked an SSO account. They can link one from a device that is still signed in, or with a reset link.`,
       ),
   ];
 }
@@ -93,14 +93,14 @@ export function renderWays(a, offboard, offerReset) {
 /** @param {Account} a */
 function renderDoubt({ name, uid, devices }) {
   const signOut = () =>
-    confirm(`Sign out ${name}?`, `They can come back once ${providerName()} lets them in.`, 'Sign out', async () => {
+    confirm(`Sign out ${name}?`, `They can sign in again once ${providerName()} allows it.`, 'Sign out', async () => {
       await checkSame(name, uid);
       await runNow({ endDevices: { name, all: true } });
-      toast(`${name} is signed out.`);
+      toast(`${name} was signed out.`);
     });
   return el(
     'div.caution.parts',
-    el('p', `${providerName()} does not confirm ${name} at present. It may have an outage, or they may have left.`),
+    el('p', `${providerName()} is not confirming ${name}’s account. The provider may be down, or they may have left.`),
     devices > 0 && uid !== state.me.uid && el('div.buttons', button(`Sign out ${name}`, signOut, '.primary')),
   );
 }
@@ -111,27 +111,27 @@ export async function helpWithLostPhone(name, uid) {
   const task = { name: 'lost phone', account: name, uid };
   await needFreshProof(task);
   const text = [
-    el('b', `First make sure that it is ${name} who asks, in person or by a call.`),
-    ' This signs out all their devices, and removes their app, passkeys and recovery codes. ',
+    el('b', `First confirm in person or on a call that the request came from ${name}.`),
+    ' This signs out all their devices and removes their authenticator app, passkeys and recovery codes. ',
     state.hello.policy.factorRequired
-      ? 'Whoever has their password can then set up new ones.'
-      : 'Their password alone then signs them in.',
+      ? 'Anyone who has their password can then set up new ones.'
+      : 'They can then sign in with just their password.',
   ];
-  confirm(`Remove the second factors of ${name}?`, text, 'Sign out and remove', async () => {
+  confirm(`Reset 2FA for ${name}?`, text, 'Sign out and reset', async () => {
     await checkSame(name, uid);
     const signOut = () => runNow({ endDevices: { name, all: true } });
     await signOut(); // or the phone could add a factor again
     await runFresh({ resetFactors: { name } }, null, task);
     await signOut(); // its passkey has worked until now
-    toast(`${name} is signed out, and has no second factor.`);
+    toast(`${name} was signed out, and their 2FA was reset.`);
   });
 }
 
 /** @param {string} name @param {number} uid @param {() => unknown} offerReset */
-export function confirmUnlink(name, uid, offerReset = () => toast(`${name} is unlinked, and needs a reset link.`)) {
+export function confirmUnlink(name, uid, offerReset = () => toast(`${name} was unlinked and needs a reset link.`)) {
   confirm(
     `Unlink ${name}?`,
-    `${name} is signed out, and needs a reset link to choose a password or to link another company account.`,
+    `${name} will be signed out and will need a reset link to set a password or link another SSO account.`,
     'Unlink',
     async () => {
       await checkSame(name, uid);

@@ -22,7 +22,7 @@ export function copyButton(text) {
     navigator.clipboard.writeText(text).then(
       () => fill(node, 'Copied'),
       () => {
-        throw new Error('The browser does not let the page copy it. Select the text, and copy it yourself.');
+        throw new Error('Your browser blocked copying. Select the text and copy it manually.');
       },
     ),
   );
@@ -59,13 +59,13 @@ export function codeField(hasApp = true) {
     'Recovery code',
     'code',
     { autocapitalize: 'characters', maxLength: 64 },
-    'One of the ten that you have saved. Each works once.',
+    'Enter one of your ten saved codes. Each code works once.',
   );
   if (!hasApp) return recovery;
   /** @type {HTMLElement} */
   const node = el(
     'div.code',
-    digitsField('The six digits that your authenticator app shows.'),
+    digitsField('Enter the six-digit code from your authenticator app.'),
     textButton('Use a recovery code', () => fill(node, recovery).querySelector('input')?.focus()),
   );
   return node;
@@ -76,5 +76,5 @@ export function codeProof(typed) {
   const proof = plainCode(typed);
   if (/^\d{6}$/.test(proof)) return { way: 'WAY_CODE', proof };
   if (proof.length === 16) return { way: 'WAY_RECOVERY_CODE', proof };
-  throw codeError('An app’s code has 6 digits, and a recovery code 16 letters and digits.');
+  throw codeError('An authenticator code has 6 digits, and a recovery code has 16 letters and digits.');
 }

@@ -31,7 +31,7 @@ function renderQR(rows) {
   const svg = icon(rows.flatMap((row, y) => row.map((dark, x) => (dark ? `M${x} ${y}h1v1h-1z` : ''))).join(''));
   svg.setAttribute('viewBox', `0 0 ${rows.length} ${rows.length}`);
   svg.removeAttribute('class');
-  return el('div.qr', { role: 'img', ariaLabel: 'The key below as a QR code' }, svg);
+  return el('div.qr', { role: 'img', ariaLabel: 'QR code for the key below' }, svg);
 }
 
 /** @param {Enrolment} enrolment */
@@ -43,17 +43,17 @@ export async function enrolApp(enrolment) {
   const { seed, uri, qr } = answer;
   enrolment.show(
     'Set up an authenticator app',
-    'Scan this with the app, and enter the code that it shows.',
+    'Scan this QR code with your app, then enter the code it shows.',
     renderQR(qr),
     el(
       'p.key',
-      el('small', 'Or ', el('a', { href: uri }, 'open the app on this device'), ', or give it this key:'),
+      el('small', 'Or ', el('a', { href: uri }, 'open the app on this device'), ', or enter this key:'),
       el('code.secret', { translate: false }, inFours(seed, ' ')),
     ),
     form(digitsField(), 'Turn on', ({ code }) =>
       sendFactor(enrolment, { seed, code: plainCode(code) }).catch((error) => {
         throw error.code === 'E_BAD_CODE'
-          ? codeError('That code is wrong. Check that the app has this key, and that the phone’s clock is right.')
+          ? codeError('Incorrect code. Check that your app uses this key and that your phone’s clock is correct.')
           : error;
       }),
     ),
@@ -65,15 +65,10 @@ export async function enrolApp(enrolment) {
 export function enrolPasskey(enrolment) {
   enrolment.show(
     'Add a passkey',
-    'You then sign in with your fingerprint, face or PIN. Your password alone is no longer enough.',
+    'Sign in with your fingerprint, face or PIN. Your password alone will no longer be enough.',
     form(
-      field(
-        'Name of the passkey',
-        'label',
-        { value: deviceLabel(), maxLength: 64 },
-        'So that you can tell it from others later.',
-      ),
-      'Create the passkey',
+      field('Passkey name', 'label', { value: deviceLabel(), maxLength: 64 }, 'Helps you identify this passkey later.'),
+      'Create passkey',
       async ({ label }) =>
         sendFactor(enrolment, { passkey: await createPasskey(enrolment.name, enrolment.factors), name: label.trim() }),
     ),
@@ -83,7 +78,7 @@ export function enrolPasskey(enrolment) {
 
 /** @param {Enrolment} enrolment @param {() => unknown} done */
 export function showRecoveryCodes({ show, name, recovery = [] }, done) {
-  const text = `Recovery codes of ${name} for ${teamName()}, ${location.origin}\nEach works once, with the password.\n\n${recovery.join('\n')}\n`;
+  const text = `Recovery codes for ${name} on ${teamName()}, ${location.origin}\nEach code works once, together with your password.\n\n${recovery.join('\n')}\n`;
   const link = el('a', {
     href: `data:text/plain;charset=utf-8,${encodeURIComponent(text)}`,
     download: `parley-recovery-${name}-${location.hostname}.txt`,
@@ -91,7 +86,7 @@ export function showRecoveryCodes({ show, name, recovery = [] }, done) {
   const canDownload = !Reflect.get(navigator, 'standalone'); // on iOS a download would cover an installed page for good
   show(
     'Save your recovery codes',
-    'If you lose your phone or passkey, each of these signs you in once, with your password. Keep them somewhere else. They are not shown again.',
+    'If you lose your phone or passkey, you can sign in with your password and one of these codes. Each works once. Store them somewhere safe, because they will not be shown again.',
     el(
       'ul.recovery',
       { translate: false },

@@ -12,7 +12,7 @@ import { passkeyProof, whyNoPasskeys } from './passkey.js';
 import { leaveForProvider, providerName } from './provider.js';
 
 const FRESH_MS = 10 * 60000; // chat.freshNs
-const TITLE = 'Confirm that it is you';
+const TITLE = 'Confirm your identity';
 
 export const noteProof = () => localStorage.setItem(PROVED, `${Date.now()}`);
 export const forgetProof = () => localStorage.setItem(PROVED, '0');
@@ -34,7 +34,7 @@ function showProofs(factors, task, proved) {
   if (state.me.linked) {
     return showDialog(
       TITLE,
-      'Sign in once more. You come back here afterwards.',
+      'Sign in again to continue. You will return here afterwards.',
       form([], `Continue with ${providerName()}`, () => leaveForProvider({ task, fresh: true })),
     );
   }
@@ -50,7 +50,7 @@ function showProofs(factors, task, proved) {
     field('Your password', 'password', { type: 'password', autocomplete: 'current-password' }),
     factors.length > 0 && codeField(factors.some((f) => !f.passkey)),
   ];
-  const why = 'Parley then does not ask again for ten minutes.';
+  const why = 'You will not be asked again for ten minutes.';
   const usePassword = () =>
     state.me.noPassword
       ? showDialog(TITLE, 'Your account has no password. Ask an administrator for a reset link.')

@@ -26,12 +26,17 @@ export function showForgotten(showLogin) {
   refreshPolicy().then(() => fill(whom, whomToAsk()));
   showCard(
     'Forgot your password?',
-    'An administrator can give you a link with which you choose a new one. Nobody else learns it.',
+    'An administrator can send you a link to choose a new password.',
     whom,
-    el('p.hint', 'Moved here from Slack? Its password does not work here. Open your personal invite.'),
+    el('p.hint', 'Moved from Slack? Your Slack password does not work here. Open your personal invite instead.'),
     state.hello.policy.providerPage &&
-      el('p.hint', `A linked account has no password. Go back, and continue with ${providerName()}.`),
-    el('p.hint', 'The only administrator? Run ', el('code', 'parleyd user passwd NAME --data DIR'), ' on a server.'),
+      el('p.hint', `Accounts that use SSO have no password. Go back and continue with ${providerName()}.`),
+    el(
+      'p.hint',
+      'Are you the only administrator? Run ',
+      el('code', 'parleyd user passwd NAME --data DIR'),
+      ' on a server.',
+    ),
     textButton('Back', showLogin),
   );
 }
@@ -45,32 +50,36 @@ function readLink() {
 
 /** @param {boolean} welcome */
 function whyUseless(welcome) {
-  if (!welcome) return `This link has expired, was used, or was replaced by a newer one. ${whomToAsk()}`;
+  if (!welcome) return `This link has expired, has been used or was replaced by a newer one. ${whomToAsk()}`;
   const { contact } = state.hello.policy;
   return (
-    'This invite has expired, was used, or was replaced by a newer one. If you have chosen a password already, sign in. ' +
-    (contact ? `For a new invite, contact: ${isolated(contact)}` : 'Otherwise ask an administrator for a new invite.')
+    'This invite has expired, has been used or was replaced by a newer one. If you have already set a password, sign in. ' +
+    (contact ? `For a new invite, contact: ${isolated(contact)}` : 'Otherwise, ask an administrator for a new invite.')
   );
 }
 
 /** @param {string} signedInAs */
-const wayOut = (signedInAs) => textButton(signedInAs ? `Go on as ${signedInAs}` : 'Sign in instead', leave);
+const wayOut = (signedInAs) => textButton(signedInAs ? `Continue as ${signedInAs}` : 'Sign in instead', leave);
 
 /** @param {string} signedInAs @param {string} name */
 const replaces = (signedInAs, name) =>
-  signedInAs && signedInAs.toLowerCase() !== name.toLowerCase() && ` It signs ${signedInAs} out of this browser.`;
+  signedInAs && signedInAs.toLowerCase() !== name.toLowerCase() && ` This signs ${signedInAs} out of this browser.`;
 
 /** @param {string} signedInAs the name of the account that the browser has now, if any */
 export function resetPassword(signedInAs) {
   const link = readLink();
   if (!link)
-    return showCard('This link is cut off', ['Copy all of it into the address bar. ', whomToAsk()], wayOut(signedInAs));
+    return showCard(
+      'This link is incomplete',
+      ['Copy the whole link into the address bar. ', whomToAsk()],
+      wayOut(signedInAs),
+    );
   const { name, code, welcome } = link;
   const label = deviceLabel();
   const text = [
     welcome
-      ? 'Your account and your conversations are here already.'
-      : `This signs you in to ${teamName()}, and signs out your other devices.`,
+      ? 'Your account and conversations are ready.'
+      : `This signs you in to ${teamName()} and signs out your other devices.`,
     replaces(signedInAs, name),
   ];
 
@@ -95,7 +104,7 @@ export function resetPassword(signedInAs) {
     ];
     showCard(
       welcome ? `Welcome to ${teamName()}` : 'Choose a new password',
-      [text, welcome && ' Choose your password to begin.'],
+      [text, welcome && ' Choose a password to get started.'],
       form(fields, 'Set password and sign in', ({ password }) =>
         openDevice({ useReset: { name, code, label }, password }, flow),
       ),
@@ -107,7 +116,7 @@ export function resetPassword(signedInAs) {
     if (!state.hello.policy.providerPage) return showForm();
     showChoice(
       `Welcome to ${teamName()}`,
-      [text, ` Choose how you sign in as ${name} from now on.`],
+      [text, ` Choose how you will sign in as ${name} from now on.`],
       () => ({ signIn: { code, label }, invited: name }),
       showForm,
       wayOut(signedInAs),
@@ -119,7 +128,8 @@ export function resetPassword(signedInAs) {
 /** rescue waits for a click, because mail programs open links to scan them. @param {string} signedInAs */
 export function rescue(signedInAs) {
   const link = readLink();
-  if (!link) return showCard('This link is cut off', 'Copy all of it into the address bar.', wayOut(signedInAs));
+  if (!link)
+    return showCard('This link is incomplete', 'Copy the whole link into the address bar.', wayOut(signedInAs));
   const { name, code } = link;
   /** @type {Flow} */
   const flow = {
@@ -127,17 +137,19 @@ export function rescue(signedInAs) {
     done: leave,
     refused(error) {
       throw error.code === 'E_NO_SUCH_RESET'
-        ? new Error('This link has expired, was used, or was replaced by a newer one. Ask the operator for another.')
+        ? new Error(
+            'This link has expired, has been used or was replaced by a newer one. Ask the operator for another.',
+          )
         : error;
     },
   };
   showCard(
     'Sign in with a rescue link',
-    ['It works once, and administrators see that it was used.', replaces(signedInAs, name)],
+    ['The link works once, and administrators can see that it was used.', replaces(signedInAs, name)],
     form([], `Sign in as ${name}`, () =>
       openDevice({ signIn: { name, code, label: deviceLabel() }, way: 'WAY_RESCUE' }, flow),
     ),
-    el('small', 'For ten minutes you can then change how you sign in, under Settings.'),
+    el('small', 'You then have ten minutes to change your sign-in methods in Settings.'),
     wayOut(signedInAs),
   );
 }

@@ -26,14 +26,14 @@ export function askForName(naming) {
   const input = field('Account name', 'name', { value: proposal, maxLength: 64 }, NAME_RULE);
   showCard(
     `Welcome to ${teamName()}`,
-    `${proposal ? 'Check' : 'Choose'} the name of your new account. Others mention you by it, and it cannot be changed later.`,
+    `${proposal ? 'Check' : 'Choose'} your account name. It is used for @mentions and cannot be changed later.`,
     form(input, 'Start chatting', ({ name }) => {
       if (!isAccountName(name.trim())) throw new Refusal('E_BAD_NAME');
       return create(name.trim());
     }),
-    button('I have an account already', () => showWayBack(naming)),
-    el('small', 'If you were here before, or in this team’s Slack, your conversations are in that account.'),
-    textButton('Use another company account', useAnother),
+    button('I already have an account', () => showWayBack(naming)),
+    el('small', 'If you had an account here or in this team’s Slack, your conversations are in that account.'),
+    textButton('Use another SSO account', useAnother),
   );
   textFields(input)[0].focus();
   if (refused) showError(new Error(`${refused} is taken. Try ${proposal}, or choose another account name.`));
@@ -46,8 +46,8 @@ function showWayBack(naming) {
     naming.leave();
   }
   showCard(
-    'Use the account that you have',
-    `No new account was made. To link your company account, ${howToReachOldAccount()}`,
+    'Use your existing account',
+    `No new account was created. To link your SSO account, ${howToReachOldAccount()}`,
     button('Continue', leave, '.primary'),
     textButton('Back', () => askForName(naming)),
   );

@@ -11,9 +11,9 @@ const TIMEOUT_MS = 300000; // half the life of a challenge
 
 // whyNoPasskeys is empty where they work.
 export function whyNoPasskeys() {
-  if (!window.PublicKeyCredential) return 'This browser has no passkeys.';
+  if (!window.PublicKeyCredential) return 'This browser does not support passkeys.';
   return /^[\d.]+$|:/.test(location.hostname)
-    ? 'Passkeys do not work at an IP address. Open Parley by its name, or as localhost.'
+    ? 'Passkeys do not work with an IP address. Open Parley using its domain name or localhost.'
     : '';
 }
 
@@ -39,11 +39,11 @@ const descriptors = (factors) =>
 async function encoded(asking, fields) {
   const { id, type, response } = /** @type {PublicKeyCredential} */ (
     await asking.catch((/** @type {Error} */ error) => {
-      if (error.name === 'InvalidStateError') throw new Error('This device has a passkey for your account already.');
+      if (error.name === 'InvalidStateError') throw new Error('This device already has a passkey for your account.');
       throw new Error(
         error.name === 'NotAllowedError'
-          ? 'The browser gave no passkey. It was cancelled, or there is none that fits.'
-          : `The passkey failed: ${error.message}`,
+          ? 'The passkey request was cancelled, or no matching passkey was found.'
+          : `Passkey error: ${error.message}`,
       );
     })
   );

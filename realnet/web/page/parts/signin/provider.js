@@ -57,7 +57,7 @@ export const providerKnowsBrowser = () => Boolean(localStorage.getItem(USED)) ||
  */
 export function withSignOutLink(node) {
   /** @param {string} href */
-  const link = (href) => el('a', { href, target: '_blank', rel: 'noreferrer' }, `Sign out at ${providerName()}`);
+  const link = (href) => el('a', { href, target: '_blank', rel: 'noreferrer' }, `Sign out of ${providerName()}`);
   fetch('/api/signout', { method: 'POST' })
     .then((response) => response.json())
     .then((/** @type {{address?: string}} */ { address }) => address && node.append(' ', link(address)))
@@ -73,7 +73,7 @@ export async function leaveForProvider(purpose) {
   if (providerPage && providerPage !== location.origin) {
     return (theDialog().open ? showDialog : showCard)(
       'Open Parley at its main address',
-      `Signing in with ${providerName()} works only there.`,
+      `Signing in with ${providerName()} only works there.`,
       el('p', el('a', { href: providerPage + from }, providerPage)),
       !theDialog().open && textButton('Back', () => location.reload()),
     );

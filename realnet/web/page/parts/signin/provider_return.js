@@ -21,9 +21,12 @@ export const isTrial = () => Boolean(answer.get('state')?.startsWith('test-'));
 // showTrial leaves the code alone. Only the command that began the trial has its verifier.
 export function showTrial() {
   showCard(
-    'This is a trial sign-in',
+    'This is a test sign-in',
     ['Paste this address into ', el('code', 'parleyd sso test'), '.'],
-    el('p.caution', 'If you did not run that command yourself, give the address to nobody: they could sign in as you.'),
+    el(
+      'p.caution',
+      'If you did not run that command yourself, do not share this address. Anyone who has it could sign in as you.',
+    ),
     field('Address', 'address', { value: location.href, readOnly: true, onfocus: (event) => inputOf(event).select() }),
     copyButton(location.href),
   );
@@ -38,11 +41,11 @@ export function continueSignOut() {
   const back = textButton('Back to Parley', () => location.replace('/'));
   if (!outcome) location.replace(`/api/signout${location.search}`);
   else if (outcome === 'nobody')
-    showCard('Nobody is signed in', `${providerName()} asks for a new sign-in in this browser already.`, back);
+    showCard('You are signed out', `This browser is already signed out of ${providerName()}.`, back);
   else
     showCard(
-      `You may still be signed in at ${providerName()}`,
-      'Parley could not lead you to its page for signing out. Sign out on its own site, or clear this browser’s cookies.',
+      `You may still be signed in to ${providerName()}`,
+      'Parley could not open the provider’s sign-out page. Sign out on the provider’s site, or clear this browser’s cookies.',
       back,
     );
 }
@@ -65,7 +68,7 @@ function proofOf({ verifier }, more) {
   const code = answer.get('code');
   if (code) return { way: 'WAY_PROVIDER', proof: JSON.stringify({ code, verifier, ...more }) };
   const why = answer.get('error_description') ?? answer.get('error') ?? 'no reason was given';
-  throw new Error(`The sign-in with ${providerName()} was cancelled or refused: ${why.slice(0, 300)}`);
+  throw new Error(`Signing in with ${providerName()} was cancelled or denied: ${why.slice(0, 300)}`);
 }
 
 /**
@@ -116,7 +119,7 @@ function greet({ invited, from, signIn }, { result }, enter) {
     whenOnline(() =>
       giveUpAccount({
         name: 'give up',
-        why: `Your company account can belong to only one account, so delete ${name} first. ${advice}`,
+        why: `Your SSO account can only be linked to one Parley account, so delete ${name} first. ${advice}`,
         address,
       }),
     );
@@ -127,19 +130,19 @@ function greet({ invited, from, signIn }, { result }, enter) {
   if (result?.sent && name !== signIn?.name) {
     showCard(
       `Welcome to ${teamName()}`,
-      `Your new account is called ${name}. Others mention you as @${name}.`,
+      `Your account name is ${name}. People can mention you as @${name}.`,
       start,
-      button('I have an account already', giveUp(`Then ${howToReachOldAccount()}`, '/')),
-      el('small', 'If you were here before, or in this team’s Slack, your conversations are in that account.'),
+      button('I already have an account', giveUp(`Then ${howToReachOldAccount()}`, '/')),
+      el('small', 'If you had an account here or in this team’s Slack, your conversations are in that account.'),
     );
   } else if (invited && invited.toLowerCase() !== name.toLowerCase()) {
     showCard(
       `You are signed in as ${name}`,
-      `Your company account belongs to ${name} already, so the link for ${invited} was not used.`,
+      `Your SSO account is already linked to ${name}, so the link for ${invited} was not used.`,
       start,
       button(
         `Use ${invited} instead`,
-        giveUp(`Do that only if you made it by mistake. The link for ${invited} then opens again.`, from),
+        giveUp(`Only do this if you created the account by mistake. The link for ${invited} will then reopen.`, from),
       ),
     );
   } else enter();
@@ -154,13 +157,13 @@ export const finishSignIn = (trip) =>
   new Promise((goOn) => {
     if (!trip) {
       showCard(
-        'This sign-in did not begin here',
-        'It is over, or it began in another tab or browser.',
+        'This sign-in did not start here',
+        'It has expired, or it was started in another tab or browser.',
         button('Sign in again', () => goOn('/'), '.primary'),
       );
       return;
     }
-    showCard('Signing in…', `Parley is checking the answer of ${providerName()}.`);
+    showCard('Signing in…', `Verifying your sign-in with ${providerName()}.`);
     attemptSignIn(trip, goOn);
   });
 
@@ -205,7 +208,9 @@ function attemptSignIn(trip, goOn, kept = false) {
         button('Try again', () => beginAgain(), '.primary'),
         button('Use another account', useAnother),
         ['E_NOT_ADMITTED', 'E_SUSPENDED'].includes(error.code) &&
-          withSignOutLink(el('p.hint', `If ${providerName()} lets you choose no other account, sign out there first.`)),
+          withSignOutLink(
+            el('p.hint', `If ${providerName()} does not let you choose another account, sign out there first.`),
+          ),
         textButton('Back', back),
       );
       showError(error);
@@ -218,8 +223,8 @@ function attemptSignIn(trip, goOn, kept = false) {
  * @param {() => Promise<unknown>} resume
  */
 export async function finishProof(trip, resume) {
-  const title = trip.links ? 'Link your account' : 'Confirm that it is you';
-  showDialog(title, `Parley is checking the answer of ${providerName()}.`);
+  const title = trip.links ? 'Link your account' : 'Confirm your identity';
+  showDialog(title, `Verifying your sign-in with ${providerName()}.`);
   const isShown = thisDialog();
   async function attempt() {
     await run(trip.links ? { linkProvider: {} } : { prove: {} }, proofOf(trip));
@@ -238,22 +243,21 @@ export async function finishProof(trip, resume) {
       const isOldSession = error.code === 'E_PROOF_NEEDED' && !trip.links;
       if (isShown())
         showDialog(title, adviceAfter(error.code, trip), el('div.buttons', button('Try again', again, '.primary')));
-      throw isOldSession ? new Error(`${providerName()} did not ask who you are, so nothing is confirmed.`) : error;
+      throw isOldSession
+        ? new Error(`${providerName()} did not ask you to sign in again, so your identity was not confirmed.`)
+        : error;
     });
 }
 
 /** adviceAfter is for refusals that another try alone would meet again. @param {string} code @param {Trip} trip */
 function adviceAfter(code, { links }) {
   if (links && code === 'E_OTHER_IDENTITY')
-    return `If you have chosen “Continue with ${providerName()}” before, that has made a second account. Sign in to it in a private window, delete it under Settings, and try again.`;
+    return `If you chose “Continue with ${providerName()}” before, you created a second account. Sign in to it in a private window, delete it in Settings and try again.`;
   const needsOtherSession = links ? code === 'E_NOT_ADMITTED' : ['E_PROOF_NEEDED', 'E_OTHER_IDENTITY'].includes(code);
   return (
     needsOtherSession &&
     withSignOutLink(
-      el(
-        'span',
-        `First sign out at ${providerName()}, and then try again. If that does not help, tell an administrator.`,
-      ),
+      el('span', `Sign out of ${providerName()} and try again. If that does not help, contact an administrator.`),
     )
   );
 }

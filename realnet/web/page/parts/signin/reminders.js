@@ -27,9 +27,9 @@ function mostUrgent() {
   const setUp = button('Set it up', showWays);
   if (localStorage.getItem(RECOVERED)) {
     return [
-      'You have used a recovery code. If your phone is lost, sign it out, and replace its app or passkey.',
+      'You used a recovery code. If you lost your phone, sign it out and replace your authenticator app or passkey.',
       button('Devices', () => showFromDirectory('Your devices', (loaded) => loaded.showDevices())),
-      button('Signing in', showWays),
+      button('Sign-in methods', showWays),
       dismiss(() => localStorage.removeItem(RECOVERED)),
     ];
   }
@@ -42,13 +42,13 @@ function mostUrgent() {
   const namesake = importedNamesake();
   if (namesake && !stored('knows namesake')) {
     return [
-      `The imported account @${namesake.name} has your name. If it is yours, your earlier conversations are there: open your personal invite, or ask an administrator.`,
+      `The imported account @${namesake.name} has your name. If it is yours, your earlier conversations are there. Open your personal invite or ask an administrator.`,
       dismiss(() => store('knows namesake', '1')),
     ];
   }
   if (!state.hello.policy.providerPage || linked || guest || bot || stored('knows provider')) return [''];
   return [
-    `You can now sign in with ${providerName()}. Link this account first, or you get a second one.`,
+    `You can now sign in with ${providerName()}. Link this account first to avoid creating a second one.`,
     setUp,
     dismiss(() => store('knows provider', '1')),
   ];

@@ -39,13 +39,16 @@ export function showChoice(title, text, purpose, usePassword, ...more) {
       : [
           company,
           providerRequired
-            ? el('p.hint', 'A guest? ', button('Use a password', usePassword, '.link'))
+            ? el('p.hint', 'Are you a guest? ', button('Use a password', usePassword, '.link'))
             : button('Use a password', usePassword),
         ],
     more,
     providerKnowsBrowser() &&
       withSignOutLink(
-        el('p.hint', `This browser may still be signed in at ${providerName()}. If others use it, sign out there too.`),
+        el(
+          'p.hint',
+          `This browser may still be signed in to ${providerName()}. If this is a shared device, sign out there too.`,
+        ),
       ),
     last !== 'guest' && renderAdvice(),
   );
@@ -55,14 +58,16 @@ export function showChoice(title, text, purpose, usePassword, ...more) {
 function renderAdvice() {
   const { providerRequired } = state.hello.policy;
   if (location.pathname === '/join')
-    return !providerRequired && el('small', `No account at ${providerName()}? Use a password, which you choose next.`);
+    return !providerRequired && el('small', `No ${providerName()} account? Set a password instead.`);
   return (
     location.pathname !== '/reset' &&
     el(
       'small',
-      'Is your account here not linked yet? ',
-      providerRequired ? 'Ask an administrator for a reset link.' : 'Use its password, and link it under Settings.',
-      ' Otherwise you get a second account.',
+      'Have an account that is not linked yet? ',
+      providerRequired
+        ? 'Ask an administrator for a reset link.'
+        : 'Sign in with your password and link it in Settings.',
+      ' Otherwise, you will get a second account.',
     )
   );
 }
@@ -85,7 +90,7 @@ function askForCode(call, flow, hosts) {
   const { contact } = state.hello.policy;
   const hasApp = hosts.length === 0;
   const obstacle =
-    !hasApp && (hosts.includes(location.hostname) ? whyNoPasskeys() : `Your passkey works only at ${hosts.at(-1)}.`);
+    !hasApp && (hosts.includes(location.hostname) ? whyNoPasskeys() : `Your passkey only works at ${hosts.at(-1)}.`);
   const passkeyFirst = !hasApp && !obstacle;
   const byCode = form(
     codeField(hasApp),
@@ -96,11 +101,11 @@ function askForCode(call, flow, hosts) {
   const passkey = button('Sign in with a passkey', () => signInWithPasskey(flow), passkeyFirst ? '.primary' : '');
   const byPasskey = [
     passkey,
-    call.useReset && el('small', 'With a passkey, you set the new password afterwards, under Settings.'),
+    call.useReset && el('small', 'With a passkey, you can set the new password afterwards in Settings.'),
   ];
   showCard(
     passkeyFirst ? 'Use your passkey' : 'Enter your code',
-    ['This account needs more than its password. ', obstacle],
+    ['This account uses two-factor authentication. ', obstacle],
     passkeyFirst ? [byPasskey, byCode] : [byCode, hasApp && mayHavePasskey() && byPasskey],
     el(
       'small',
@@ -126,8 +131,8 @@ function askToEnrol(call, flow) {
       if (last.way === 'WAY_NEW_FACTOR') return showRecoveryCodes(enrolment, enter);
       // An answer was lost, or another tab was faster. So the servers may not have these codes.
       showCard(
-        'Make new recovery codes',
-        'The set-up was interrupted before your codes were shown. Make new ones under Settings and Signing in.',
+        'Generate new recovery codes',
+        'Setup was interrupted before your codes were shown. Generate new ones in Settings > Sign-in methods.',
         button('Continue', enter, '.primary'),
       );
     },
@@ -143,7 +148,7 @@ function askToEnrol(call, flow) {
   };
   showCard(
     'Protect your account',
-    `${teamName()} requires more than a password. You set this up once.`,
+    `${teamName()} requires two-factor authentication. You only need to set it up once.`,
     !whyNoPasskeys() && button('Add a passkey', () => enrolPasskey(enrolment), '.primary'),
     button('Set up an authenticator app', () => enrolApp(enrolment), whyNoPasskeys() ? '.primary' : ''),
     textButton('Back', flow.back),

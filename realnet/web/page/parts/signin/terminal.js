@@ -9,7 +9,7 @@ import { needFreshProof, runFresh } from './fresh.js';
 
 const oneDevice = () =>
   !state.hello.policy.multiLogin &&
-  el('p.hint', 'This team allows one device at a time, so the terminal must take over from this browser.');
+  el('p.hint', 'This team allows one device at a time, so the terminal will replace this browser’s session.');
 
 // checkWay refuses early, because no proof would be enough.
 function checkWay() {
@@ -24,8 +24,8 @@ export async function approveTerminal() {
   const warning = el(
     'p.caution',
     { id: 'approval-warning' },
-    el('b', 'Never enter a code that somebody else gave you.'),
-    ` The terminal that shows it can then read and write everything as ${state.me.name}.`,
+    el('b', 'Never enter a code that someone else gave you.'),
+    ` The terminal that shows the code will get full access as ${state.me.name}.`,
   );
   const input = field('Code from your terminal', 'code', {
     autocapitalize: 'characters',
@@ -35,18 +35,18 @@ export async function approveTerminal() {
   input.children[0].setAttribute('aria-describedby', warning.id);
   showDialog(
     'Approve a terminal',
-    ['Run ', el('code', `parley login ${state.me.name} --browser`), ', and type the code that it shows.'],
+    ['Run ', el('code', `parley login ${state.me.name} --browser`), ' and enter the code it shows.'],
     warning,
     oneDevice(),
     form(input, 'Approve', async (values) => {
       const [isShown, code] = [thisDialog(), plainCode(values.code)];
       if (!/^[a-z0-8]{16}$/i.test(code))
-        throw codeError('The code has 16 letters and digits, and no 9. Compare it with the terminal.');
+        throw codeError('The code has 16 letters and digits and never contains a 9. Check it against your terminal.');
       await runFresh({ approveDevice: { code } }, null, { name: 'approve' });
       if (!isShown()) return;
       showDialog(
-        'The code is approved',
-        'Your terminal signs in within a few seconds. If it goes on waiting, the code had a typing error.',
+        'Code approved',
+        'Your terminal will sign in within a few seconds. If it keeps waiting, the code was mistyped.',
         el('div.buttons', button('Done', closeDialog, '.primary'), button('Enter it again', approveTerminal)),
       );
     }),
@@ -62,7 +62,7 @@ export async function createSinglePassword() {
   if (!isShown()) return;
   showDialog(
     'Your single-use password',
-    `In the older program, sign in as ${state.me.name} with this password. It works once, within ten minutes. Give it to nobody.`,
+    `In the older client, sign in as ${state.me.name} with this password. It works once and expires in ten minutes. Do not share it.`,
     el('p.key', el('code.secret', { translate: false }, password)),
     oneDevice(),
     el('div.buttons', button('Done', closeDialog, '.primary'), copyButton(password)),

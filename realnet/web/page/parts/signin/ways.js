@@ -27,7 +27,7 @@ const action = (label, rest, run) => button([label, el('span.unseen', ` ${rest}`
 
 export function showWays() {
   const part = el('div.parts');
-  dialog('Signing in', part);
+  dialog('Sign-in methods', part);
   return load(part, async () => {
     const [factors] = await Promise.all([askForWays(), refreshPolicy()]);
     remind();
@@ -40,16 +40,20 @@ export function showWays() {
         !linked &&
           state.hello.policy.providerPage &&
           row(
-            'Company account',
-            `Sign in with ${providerName()}, in place of a password.`,
-            action('Link', 'your company account', link),
+            'Single sign-on (SSO)',
+            `Sign in with ${providerName()} instead of a password.`,
+            action('Link', 'your SSO account', link),
           ),
         !linked && !mustLink && renderFactors(factors),
         needsHelp && [
-          row('Terminal', 'Let parley on your computer sign in.', action('Approve', 'a terminal', approveTerminal)),
+          row(
+            'Terminal',
+            'Sign in to the parley command-line client.',
+            action('Approve', 'a terminal', approveTerminal),
+          ),
           row(
             'Single-use password',
-            'For an older program that asks only for a password.',
+            'For older clients that only accept a password.',
             action('Create', 'a single-use password', createSinglePassword),
           ),
         ],
@@ -60,12 +64,13 @@ export function showWays() {
 
 /** @param {Received.Factor[]} factors */
 function summary(factors) {
-  if (state.me.linked) return `You sign in with ${providerName()}, and have no password here.`;
-  if (state.me.mustLink) return 'Link your account now. Otherwise you need an administrator’s help to sign in again.';
+  if (state.me.linked) return `You sign in with ${providerName()} and have no password here.`;
+  if (state.me.mustLink)
+    return 'Link your account now. Otherwise, you will need an administrator’s help to sign in again.';
   if (factors.length === 0)
     return state.me.noPassword
       ? 'Your account has no password. Ask an administrator for a reset link.'
-      : 'Only your password protects your account.';
+      : 'Your account is protected only by your password.';
   return `You sign in with ${factors.some((f) => f.passkey) ? 'a passkey, or with ' : ''}your password and a ${factors.every((f) => f.passkey) ? 'recovery ' : ''}code.`;
 }
 
@@ -77,22 +82,22 @@ function renderFactors({ list, recovery }) {
   /** @param {Received.Factor} f */
   const use = (f) =>
     f.passkey && f.host !== location.hostname
-      ? `Works only at ${f.host}.`
+      ? `Only works at ${f.host}.`
       : f.used
         ? `Last used on ${shortDay(f.used)}.`
         : `Added on ${shortDay(f.added)}.`;
   const renew = () =>
     confirm(
-      'Make new recovery codes?',
-      'Your present codes stop working.',
-      'Make new codes',
+      'Generate new recovery codes?',
+      'Your current codes will stop working.',
+      'Generate new codes',
       () => sendFactor(newEnrolment(list, true), {}),
       '.primary',
     );
   return [
     row(
       'Passkeys',
-      whyNoPasskeys() || 'Your fingerprint, face or PIN, in place of a password.',
+      whyNoPasskeys() || 'Use your fingerprint, face or PIN instead of a password.',
       !whyNoPasskeys() && action('Add', 'a passkey', add(enrolPasskey)),
     ),
     list
@@ -116,14 +121,14 @@ function renderFactors({ list, recovery }) {
         )
       : row(
           'Authenticator app',
-          'A code from your phone, after your password.',
+          'Enter a code from your phone after your password.',
           action('Set up', 'an authenticator app', add(enrolApp)),
         ),
     list.length > 0 &&
       row(
         'Recovery codes',
-        `${recovery} of 10 left.${recovery < 3 ? ' Make new ones now.' : ''}`,
-        action('Renew', 'the recovery codes', renew),
+        `${recovery} of 10 left.${recovery < 3 ? ' Generate new ones now.' : ''}`,
+        action('Regenerate', 'the recovery codes', renew),
       ),
   ];
 }
@@ -154,7 +159,7 @@ function newEnrolment(factors, withCodes) {
 function remove({ id, passkey }, all) {
   if (all.length === 1 && state.hello.policy.factorRequired)
     throw new Error('This team requires a passkey or an authenticator app. Add another before you remove this one.');
-  const text = `It stops working.${all.length === 1 ? ' So do your recovery codes, and your password alone signs you in again.' : ''} If it was lost, also sign it out under Devices.`;
+  const text = `It will stop working.${all.length === 1 ? ' Your recovery codes will too, and you will sign in with just your password.' : ''} If you lost the device, also sign it out under Devices.`;
   confirm(`Remove ${passkey ? 'this passkey' : 'the app'}?`, text, 'Remove', async () => {
     const isShown = thisDialog();
     await runFresh({ removeFactor: { id } });
@@ -166,8 +171,8 @@ async function link() {
   await needFreshProof();
   showDialog(
     'Link your account',
-    `You keep your name and your messages, and from then on sign in only with ${providerName()}. ` +
-      'Your password, passkeys and codes are removed. You cannot undo this yourself.',
+    `You will keep your name and messages, and will only be able to sign in with ${providerName()}. ` +
+      'Your password, passkeys and codes will be removed. You cannot undo this yourself.',
     form([], `Continue with ${providerName()}`, () =>
       leaveForProvider({ task: { name: 'ways' }, links: true, fresh: true }),
     ),

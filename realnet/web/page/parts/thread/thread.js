@@ -16,7 +16,7 @@ import { renderPlain } from '../../chat/text.js';
 import { Timeline } from '../../chat/timeline.js';
 
 export class ThreadPane {
-  #timeline = new Timeline('Messages of the thread');
+  #timeline = new Timeline('Thread messages');
   composer = new Composer(this.#timeline);
   #title = el('h1', { id: 'thread-title', tabIndex: -1 });
   #subject = el('p.subject');
@@ -30,7 +30,7 @@ export class ThreadPane {
   /** @param {() => void} close is what the user's closing does. It ends in hide */
   constructor(close) {
     this.close = close;
-    const closer = el('button.icon.close', { ariaLabel: 'Close the thread', onclick: close });
+    const closer = el('button.icon.close', { ariaLabel: 'Close thread', onclick: close });
     fill(
       $('thread'),
       el('header', el('div.titles', this.#title, this.#subject), this.#follow, closer),
@@ -73,7 +73,7 @@ export class ThreadPane {
       await opening;
     } catch (error) {
       if (this.#conversation.id !== c.id || this.#root !== root) return;
-      this.#timeline.showHeading('This thread cannot be shown', /** @type {Error} */ (error).message);
+      this.#timeline.showHeading('This thread is unavailable', /** @type {Error} */ (error).message);
       this.#footer.hidden = this.#follow.hidden = true;
       this.#title.focus();
     }
@@ -108,8 +108,8 @@ export class ThreadPane {
     const label = this.#isFollowing() ? 'Unfollow' : 'Follow';
     if (this.#follow.textContent !== label) fill(this.#follow, label);
     this.#follow.title = this.#isFollowing()
-      ? 'Stop counting new replies as unread'
-      : 'Count new replies as unread, and list this thread under Threads';
+      ? 'Stop marking new replies as unread'
+      : 'Mark new replies as unread and show this thread in Threads';
     this.#follow.hidden = !c.member || !m;
   }
 
@@ -117,6 +117,6 @@ export class ThreadPane {
     const stop = this.#isFollowing();
     const about = aboutMessage(this.#timeline.held(this.#root) ?? state);
     await run({ follow: { in: { id: this.#conversation.id }, seq: this.#root, stop } }, null, about);
-    speak(stop ? 'You no longer follow this thread.' : 'You follow this thread.');
+    speak(stop ? 'You unfollowed this thread.' : 'You are following this thread.');
   }
 }

@@ -61,7 +61,7 @@ const fail = (line, why) =>
 /** @param {Line} line */
 async function finish(line) {
   const { files = [], round = 0, lastRound = ROUNDS } = line;
-  if (round > lastRound) return fail(line, 'The servers no longer have its files.');
+  if (round > lastRound) return fail(line, 'Its files are no longer on the servers.');
   const uploads = files.map((f) => uploadOf(f));
   const stored = await Promise.all(uploads.map((u) => u.stored(round))).catch(() => null);
   const refused = uploads.find((u) => u.status.phase === 'refused');

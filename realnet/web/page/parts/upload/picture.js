@@ -15,13 +15,13 @@ export async function drawSquare(blob, side) {
     await new Promise((resolve, reject) =>
       Object.assign(image, {
         onload: resolve,
-        onerror: () => reject(new Error('This browser cannot read that picture. Choose a JPEG or a PNG.')),
+        onerror: () => reject(new Error('This browser cannot read that image. Choose a JPEG or PNG file.')),
         src: URL.createObjectURL(blob),
       }),
     );
     const { naturalWidth: width, naturalHeight: height } = image;
     if (width * height > MAX_PIXELS)
-      throw new Error(`A picture can have up to ${MAX_PIXELS / 1e6} million pixels. Choose a smaller one.`);
+      throw new Error(`An image can have up to ${MAX_PIXELS / 1e6} million pixels. Choose a smaller one.`);
     await image.decode().catch(() => {}); // otherwise drawing decodes it, and the page waits
     const part = Math.min(width, height);
     const canvas = document.createElement('canvas');

@@ -100,7 +100,7 @@ export async function uploadBlob(blob, name, key, watcher) {
  * @param {Uploaded} uploaded
  */
 export async function runOnFile(verb, { file, history }) {
-  if (history !== (await currentHistory())) throw new Error('The servers have gone back to an older state. Try again.');
+  if (history !== (await currentHistory())) throw new Error('The servers were rolled back to older data. Try again.');
   const named = { file: idOf(file) };
   const command =
     verb === 'dropFile'
@@ -195,7 +195,7 @@ class Upload {
     const old = await read('stored', id);
     if (old && old.round >= round && old.history === (await currentHistory())) return old;
     const bytes = (this.#prepared ??= this.#original ? await reading(() => this.#prepare()) : await read('bytes', id));
-    if (!bytes) throw new Error('This browser no longer has the file. Remove it, and attach it again.');
+    if (!bytes) throw new Error('This browser no longer has the file. Remove it and attach it again.');
     if (old) await dropFile(old); // it would count for the quota
     const uploaded = await sending(() =>
       uploadBlob(bytes, name, `${BigInt(id) + BigInt(round)}`, {

@@ -20,14 +20,14 @@ const MAX_WASTED = 4; // uploads of the whole file that end with "try again"
  * @type {Record<string, string | undefined>}
  */
 const LIMITS = {
-  'max-file': 'A file can have up to #. Make it smaller, or ask an operator to raise the setting max-file.',
+  'max-file': 'Files can be up to #. Choose a smaller file, or ask an operator to raise the max-file setting.',
   'file-quota':
-    'Your files can take # in all. Remove some from your drafts, or ask an operator to raise the setting file-quota.',
-  'file-quota-cluster': 'All files here can take # together. Ask an operator to raise the setting file-quota-cluster.',
+    'You have reached your storage limit of #. Remove files from your drafts, or ask an operator to raise the file-quota setting.',
+  'file-quota-cluster':
+    'Your team has reached its storage limit of #. Ask an operator to raise the file-quota-cluster setting.',
   'guest-daily-files':
-    'A guest can upload # in a day. Try again tomorrow, or ask an administrator to raise the setting guest-daily-files.',
-  'waiting-files':
-    'You have # files that are in no message yet. Send or remove those in your drafts. The others expire after a day.',
+    'Guests can upload up to # per day. Try again tomorrow, or ask an administrator to raise the guest-daily-files setting.',
+  'waiting-files': 'You have # unsent files. Send or remove the files in your drafts. Any others expire after a day.',
 };
 
 /** @param {Refused} refused */
@@ -37,13 +37,13 @@ export function explainUpload({ code, label = '', why = '' }) {
   if (code === 'E_EMPTY')
     return 'The file is empty. If it is still being written or downloaded, attach it again later.';
   if (code === 'E_NO_SPACE')
-    return 'The servers have no room for this file. Ask an administrator to free disk space, or to erase old files.';
+    return 'The servers do not have enough space for this file. Ask an administrator to free disk space or erase old files.';
   if (code === 'E_BUCKET')
-    return `The storage for files does not work${why && ` (${why})`}. Try again later, or tell an operator.`;
+    return `File storage is unavailable${why && ` (${why})`}. Try again later, or contact an operator.`;
   return explain(code, { why });
 }
 
-export const UNREADABLE = 'The browser cannot read this file. It may have been moved or changed. Attach it again.';
+export const UNREADABLE = 'Your browser cannot read this file. It may have been moved or changed. Attach it again.';
 
 /** idOf gives the number by which commands name a file. @param {Received.File} file */
 export const idOf = ({ key }) => parseInt(key, 10);
@@ -146,7 +146,9 @@ export async function transfer(blob, name, key, watcher) {
     if (code && status !== 408 && status !== 503)
       throw Object.assign(new Error(explainUpload({ ...answer, code })), { code });
     if (status === 413)
-      throw new Error('A proxy in front of Parley refuses a file of this size. Ask an operator to raise its limit.');
+      throw new Error(
+        'A proxy in front of Parley rejected this file because of its size. Ask an operator to raise the proxy’s limit.',
+      );
     if (status === 404 || status === 405) throw new Error(explain('E_OLDER_SERVER'));
     await blob
       .slice(-1)
@@ -155,15 +157,15 @@ export async function transfer(blob, name, key, watcher) {
     const why = answer?.why;
     if (status === 503 && isWhole) wasted++;
     if (wasted === MAX_WASTED)
-      throw new Error(`The servers do not store it${why ? ` (${why})` : ''}. Try again later, or tell an operator.`);
+      throw new Error(
+        `The servers could not store the file${why ? ` (${why})` : ''}. Try again later, or contact an operator.`,
+      );
     onwait?.(why ? `Trying again: ${why}` : 'Trying again…');
     await sleep(Math.min(250 * 2 ** tries, 5000));
     const isBreak = status !== 503 && state.online && state.connection === connection;
     breaks = isBreak ? breaks + 1 : 0;
     if (breaks === MAX_BREAKS)
-      throw new Error(
-        'The upload keeps breaking off. The connection may be too slow, or a proxy may limit the size of a file.',
-      );
+      throw new Error('The upload keeps failing. Your connection may be too slow, or a proxy may limit file sizes.');
     // this one chats, but takes no file
     if (tries % 2 === 1 && state.online && state.connection === connection) await findServer(true, signal);
   }

@@ -18,8 +18,8 @@ import { attach, forget, onUploads, uploadOf } from './queue.js';
 import { explainUpload } from './transfer.js';
 
 export const MAX_FILES = 10; // chat.MaxFiles
-export const TOO_MANY = `A message can have ${MAX_FILES} files.`;
-const FOLDER = 'A folder cannot be sent. Attach the files in it, or make a ZIP file of it.';
+export const TOO_MANY = `A message can have up to ${MAX_FILES} files.`;
+const FOLDER = 'Folders cannot be attached. Attach the individual files or a ZIP archive instead.';
 
 /** @type {WeakMap<Element, () => void>} what brings a tile up to date */
 const drawers = new WeakMap();
@@ -29,8 +29,7 @@ onUploads(redrawTiles);
 
 /** @param {ReturnType<typeof uploadOf>} upload */
 function describe({ status: { phase, fraction = 0, why }, attached }) {
-  if (phase === 'sending')
-    return fraction < 1 ? `${Math.floor(100 * fraction)}% of ${size(attached.size)}` : 'Storing…';
+  if (phase === 'sending') return fraction < 1 ? `${Math.floor(100 * fraction)}% of ${size(attached.size)}` : 'Saving…';
   return {
     waiting: why ?? 'Waiting…',
     stored: size(attached.size),
@@ -49,7 +48,7 @@ export function renderTile(attached, remove, canRemove = () => true) {
   const { name } = attached;
   const face = el('span.face', { ariaHidden: 'true' }, name.match(/\.([a-z\d]{1,4})$/i)?.[1] ?? icon(CLIP));
   const status = el('small');
-  const progress = el('progress', { ariaLabel: `Upload of ${isolated(name)}` });
+  const progress = el('progress', { ariaLabel: `Uploading ${isolated(name)}` });
   const remover = Object.assign(button(icon('M6 6l8 8M14 6l-8 8'), remove, '.remove'), {
     ariaLabel: `Remove ${isolated(name)}`,
     title: 'Remove',
@@ -88,7 +87,7 @@ export function whyNot(file) {
   if (file.size === 0) return explainUpload({ code: 'E_EMPTY' });
   return (
     isTooLarge(file) &&
-    `It has ${size(file.size)}. ${explainUpload({ code: 'E_TOO_LARGE', label: `max-file=${size(state.hello.maxFile)}` })}`
+    `It is ${size(file.size)}. ${explainUpload({ code: 'E_TOO_LARGE', label: `max-file=${size(state.hello.maxFile)}` })}`
   );
 }
 
@@ -148,9 +147,9 @@ export class Tray {
 
   // whyClosed says why no file can be attached here now.
   whyClosed() {
-    if (this.#form.hidden || !this.#conversation.name) return 'You cannot write here.';
+    if (this.#form.hidden || !this.#conversation.name) return 'You cannot post here.';
     if (!supports('uploads')) return `Files cannot be sent. ${explain('E_OLDER_SERVER')}`;
-    return this.#draft.edit ? 'An edit changes only the text. Save or cancel it first.' : '';
+    return this.#draft.edit ? 'You cannot attach files while editing. Save or cancel your edit first.' : '';
   }
 
   #mayAdd() {
@@ -180,12 +179,12 @@ export class Tray {
     for (const file of files) {
       const why = folders.includes(file)
         ? FOLDER
-        : whyNot(file) || (all.length >= MAX_FILES && `${TOO_MANY} Send the rest in another one.`);
+        : whyNot(file) || (all.length >= MAX_FILES && `${TOO_MANY} Send the rest in another message.`);
       if (why) refused.set(why, [...(refused.get(why) ?? []), file.name]);
       else all.push(attach(file));
     }
     this.#turnedAway = [...refused].map(
-      ([why, names]) => `${inWords(names)} ${names.length > 1 ? 'are' : 'is'} not attached. ${why}`,
+      ([why, names]) => `${inWords(names)} ${names.length > 1 ? 'were' : 'was'} not attached. ${why}`,
     );
     this.#save(c, root, draft, all);
     if (all.length > (draft.files?.length ?? 0)) speak(`${count(all.length, 'file')} attached.`);
@@ -232,7 +231,7 @@ export class Tray {
       files.filter((f) => f.id !== id),
     );
     forget(id);
-    speak(`${isolated(name)} is removed.`);
+    speak(`Removed ${isolated(name)}.`);
     const next = (this.#list.children[place] ?? this.#list.lastElementChild)?.querySelector('button');
     if (next) next.focus();
     else this.#composer.offerFocus();
@@ -278,8 +277,8 @@ export class Tray {
     );
     const [located, unkept] = [named((u) => u.hadLocation), named((u) => u.isUnkept && u.status.phase !== 'stored')];
     const notes = [
-      located && `The location is removed from ${located}.`,
-      unkept && `This browser cannot keep a copy of ${unkept}. Leave this page open during the upload.`,
+      located && `Location data was removed from ${located}.`,
+      unkept && `This browser cannot store a copy of ${unkept}. Keep this page open during the upload.`,
     ];
     reconcile(this.#notes, notes.filter(Boolean), String, (text) => el('small', text));
   }

@@ -146,7 +146,7 @@ export async function setPhoto(picture, watcher = {}) {
   const square = await drawSquare(picture, PHOTO_PX);
   /** @type {Blob | null} */
   const small = await new Promise((resolve) => square.toBlob(resolve, 'image/jpeg', 0.9));
-  if (!small) throw new Error('This browser cannot draw that picture. Choose another one.');
+  if (!small) throw new Error('This browser cannot display that image. Choose another one.');
   await uploadFor('setPhoto', small, 'photo.jpg', watcher);
 }
 

@@ -8,36 +8,36 @@ export const isApple = /Mac|iP/.test(navigator.platform);
 const FORMATTING = [
   ['Bold', '*text*', 'Ctrl+B'],
   ['Italic', '_text_', 'Ctrl+I'],
-  ['Struck', '~text~', 'Ctrl+Shift+X'],
+  ['Strikethrough', '~text~', 'Ctrl+Shift+X'],
   ['Code', '`text`', 'Ctrl+E'],
   ['Code block', '```text```', 'Ctrl+Alt+Shift+C'],
   ['Link', '[text](https://…)', 'Ctrl+Shift+U'],
   ['Numbered list', '1. text', 'Ctrl+Shift+7'],
-  ['List', '- text', 'Ctrl+Shift+8'],
+  ['Bulleted list', '- text', 'Ctrl+Shift+8'],
   ['Quote', '> text', 'Ctrl+Shift+9'],
   ['Heading', '# text'],
   ['Table', 'a | b\n--|--\n1 | 2'],
   ['Mention', '@name @usergroup @here @channel'],
-  ['Room, emoji', '#room :tada:'],
+  ['Room or emoji', '#room :tada:'],
 ];
 
 const KEYS = [
-  ['Begin a new line', 'Shift+Enter'],
+  ['Start a new line', 'Shift+Enter'],
   ['Send from a code block', 'Ctrl+Enter'],
   ['Send later', 'Ctrl+Shift+Enter'],
   ['Paste without formatting', 'Ctrl+Shift+V'],
   ['Edit your last message', '↑'],
   ['Select a message', 'Shift+Tab, ↑ ↓'],
-  ['Reach its actions', 'Tab'],
+  ['Go to its actions', 'Tab'],
   ['Open or close its thread', '→ ←'],
-  ['Search or jump', 'Ctrl+K'],
-  ['To the results and back', 'F6'],
+  ['Search or jump to a conversation', 'Ctrl+K'],
+  ['Switch to and from search results', 'F6'],
   ['Previous or next conversation', 'Alt+↑ ↓'],
   ['Previous or next unread', 'Alt+Shift+↑ ↓'],
   ['Close, or mark as read', 'Esc'],
-  ['Mark everything as read', 'Shift+Esc'],
+  ['Mark all as read', 'Shift+Esc'],
   ['Show this help', 'F1'],
-  ['The same, unless / is Shift+7', 'Ctrl+/'],
+  ['Show this help, unless / is Shift+7', 'Ctrl+/'],
 ];
 
 /** @param {string} keys */
@@ -45,7 +45,7 @@ const renderKeys = (keys = '') => (isApple ? keys.replace('Ctrl', '⌘').replace
 
 export const showHelp = () =>
   dialog(
-    'Formatting and keys',
+    'Formatting and shortcuts',
     el('h3', 'Formatting'),
     el(
       'dl.help',
@@ -53,7 +53,7 @@ export const showHelp = () =>
         el('div', el('dt', what), el('dd', el('code', typed), el('kbd', renderKeys(keys)))),
       ),
     ),
-    el('h3', 'Keys'),
+    el('h3', 'Keyboard shortcuts'),
     el(
       'dl.help.keys',
       KEYS.filter(([what]) => what !== 'Send later' || supports('scheduledMessages')).map(([what, keys]) =>
