@@ -138,10 +138,10 @@ func TestManageCustomEmoji(t *testing.T) {
 
 	bob.chooseEmojiFiles(`[['dawn.png', hills(64, 64, 10)], ['High Noon.PNG', hills(128, 64, 130)], ['high_noon.png', hills(9, 9, 1)],
 		['.DS_Store', 'x'], ['<img src=x>.png', 'words'], ['cut.png', hills(64, 64, 1).slice(0, 99)],
-		['empty.png', ''], ['wide.png', hills(1025, 2, 1)]]`)
-	bob.sees(".team-emoji [role=status]", "7 files: 1 added, 1 unchanged, 5 rejected.")
+		['empty.png', '']]`)
+	bob.sees(".team-emoji [role=status]", "6 files: 1 added, 1 unchanged, 4 rejected.")
 	for _, cause := range []string{
-		"<img src=x>.pngThe file holds text", "cut off", "is empty", "Another emoji", "1025×2 pixels",
+		"<img src=x>.pngThe file holds text", "cut off", "is empty", "Another emoji",
 	} {
 		bob.sees(".team-emoji li", cause)
 	}

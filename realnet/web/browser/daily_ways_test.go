@@ -180,7 +180,7 @@ func TestListFoldsAndShowsStatus(t *testing.T) {
 	}
 	bob.say("ada", "hello")
 	ada.openConversation("Zed Okafor")
-	ada.sees("article header", "🌴 Away")
+	ada.sees("article header", "🌴")
 	ada.sees("#people .own-status", "🌴 Away")
 	ada.is("all('#lists')[0].scrollTop > 0 && all('#threads')[0].getBoundingClientRect().top > 56")
 	const isCut = "((node) => node.scrollWidth > node.clientWidth)"

@@ -22,6 +22,11 @@ export function showGuests(place, c) {
   if (place.textContent !== text) fill(place, text && button(text, showDetails, '.link'));
 }
 
+/** @param {Received.Summary} room @param {string} name */
+export const guestWarning = (room, name) =>
+  `${labelOf(name)} is a guest from outside your team and will be able to read ` +
+  `${room.private && !room.sharedHistory ? 'all new messages in' : 'the entire history of'} ${titleOf(room)}.`;
+
 /**
  * admit lets add make somebody a member. It asks first about a namesake, and about a guest.
  * @param {Received.Summary} room @param {string} name @param {() => Promise<unknown>} add
@@ -30,16 +35,11 @@ export async function admit(room, name, add) {
   const [isShown, label] = [thisDialog(), `Add to ${titleOf(room)}`];
   await askAbout([name], askNow);
   if (!personOf(name)?.guest) return grant(name, label, add);
-  const warning =
-    `${labelOf(name)} is a guest from outside your team and will be able to read ` +
-    (room.private && !room.sharedHistory
-      ? `all new messages in ${titleOf(room)}.`
-      : `the entire history of ${titleOf(room)}.`);
   if (!isShown()) throw new Error(`${labelOf(name)} is a guest. Nothing was changed.`);
   const who = supports('guestRemovalWithoutOwner') || room.owner ? 'You' : 'Only someone who manages the room';
   return confirm(
     'Add a guest?',
-    `${warning} ${who} can remove them later in Details.`,
+    `${guestWarning(room, name)} ${who} can remove them later in Details.`,
     'Add guest',
     () => grant(name, label, add),
     '.primary',

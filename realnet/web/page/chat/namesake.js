@@ -10,10 +10,10 @@ import { othersIn } from './people.js';
 import { day } from './text.js';
 
 /**
- * lookUp asks who has a name. warning is empty unless the user may mistake that account for a deleted one.
+ * lookUpAccount asks who has a name. warning is empty unless the user may mistake that account for a deleted one.
  * @param {string} name
  */
-async function lookUp(name, query = askNow) {
+export async function lookUpAccount(name, query = askNow) {
   const { thread: t } = await query({ history: { with: name, after: Number.MAX_SAFE_INTEGER, limit: 1 } });
   return {
     uid: t.memberA === state.me.uid ? t.memberB : t.memberA,
@@ -29,7 +29,7 @@ async function lookUp(name, query = askNow) {
  */
 export async function checkSame(name, uid) {
   const checkCancel = watchCancel();
-  if ((await lookUp(name)).uid !== uid) throw new Refusal('E_RECREATED');
+  if ((await lookUpAccount(name)).uid !== uid) throw new Refusal('E_RECREATED');
   checkCancel();
 }
 
@@ -40,7 +40,7 @@ export async function checkSame(name, uid) {
 export async function grant(name, label, action) {
   const isShown = thisDialog();
   const checkCancel = watchCancel();
-  const meant = await lookUp(name);
+  const meant = await lookUpAccount(name);
   checkCancel();
   if (!meant.warning) return action();
   if (!isShown()) throw new Error(`${meant.warning} Nothing was changed.`);
@@ -62,7 +62,7 @@ export async function showNamesake(place, c) {
   fill(place);
   const names = c.group && !c.id ? othersIn(c) : isRoom(c) || !c.partner ? [] : [c.name];
   // A look-up fails if the account is deleted.
-  const found = await Promise.all(names.map((name) => lookUp(name, ask).catch(() => undefined)));
+  const found = await Promise.all(names.map((name) => lookUpAccount(name, ask).catch(() => undefined)));
   if (place.dataset.partner === shown)
     fill(
       place,

@@ -16,6 +16,7 @@ import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { isSaved } from './choices.js';
 import { isWritable } from './conversations.js';
+import { isOnlyEmoji } from './lone_emoji.js';
 import { mentionsReader } from './markup.js';
 import { markMentions } from './names.js';
 import { scheduling } from './on_demand.js';
@@ -23,7 +24,7 @@ import { REMINDER_AUTHOR, authorOf, avatarOf, hasAccount, headingOf, labelOf, na
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
 import { rootOf } from './span.js';
-import { statusOf } from './status.js';
+import { statusEmojiOf } from './status.js';
 import {
   clock,
   dateAndTime,
@@ -288,7 +289,7 @@ function renderAuthor(row) {
     el(
       'header',
       hasCard ? el('button.author.roving', { onclick: showAuthor }, author, el('span.unseen', ', profile')) : author,
-      hasCard && statusOf(name),
+      hasCard && statusEmojiOf(name),
       ' ',
       renderClock(row),
     ),
@@ -305,9 +306,11 @@ function renderContent(keep, m, linked, id, act) {
   const hashes = linked.map(({ hash }) => hash);
   return [
     text &&
-      keep(['text', text, hashes, m.mention, m.mentionedAs], () =>
-        renderFolded(markMentions(renderText(text, hashes), m), m.index, id, act),
-      ),
+      keep(['text', text, hashes, m.mention, m.mentionedAs], () => {
+        const body = markMentions(renderText(text, hashes), m);
+        body.classList.toggle('large', isOnlyEmoji(text));
+        return renderFolded(body, m.index, id, act);
+      }),
     linked.map((other) =>
       drawLinked(
         keep(other.hash, () => el('div.linked')),

@@ -44,6 +44,7 @@ const CAPABILITIES = {
   erasure: inForce(7), // reports, removals and retention
   notificationSettings: inForce(7), // stored with the account instead of in the browser
   uploads: inForce(7),
+  warningRoom: inForce(7), // #parley is the administrators' room, rather than an ordinary one
 
   belongings: known(8), // listing an account's rooms, bots and webhooks
   addedBadge: inForce(8), // the badge on a room that the user was added to can be cleared

@@ -27,6 +27,7 @@ import { endedInvites } from './consequences.js';
 import { showDevices } from './devices.js';
 import { holdField, holdScheduled } from './hold.js';
 import { byShownName } from './list.js';
+import { renderStatusPresets } from './status_presets.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
 
@@ -64,6 +65,7 @@ export function showAccount() {
       `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()}, on `,
       el('bdi', state.me.label),
     ),
+    supports('profiles') && renderStatusPresets(),
     el(
       'ul.rows.menu-rows',
       supports('profiles') && entry('Edit profile', 'Your name, photo and status', editProfile),

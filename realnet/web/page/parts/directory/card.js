@@ -43,7 +43,7 @@ const PARTS = /** @type {const} */ ([
   { name: 'title', label: 'Title', most: 80, hint: 'Your role on the team.' },
   { name: 'status', label: 'Status', most: 140, hint: 'For example: 🌴 Away until Monday' },
 ]);
-const STATUS_PART = 4;
+export const STATUS_PART = 4;
 
 let redraw = () => {};
 onPeople(() => redraw());

@@ -1,14 +1,16 @@
-// The dialogs with a list of people: the directory, choosing one person, and choosing whom to write to.
+// The dialogs with a list of people: the directory, and choosing one person or several.
 
 import { supports } from '../../lib/capabilities.js';
 import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
 import { labelOf, nameOf, showFromDirectory } from '../../chat/people.js';
+import { allUserGroups } from '../../chat/usergroups.js';
 import { showCard, writeTo } from './card.js';
 import { PeopleList, renderPerson } from './list.js';
 
 const MAX_OTHERS = 8;
+const MAX_GROUPS = 4; // typing finds the others
 
 /** The id lets a row keep the focus when it is drawn anew. @param {string} name @param {() => unknown} action */
 const personButton = (name, action) =>
@@ -39,47 +41,112 @@ export function chooseOne(title, leaveOut, take, hint = '') {
   list.start();
 }
 
-// chooseRecipients opens a person's conversation with one tap. Once somebody is ticked, a tap ticks too.
-export function chooseRecipients() {
+/**
+ * @typedef {object} Selection
+ * @property {string} title
+ * @property {(names: string[], selected: Set<string>) => unknown} take
+ * @property {(n: number) => string} action labels the button for a number of selected people
+ * @property {(name: string) => string} tickLabel
+ * @property {(name: string) => boolean} mayTick
+ * @property {(name: string, n: number) => boolean} leaveOut
+ * @property {string} help appears below the field
+ * @property {string} [hint] appears above the field
+ * @property {boolean} [isGroupDM] limits the number of people, and lists recent conversations first
+ */
+
+export const chooseRecipients = () =>
+  chooseSeveral({
+    title: 'New message',
+    take: writeTo,
+    action: (n) => (n > 1 ? `Message ${n} people` : 'Message'),
+    tickLabel: (name) => `Add ${labelOf(name)} to a group DM`,
+    mayTick: (name) => supports('groupConversations') && name !== state.me.name,
+    leaveOut: (name, n) => n > 0 && name === state.me.name,
+    help: supports('groupConversations')
+      ? `For a group DM, select 2 to ${MAX_OTHERS} people or separate their names with commas.`
+      : '',
+    isGroupDM: true,
+  });
+
+/**
+ * chooseSeveral takes one person with one click. Once someone is selected, a click selects instead.
+ * @param {Selection} selection
+ */
+export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOut, help, hint, isGroupDM }) {
   /** @type {Set<string>} */
   const chosen = new Set();
   const chips = el('ul.chips', { ariaLabel: 'Selected' });
-  const go = button('', () => writeTo([...chosen]), '.primary');
+  const submit = async () => {
+    try {
+      await take([...chosen], chosen);
+    } finally {
+      draw(); // take deselects the people that it has finished with
+    }
+  };
+  const go = button('', submit, '.primary');
   const bar = el('div.chosen', chips, go);
-  const isOther = (/** @type {string} */ name) => name !== state.me.name;
+  const groups = el('div.buttons', { role: 'group', ariaLabel: 'User groups' });
   const list = new PeopleList({
     label: 'Name',
-    recentFirst: true,
+    recentFirst: isGroupDM,
     stateOf: (name) => chosen.has(name),
-    leaveOut: (name) => chosen.size > 0 && !isOther(name),
+    leaveOut: (name) => leaveOut(name, chosen.size),
     row: (name) => [
-      personButton(name, () => (chosen.size > 0 ? toggle(name) : writeTo([name]))),
-      supports('groupConversations') &&
-        isOther(name) &&
+      personButton(name, () => (chosen.size > 0 ? toggle(name) : take([name], chosen))),
+      mayTick(name) &&
         el(
           'label.tick',
           el('input', {
             type: 'checkbox',
             id: `tick-${name}`,
             checked: chosen.has(name),
-            ariaLabel: `Add ${labelOf(name)} to a group DM`,
+            ariaLabel: tickLabel(name),
             onclick: () => toggle(name),
           }),
         ),
     ],
   });
 
+  // matchingGroups returns the user groups that would add someone to the selection.
+  const matchingGroups = () =>
+    (isGroupDM ? [] : allUserGroups())
+      .filter(({ name }) => name.toLowerCase().startsWith(list.typed))
+      .map(({ name, members }) => ({
+        name,
+        names: members
+          .filter((m) => !m.suspended && !chosen.has(m.name) && !leaveOut(m.name, chosen.size))
+          .map((m) => m.name),
+      }))
+      .filter(({ names }) => names.length > 0);
+
+  /** @param {string[]} names */
+  function tickAll(names) {
+    for (const name of names) chosen.add(name);
+    list.clear();
+    draw();
+    list.input.focus();
+  }
+
+  function drawGroups() {
+    const shown = matchingGroups().slice(0, MAX_GROUPS);
+    groups.hidden = shown.length === 0;
+    fill(
+      groups,
+      shown.map(({ name, names }) => button(`@${name} (${names.length})`, () => tickAll(names))),
+    );
+  }
+
   /** toggle says whether it has changed anything. @param {string} name */
   function toggle(name) {
     clearErrors();
-    if (!chosen.has(name) && chosen.size === MAX_OTHERS) {
+    if (isGroupDM && !chosen.has(name) && chosen.size === MAX_OTHERS) {
       showError(new Refusal('E_BAD_GROUP'));
       return false;
     }
     if (!chosen.delete(name)) chosen.add(name);
     const wasSearching = list.input.value !== '';
-    draw();
     if (wasSearching) list.clear();
+    draw();
     if (wasSearching || !list.element.contains(document.activeElement)) list.input.focus();
     return true;
   }
@@ -97,26 +164,36 @@ export function chooseRecipients() {
         ),
       ),
     );
-    fill(go, chosen.size > 1 ? `Message ${chosen.size} people` : 'Message');
+    fill(go, action(chosen.size));
     bar.hidden = chosen.size === 0;
     chips.scrollTop = chips.scrollHeight;
+    drawGroups();
     list.draw();
   }
 
+  const typedGroup = () => matchingGroups().find(({ name }) => name.toLowerCase() === list.typed);
+
   async function tickFirst() {
+    const group = typedGroup();
+    if (group) return tickAll(group.names);
     const name = await list.first();
-    if (name && isOther(name) && !chosen.has(name)) toggle(name);
+    if (name && mayTick(name) && !chosen.has(name)) toggle(name);
   }
 
+  list.input.addEventListener('input', drawGroups);
   // the keyboards of phones name no keys
   list.input.addEventListener('beforeinput', (event) => {
-    if (event.data !== ',' || !supports('groupConversations')) return;
+    if (event.data !== ',' || !help) return;
     event.preventDefault();
     tickFirst();
   });
   list.field.addEventListener(
     'keydown',
     (event) => {
+      if (event.key === 'Enter' && !event.isComposing && typedGroup()) {
+        event.preventDefault();
+        return void tickFirst();
+      }
       const last = [...chosen].at(-1);
       if (!last || list.input.value || event.repeat || !['Enter', 'Backspace'].includes(event.key)) return;
       event.preventDefault();
@@ -125,14 +202,8 @@ export function chooseRecipients() {
     },
     true,
   );
-  list.field.append(
-    el(
-      'small',
-      supports('groupConversations') &&
-        `For a group DM, select 2 to ${MAX_OTHERS} people or separate their names with commas.`,
-    ),
-  );
-  dialog('New message', list.field, bar, list.element);
+  list.field.append(el('small', help));
+  dialog(title, hint && el('p.hint', hint), list.field, groups, bar, list.element);
   draw();
   list.start();
 }

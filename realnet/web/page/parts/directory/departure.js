@@ -76,8 +76,7 @@ export function renderMembership(name, input) {
  * @param {string} name
  */
 export async function dismissFromWarnings(name) {
-  // #parley exists from level 7 on. Unlike with supports, a server that reports no level in force is still asked.
-  if (supports('demotionLeavesWarningRoom') || state.hello.levelInForce < 7) return;
+  if (supports('demotionLeavesWarningRoom') || !supports('warningRoom')) return;
   await changeRoom('REMOVE', { name: '#parley' }, { user: name }).catch((error) => {
     if (error.code !== 'E_NO_SUCH_ROOM' && error.code !== 'E_NOT_MEMBER') toast(`${name} may still be in #parley.`);
   });

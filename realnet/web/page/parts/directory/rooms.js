@@ -27,17 +27,16 @@ import { isRoom, on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { alertsOf, isWritable, linkTo, loadConversations } from '../../chat/conversations.js';
-import { admit } from '../../chat/guests.js';
 import { grant } from '../../chat/namesake.js';
 import { administration, notifying } from '../../chat/on_demand.js';
 import { askAbout, avatarOf, headingOf, labelOf, nameOf, othersIn, personOf, titleOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
 import { statusOf } from '../../chat/status.js';
 import { renderLine, renderPlain } from '../../chat/text.js';
+import { addPeople } from './adding.js';
 import { showCard } from './card.js';
-import { chooseOne } from './choosing.js';
 import { cleanRooms, leaveRooms } from './cleanup.js';
-import { afterLeaving, hiddenHistory, stoppedHooks } from './consequences.js';
+import { afterLeaving, stoppedHooks } from './consequences.js';
 import { byShownName } from './list.js';
 import { listChoice } from './listing.js';
 import { explainName, renderRetention, renderSettings, roomName, roomNameField } from './room_settings.js';
@@ -281,14 +280,7 @@ export function renderRoom(listing, showAgain) {
     await changeRoom(op, c, fields);
     if (isShown()) await showAgain();
   };
-  const inside = new Set(members.map((m) => m.name));
-  const add = () =>
-    chooseOne(
-      `Add to ${title}`,
-      (user) => inside.has(user),
-      (user) => admit(c, user, change('INVITE', { user })),
-      hiddenHistory(c),
-    );
+  const add = () => addPeople(c, members, showAgain);
   const setTopic = () =>
     formDialog(`Topic for ${title}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
   const archive = () =>

@@ -11,6 +11,7 @@ import { filesOf, renderClip, textOf, whyNoText, withFiles } from '../../chat/at
 import { joined, pushedMessage } from '../../chat/conversations.js';
 import { asCustom } from '../../chat/custom_emoji.js';
 import { fetchAgain } from '../../chat/drafts.js';
+import { renderForwarded } from '../../chat/forward_previews.js';
 import { isOnScreen } from '../../chat/panel.js';
 import { titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
@@ -145,7 +146,12 @@ hits.onclick = (event) => {
 /** @param {Received.Message} m */
 function showEdited(m) {
   const link = hits.querySelector(`a[href="${linkToMessage(m)}"]`);
-  if (link) fill(link, link.firstChild, m.body ? renderFound(asShown(m), []) : el('bdi', whyNoText(m)));
+  if (link)
+    fill(
+      link,
+      link.firstChild,
+      m.body ? [renderFound(asShown(m), []), renderForwarded(m.body)] : el('bdi', whyNoText(m)),
+    );
 }
 
 /**
@@ -216,7 +222,16 @@ function asShown(m) {
 function renderHit(hit, shown, matches) {
   const m = hit.message;
   if (!m) return '';
-  const row = el('li', el('a.stack', { href: linkToMessage(m) }, renderOrigin(hit, m), renderFound(shown, matches)));
+  const row = el(
+    'li',
+    el(
+      'a.stack',
+      { href: linkToMessage(m) },
+      renderOrigin(hit, m),
+      renderFound(shown, matches),
+      renderForwarded(m.body),
+    ),
+  );
   messages.set(row, { ...m, body: '', files: [] });
   return row;
 }

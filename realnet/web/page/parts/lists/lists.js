@@ -11,6 +11,7 @@ import { activityOf, pin, takeActivity } from '../../chat/activity.js';
 import { filesOf, renderBrief } from '../../chat/attachments.js';
 import { isSaved, savedMessages, setSaved } from '../../chat/choices.js';
 import { isWritable, joined, threadMessages } from '../../chat/conversations.js';
+import { renderForwarded } from '../../chat/forward_previews.js';
 import { fileViews } from '../../chat/on_demand.js';
 import { closePanel, isOnScreen } from '../../chat/panel.js';
 import { nameOf, titleOf } from '../../chat/people.js';
@@ -180,6 +181,7 @@ const renderItem = ({ hit, m }, href, below, beside) =>
       { id: `listed${m.index}`, href },
       renderOrigin(hit, m),
       el('span.excerpt', renderBrief(m.unsent ? { ...m, body: '' } : m, '…')),
+      !m.unsent && renderForwarded(m.body),
       below,
     ),
     beside,

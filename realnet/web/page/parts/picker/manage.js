@@ -10,9 +10,8 @@ import { labelOf } from '../../chat/people.js';
 import { emojiNameOfFile, typedEmojiName } from './emoji_names.js';
 import { askForEmoji, renderAnyEmoji } from './team.js';
 
-const MAX_BYTES = 256 << 10;
 const MAX_ROWS = 50;
-const RULE = 'PNG, GIF, JPEG or WebP, up to 256 KiB and 1024×1024 pixels.';
+const RULE = 'PNG, GIF, JPEG or WebP. Images over 256 KiB or 1024×1024 pixels are resized and lose any animation.';
 const HIDDEN = /^\.|^(thumbs\.db|desktop\.ini)$/i;
 // The refusals that are about one file. Any other would meet the next file too.
 const ABOUT_FILE = ['E_BAD_EMOJI_NAME', 'E_EMOJI_TAKEN', 'E_BAD_FILE', 'E_EMPTY', 'E_TOO_LARGE'];
@@ -43,9 +42,9 @@ const refusal = (code, text) => Object.assign(new Error(text), { code });
  */
 async function addEmoji(name, file, keys, signal) {
   if (file.size === 0) throw refusal('E_EMPTY', 'The file is empty.');
-  if (file.size > MAX_BYTES) throw refusal('E_TOO_LARGE', 'The file is too large. An emoji can be up to 256 KiB.');
-  const { uploadEmoji, withoutLocation } = await uploading();
-  const bytes = await withoutLocation(file)
+  const { shrinkEmoji, uploadEmoji, withoutLocation } = await uploading();
+  const image = await shrinkEmoji(file).catch((error) => Promise.reject(refusal('E_BAD_FILE', error.message)));
+  const bytes = await withoutLocation(image)
     .then((blob) => blob.arrayBuffer())
     .catch(() => Promise.reject(refusal('E_BAD_FILE', 'Your browser cannot read the file.')));
   const sum = [...new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))]

@@ -144,11 +144,17 @@ export function search(typed, tone) {
 
   return [...ofTeam, ...categories]
     .flatMap((c) => c.entries)
-    .map((entry) => ({ ...entry, rank: rank(entry) }))
+    .map((entry) => ({ ...entry, rank: teamFirst(entry, rank(entry)) }))
     .filter((entry) => entry.rank < Infinity)
     .sort((a, b) => a.rank - b.rank)
     .map((entry) => ({ ...entry, emoji: withTone(entry.emoji, tone) }));
 }
+
+/**
+ * teamFirst ranks a custom emoji just after an exact match, unless it only matches in the middle of a word.
+ * @param {Entry} entry @param {number} rank
+ */
+const teamFirst = ({ emoji }, rank) => (emoji[0] === ':' && rank < 300 ? rank / 300 : rank);
 
 // allEmoji gives the names of each emoji. It is empty until the table has arrived.
 function allEmoji() {

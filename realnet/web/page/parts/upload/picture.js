@@ -1,15 +1,18 @@
-// Pictures that the page draws by itself: thumbnails of attached files, and the square of one's own photo.
+// Pictures that the page draws by itself: thumbnails, profile photos and resized emoji.
 
 const MAX_PIXELS = 52e6; // as at servers
+const MAX_EMOJI_BYTES = 256 << 10;
+const MAX_EMOJI_SIDE = 1024;
+const SHRUNK_SIDE = 128;
 
 /** @param {{type: string}} file */
 export const mayBePicture = ({ type }) => /^image\/(png|jpeg|gif|webp|avif|heic|heif|bmp)$/.test(type);
 
 /**
- * drawSquare draws the upright middle of a picture. A browser knows the size of an image before it decodes it.
- * @param {Blob} blob @param {number} side in pixels, at most
+ * withImage decodes an image for use. A browser knows the size of an image before it decodes it.
+ * @template T @param {Blob} blob @param {(image: HTMLImageElement) => T} use
  */
-export async function drawSquare(blob, side) {
+async function withImage(blob, use) {
   const image = new Image();
   try {
     await new Promise((resolve, reject) =>
@@ -23,6 +26,16 @@ export async function drawSquare(blob, side) {
     if (width * height > MAX_PIXELS)
       throw new Error(`An image can have up to ${MAX_PIXELS / 1e6} million pixels. Choose a smaller one.`);
     await image.decode().catch(() => {}); // otherwise drawing decodes it, and the page waits
+    return await use(image);
+  } finally {
+    URL.revokeObjectURL(image.src);
+  }
+}
+
+/** drawSquare draws the upright middle of a picture. @param {Blob} blob @param {number} side in pixels, at most */
+export const drawSquare = (blob, side) =>
+  withImage(blob, (image) => {
+    const { naturalWidth: width, naturalHeight: height } = image;
     const part = Math.min(width, height);
     const canvas = document.createElement('canvas');
     canvas.width = canvas.height = Math.min(side, part);
@@ -32,10 +45,26 @@ export async function drawSquare(blob, side) {
     const scale = canvas.width / part;
     pen.drawImage(image, ((part - width) / 2) * scale, ((part - height) / 2) * scale, width * scale, height * scale);
     return canvas;
-  } finally {
-    URL.revokeObjectURL(image.src);
-  }
-}
+  });
+
+/**
+ * shrinkEmoji returns an image unchanged if the servers accept its size. Otherwise, it returns a small PNG that keeps
+ * the proportions and transparency.
+ * @param {Blob} blob
+ */
+export const shrinkEmoji = (blob) =>
+  withImage(blob, async (image) => {
+    const { naturalWidth: width, naturalHeight: height } = image;
+    if (blob.size <= MAX_EMOJI_BYTES && Math.max(width, height) <= MAX_EMOJI_SIDE) return blob;
+    const scale = Math.min(1, SHRUNK_SIDE / Math.max(width, height));
+    const canvas = document.createElement('canvas');
+    canvas.width = Math.max(1, Math.round(width * scale));
+    canvas.height = Math.max(1, Math.round(height * scale));
+    const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
+    pen.imageSmoothingQuality = 'high';
+    pen.drawImage(image, 0, 0, canvas.width, canvas.height);
+    return /** @type {Blob | null} */ (await new Promise((resolve) => canvas.toBlob(resolve))) ?? blob;
+  }).catch((error) => (blob.size > MAX_EMOJI_BYTES ? Promise.reject(error) : blob)); // the server explains the problem
 
 /** drawThumbnail gives null for what it cannot draw. @param {Blob} blob */
 export const drawThumbnail = (blob) => drawSquare(blob, 192).catch(() => null);

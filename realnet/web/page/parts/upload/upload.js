@@ -19,6 +19,7 @@ import { MAX_FILES, TOO_MANY, Tray, whyNot } from './tray.js';
 
 export { showFiles } from './pending.js';
 export { withoutLocation } from './location.js';
+export { shrinkEmoji } from './picture.js';
 export { attach } from './queue.js';
 
 const PHOTO_PX = 512;

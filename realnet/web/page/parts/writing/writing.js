@@ -6,6 +6,8 @@ import { endsInCode } from '../../chat/markup.js';
 import { isUnspacedEdge, opensStyle } from '../../chat/style_edges.js';
 import { labelled, pastedText } from './clipboard.js';
 import { isApple, showHelp } from './help.js';
+import { continueList } from './list_items.js';
+import './unsaved.js';
 
 export { showHelp };
 
@@ -143,6 +145,12 @@ addEventListener('keydown', (event) => {
   else if (event.key === 'F1' || (name && isSlash(event))) showHelp();
   else return;
   event.preventDefault();
+});
+
+// Phone keyboards don't report keys, but they do report a line break.
+addEventListener('beforeinput', (event) => {
+  const input = event.inputType === 'insertLineBreak' && fieldOf(event);
+  if (input && continueList(input)) event.preventDefault();
 });
 
 // parts/upload takes the files of a paste.

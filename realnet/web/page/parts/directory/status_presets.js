@@ -1,0 +1,44 @@
+// The buttons in Settings that set or clear a status with one click.
+
+import { supports } from '../../lib/capabilities.js';
+import { button, closeDialog, el, thisDialog, toast } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { runNow } from '../../net/sender.js';
+import { askAbout, personOf } from '../../chat/people.js';
+import { STATUS_PART } from './card.js';
+
+const inAnHour = () => Date.now() + 3600000;
+const atMidnight = () => new Date(Date.now()).setHours(24, 0, 0, 0);
+
+/** @type {[status: string, duration?: string, end?: () => number][]} */
+const PRESETS = [
+  ['📅 In a meeting', '1 hour', inAnHour],
+  ['🤒 Out sick', 'today', atMidnight],
+  ['🏡 Working remotely', 'today', atMidnight],
+  ['🌴 On holiday'],
+];
+
+/** Either command replaces the previous status and its expiry. @param {string} status @param {number} [due] */
+async function setStatus(status, due) {
+  const isShown = thisDialog();
+  await runNow(
+    due
+      ? { schedule: { kind: 'SCHEDULED_KIND_STATUS_END', due, body: status } }
+      : { setProfile: { parts: STATUS_PART, status } },
+  );
+  if (isShown()) closeDialog();
+  toast(status ? `Status set to “${status}”.` : 'Status cleared.');
+  askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
+}
+
+export const renderStatusPresets = () =>
+  el(
+    'div.buttons.statuses',
+    { role: 'group', ariaLabel: 'Set a status' },
+    PRESETS.map(([status, duration, end]) =>
+      end && supports('statusExpiry')
+        ? button([status, el('small', ` ${duration}`)], () => setStatus(status, end()))
+        : button(status, () => setStatus(status)),
+    ),
+    personOf(state.me.name)?.status && button('Clear status', () => setStatus('')),
+  );
