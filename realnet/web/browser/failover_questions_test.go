@@ -139,7 +139,7 @@ var waysToAsk = map[string]struct {
 	"listPeople":         {[]string{"Directory"}, "Bob Berg"},
 	"listReports":        {[]string{"#/admin/reports"}, ""},
 	"listRooms":          {[]string{"Find or create a room"}, "lunch"},
-	"listScheduled":      {[]string{"Settings", "Edit profile"}, "Clear the status"},
+	"listScheduled":      {[]string{"Settings", "Edit profile"}, "Clear status after"},
 	"listSettings":       {[]string{"#/admin/settings"}, ""},
 	"listUserGroups":     {[]string{"Directory", "User groups"}, "0 user groups"},
 	"previewErasure":     {[]string{"#/admin/rooms", "lunch", "Delete room"}, "Its name will become available"},

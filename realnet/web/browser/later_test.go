@@ -326,7 +326,7 @@ func TestReminderFollowsRights(t *testing.T) {
 	ada.sees(".at-reminder", "budget")
 	ada.look("reminder")
 	ada.clicks("Snooze", "In 3 hours")
-	ada.sees(".at-reminder", "It comes again")
+	ada.sees(".at-reminder", "Snoozed until")
 	ada.click("Later")
 	ada.sees(".later", "budget")
 	bob.do(chat.ChangeRoom{Op: chat.RemoveMember, Room: plans, User: "ada"})

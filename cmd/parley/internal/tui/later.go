@@ -83,7 +83,7 @@ func (m *model) sendLater() {
 	files, caption := m.filesOf(d)
 	switch {
 	case p.in.Name == "":
-		m.brief("Choose a conversation first, with " + m.keys.spelled("go-to") + ".")
+		m.brief("Press " + m.keys.spelled("go-to") + " to choose a conversation first.")
 	case d.editing, strings.TrimSpace(text) == "", isCommand && files.paths == nil:
 		m.brief("Write a message first. " + m.keys.spelled("send-later") + " then sends it later.")
 	case textinput.CheckBody(text) != nil:
@@ -92,8 +92,8 @@ func (m *model) sendLater() {
 		m.scheduleDraft(p, " -- "+text)
 	default:
 		m.push(&dialog{kind: choice, title: "Send later to " + p.in.label, height: 2, items: []item{
-			{left: "its path, as text", choose: func() { m.scheduleDraft(p, " -- "+text) }},
-			{left: "the file itself: " + files.label(), choose: func() {
+			{left: "the path as text", choose: func() { m.scheduleDraft(p, " -- "+text) }},
+			{left: "the file: " + files.label(), choose: func() {
 				m.scheduleDraft(p, " --file "+files.quoted()+" -- "+caption)
 			}},
 		}})
@@ -136,7 +136,7 @@ func (m *model) commandFromDraft(p *pane, line string) {
 	// would lose the text.
 	isAway := m.state.Trouble != ""
 	if isAway && (m.state.Busy != "" || strings.Contains(line, " --file ")) {
-		m.print("This has to wait until the servers are back. The draft stays.")
+		m.print("You cannot schedule while offline. Your draft was kept.")
 		return
 	}
 	d := m.draftAt(p.place)
@@ -293,7 +293,7 @@ func (m *model) offerActions(one chat.Scheduled) {
 		m.openMessageAt(event.MessageID{Conversation: s.About.ID, Seq: s.AboutSeq})
 	})
 	offer(hasCome, "snooze it", func() {
-		m.askForTime("Again: when?", timesToRemind, chat.Scheduled{}, func(at string) { verb("put-off", at) })
+		m.askForTime("Snooze until when?", timesToRemind, chat.Scheduled{}, func(at string) { verb("put-off", at) })
 	})
 	offer(hasCome, "done", func() { verb("done", "") })
 	offer(!isOver, "change the time", func() {
@@ -301,12 +301,12 @@ func (m *model) offerActions(one chat.Scheduled) {
 		if s.Repeats() {
 			offers = []string{when.Every(s.Repeat), "every day 9:00", "every weekday 9:00"}
 		}
-		m.askForTime("The new time", offers, one, func(at string) { verb("move", at) })
+		m.askForTime("New time", offers, one, func(at string) { verb("move", at) })
 	})
 	offer(!isOver && s.Kind != chat.StatusEnd, "change the text", func() { m.askForText(one, s.Text()) })
 	offer(!hasCome && s.Kind != chat.StatusEnd, "send it now", func() { verb("send", "") })
 	offer(!isOver, "cancel it", func() {
-		m.confirm("Delete it, with its text and its files?", func() { verb("cancel", "") })
+		m.confirm("Delete it, including its text and files?", func() { verb("cancel", "") })
 	})
 	d.height = len(d.items)
 	m.push(d)
@@ -323,7 +323,7 @@ func (m *model) openMessageAt(id event.MessageID) {
 	ask(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
 		switch {
 		case e.Seq == 0:
-			m.fail(cmp.Or(err, errors.New("that message is erased, or you may not read it any more")))
+			m.fail(cmp.Or(err, errors.New("that message was erased, or you no longer have access")))
 		case m.active.place == from && m.dialog() == nil:
 			// a late answer must not change where the person's next words go
 			m.openMessage(e, false)

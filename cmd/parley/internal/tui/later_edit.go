@@ -15,7 +15,7 @@ import (
 // askForText edits the text of an item. If that is refused, it asks again, so that the new text is not lost.
 func (m *model) askForText(one chat.Scheduled, text string) {
 	const rows = 5
-	d := &dialog{title: "The new text", fieldRows: rows, enterDoes: "save"}
+	d := &dialog{title: "New text", fieldRows: rows, enterDoes: "save"}
 	d.field.Set(text)
 	d.entered = func(text string) {
 		m.close(d)
@@ -53,7 +53,7 @@ func (m *model) offerToEditSent(one chat.Scheduled, d *dialog) {
 		if waits || i < 0 {
 			return
 		}
-		d.title = "It was sent meanwhile. Edit the sent message?"
+		d.title = "Already sent. Edit the sent message?"
 		d.entered = func(text string) {
 			if err := textinput.CheckBody(text); err != nil { // an empty text would delete the message
 				m.refuseText(text, err)

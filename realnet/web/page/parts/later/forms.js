@@ -38,7 +38,7 @@ export const ending = () => (document.querySelector('dialog[open] .later-panel')
  */
 function askTime(title, presets, label, choose, { above, below, mayRepeat, initial } = {}) {
   const end = ending();
-  const time = new TimeField('Another time', { mayRepeat, initial });
+  const time = new TimeField('Custom time', { mayRepeat, initial });
   /** @param {When} when */
   const take = async (when) => {
     await choose(when);
@@ -112,7 +112,7 @@ export async function postReminder({ due, repeat }, fields, room, m) {
     root: 0,
     about: m && aboutMessage(m, { schedule: { ...schedule, body: 'a message that was lost' } }),
   });
-  if (outage()) toast('The reminder is set when the connection is back.');
+  if (outage()) toast('The reminder will be set when you reconnect.');
 }
 
 /** @param {import('../../chat/row.js').Row} m */
@@ -129,7 +129,7 @@ export const remindOf = (m) =>
 export const putOff = (item) =>
   askTime('Snooze', REMINDER_TIMES, 'Snooze', async ({ due }) => {
     await manage(item, 'PUT_OFF', due);
-    toast(`It comes again on ${dueText(due)}.`);
+    toast(`Snoozed until ${dueText(due)}.`);
   });
 
 /**
@@ -145,7 +145,7 @@ export function agree(item, op, label, consequence) {
       const { result } = await manage(item, op);
       const missed = result?.unreachedCount;
       if (node.isConnected) end();
-      if (missed) toast(`It is sent. It has not reached ${count(missed, 'member')} of a user group that it mentions.`);
+      if (missed) toast(`Message sent. It did not notify ${count(missed, 'member')} of a user group that it mentions.`);
     },
     op === 'CANCEL' ? '.danger' : '.primary',
   );
@@ -162,7 +162,7 @@ export function checkSize(body, isOwn) {
   const most = Math.min(state.hello.policy.maxBody, isOwn ? MAX_REMINDER : Infinity);
   const { length } = utf8(body);
   if (length > most)
-    throw new Error(`This text has ${length.toLocaleString()} bytes. It can have ${most.toLocaleString()}.`);
+    throw new Error(`This text is ${length.toLocaleString()} bytes long. The limit is ${most.toLocaleString()}.`);
 }
 
 /**
@@ -188,7 +188,7 @@ export function change(item, c) {
   const time = new TimeField('When', {
     mayRepeat,
     initial: item,
-    ifEmpty: item.due ? undefined : 'Without a time, it is not sent.',
+    ifEmpty: item.due ? undefined : 'This will not be sent until you set a time.',
   });
   const files = new FilesField(item);
   const sent = new SentMeanwhile(item, [files.element, time.element]);
@@ -242,10 +242,10 @@ export function change(item, c) {
 /** statusEndField is for the form of one's profile. */
 export async function statusEndField() {
   await readItems(askNow);
-  const time = new TimeField('Clear the status', {
+  const time = new TimeField('Clear status after', {
     initial: allItems().find(isStatusEnd),
     isEnd: true,
-    ifEmpty: 'Never. Or say when: in 1 hour, today, mon 8am',
+    ifEmpty: 'Never. Or enter a time: in 1 hour, today, mon 8am',
   });
   return {
     element: time.element,

@@ -41,10 +41,10 @@ const DRAW_MS = 50;
 
 /** @type {Record<string, string | undefined>} where the usual words for a code would not fit a later time */
 const CAUSES = {
-  E_SUSPENDED: 'Your account was suspended then, or signed out by your company.',
-  E_NO_SUCH_USER: 'An account that it was for is deleted.',
+  E_SUSPENDED: 'Your account was suspended or signed out by your SSO provider at the time.',
+  E_NO_SUCH_USER: 'A recipient’s account was deleted.',
   E_NOT_MEMBER: 'You were not in the room.',
-  E_NO_SUCH_FILE: 'One of its files is gone.',
+  E_NO_SUCH_FILE: 'One of its files is no longer available.',
   E_FILE_LOST: 'One of its files is lost.',
 };
 
@@ -78,7 +78,7 @@ const aboutOf = ({ about, aboutSeq }) =>
 function renderAbout(subject) {
   const about = aboutOf(subject);
   if (!subject.aboutSeq || (subject.about?.name && !about)) return null;
-  if (!about?.m) return el('div.linked', el('p.notice', 'You cannot read this message. It is private, or was erased.'));
+  if (!about?.m) return el('div.linked', el('p.notice', 'This message is private or was erased.'));
   const { m, place } = about;
   return el(
     'div.linked',
@@ -89,7 +89,7 @@ function renderAbout(subject) {
 
 /** @param {Item} item */
 function renderTarget(item) {
-  if (!item.to) return isStatusEnd(item) ? 'Your status ends' : 'Reminder for you';
+  if (!item.to) return isStatusEnd(item) ? 'Your status clears' : 'Reminder for you';
   const c = conversationOf(item);
   const root = item.placement === 'PLACEMENT_THREAD' || item.placement === 'PLACEMENT_BOTH' ? item.replyTo : 0;
   const name = headingOf(c ?? { name: item.to });
@@ -108,12 +108,12 @@ function troubleOf(item) {
   const { state: outcome, cause, label, due, lastDue, repeat } = item;
   if (isInReview(item))
     return `Held for review: someone else may have had access to your account. It was scheduled for ${dueText(lastDue)}.`;
-  if (outcome === 'SCHEDULED_STATE_SENT_LATE') return `It was due on ${dueText(lastDue)}, and was sent late.`;
+  if (outcome === 'SCHEDULED_STATE_SENT_LATE') return `It was due on ${dueText(lastDue)} and was sent late.`;
   const lead = `Not sent on ${dueText(lastDue)}.`;
   if (outcome === 'SCHEDULED_STATE_HELD')
-    return `${lead} The cluster was restored from a backup, so it may have been sent before. You decide.`;
+    return `${lead} The cluster was restored from a backup, so it may have been sent already.`;
   if (outcome !== 'SCHEDULED_STATE_FAILED') return '';
-  const stopped = repeat && !due ? ' It repeats again once you change it.' : '';
+  const stopped = repeat && !due ? ' Change it to resume the schedule.' : '';
   return `${lead} ${CAUSES[cause] ?? explain(cause, { result: { label } })}${stopped}`;
 }
 
@@ -128,8 +128,8 @@ function renderActions(item) {
   const maySend = !isStatusEnd(item) && (item.to || isStuck(item));
   const audience = item.to ? titleOf({ name: item.to }) : 'you';
   const loss = isStatusEnd(item)
-    ? 'Your status stays, and does not end.'
-    : `It is not sent${item.repeat ? ' again' : ''}, and its text ${item.files.length > 0 ? 'and files are' : 'is'} deleted.`;
+    ? 'Your status will no longer clear automatically.'
+    : `It will not be sent${item.repeat ? ' again' : ''}, and its text${item.files.length > 0 ? ' and files' : ''} will be deleted.`;
   return el(
     'div.item-actions',
     hasReminded(item) && [
@@ -138,7 +138,7 @@ function renderActions(item) {
     ],
     isInReview(item) && item.lastDue > Date.now() && control(item, 'Resume', () => resume(item)),
     !isOver && control(item, 'Change', () => change(item, conversationOf(item))),
-    maySend && control(item, 'Send now', () => agree(item, 'SEND_NOW', 'Send now', `It goes to ${audience} at once.`)),
+    maySend && control(item, 'Send now', () => agree(item, 'SEND_NOW', 'Send now', `It will be sent to ${audience} immediately.`)),
     isStuck(item) && item.due > 0 && control(item, 'Skip this time', () => manage(item, 'DONE')),
     isStuck(item) && textOf(item) && control(item, 'Copy text', () => copyText(textOf(item))),
     !isOver && control(item, 'Delete', () => agree(item, 'CANCEL', 'Delete', loss)),
@@ -158,7 +158,7 @@ function renderItem(item) {
   return el(
     isStuck(item) ? 'li.stuck' : hasReminded(item) ? 'li.reminded' : 'li',
     el('div.target', el('b', renderTarget(item)), ' ', item.due && timeOf(item.due, dueText)),
-    hasReminded(item) && el('small', item.lastDue ? `It came on ${dueText(item.lastDue)}.` : 'It has come.'),
+    hasReminded(item) && el('small', item.lastDue ? `Delivered on ${dueText(item.lastDue)}.` : 'Delivered.'),
     item.repeat && el('small', repeatText(item.repeat)),
     trouble && el('p.trouble', trouble),
     text,
@@ -183,8 +183,8 @@ function drawList() {
     what === 'none'
       ? el(
           'p.hint',
-          'Nothing is scheduled. To send a message later, choose the arrow beside Send. ',
-          'Only you see this list. Saved messages are under Saved.',
+          'Nothing is scheduled. To send a message later, choose the arrow next to Send. ',
+          'Only you can see this list. Saved messages are under Saved.',
         )
       : button('Show more', () => {
           limit += ROWS;
@@ -233,7 +233,7 @@ const renderOpenReminder = (item) =>
         button('Done', () => manage(item, 'DONE')),
         button('Snooze', () => putOff(item)),
       ),
-    item.due && el('small', `It comes again on ${dueText(item.due)}.`),
+    item.due && el('small', `Snoozed until ${dueText(item.due)}.`),
   );
 
 function drawCount() {

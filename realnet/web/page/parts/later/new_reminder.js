@@ -23,7 +23,7 @@ function partsOf(line) {
   const { at, text, doubt } = splitReminder(rest, context);
   if (doubt) throw doubt;
   if (!text.trim() || readTime(at, context).error?.cause === 'unknown')
-    throw new Error('A reminder needs a text and a time that Parley knows, as in “water the plants in 2 hours”.');
+    throw new Error('Enter a description and a time, such as “water the plants in 2 hours”.');
   return { to, at, text: text.trim() };
 }
 
@@ -105,7 +105,7 @@ class ReminderForm {
     const typed = this.#text.value.trim();
     const body = target ? await asOthersRead(typed, target, () => this.show()) : typed;
     if (body === null) return false;
-    if (!body) throw new Error('Write what the reminder is to say.');
+    if (!body) throw new Error('Enter a description for the reminder.');
     checkSize(body, !target);
     await postReminder(when, { body }, target);
     if (this.#node.closest('dialog[open]')) this.#end();

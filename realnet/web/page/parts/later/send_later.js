@@ -71,7 +71,7 @@ export class SendLater {
   #offer() {
     if (!this.#draft.text.trim() && !this.#draft.files) {
       this.#composer.focus();
-      return toast('Write your message first, and then choose when to send it.');
+      return toast('Write your message first, then choose when to send it.');
     }
     const place = () => [this.#conversation.name, this.#root].join();
     const before = place();
@@ -84,7 +84,7 @@ export class SendLater {
       (due) => theDialog().addEventListener('close', () => submit(due), { once: true }),
       el(
         'p.hint',
-        `To ${audienceOf(this.#conversation)}${this.#root ? ', in this thread' : ''}. Only you see it until then.`,
+        `To ${audienceOf(this.#conversation)}${this.#root ? ', in this thread' : ''}. Only you can see it until then.`,
       ),
     );
   }

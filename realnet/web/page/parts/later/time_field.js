@@ -113,7 +113,7 @@ export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
     throw Object.assign(new Error(reason), { readings });
   }
   const { due, repeat } = parseTime(text, context);
-  if (repeat && !mayRepeat) throw new Error('This cannot repeat. Name one time, such as “mon 2pm”.');
+  if (repeat && !mayRepeat) throw new Error('This cannot repeat. Enter a single time, such as “mon 2pm”.');
   if (repeat?.interval && !supports('repeatIntervals'))
     throw new Error(
       'This schedule needs upgraded servers. Until then, write “every mon 10:00” or “every month on the 1st”.',
@@ -219,7 +219,7 @@ export class TimeField {
 
   /** value gives the time that the user is shown, or throws why there is none. An empty field gives the date 0. @returns {When} */
   value() {
-    const shown = this.#shown ?? (this.#options.ifEmpty ? { due: 0 } : new Error('Say when.'));
+    const shown = this.#shown ?? (this.#options.ifEmpty ? { due: 0 } : new Error('Enter a time.'));
     if ('readings' in shown) throw new Error('Choose one of the suggested times, or add “am” or “pm”.');
     if (shown instanceof Error) throw Object.assign(shown, { field: 'when' });
     return shown;
