@@ -59,6 +59,7 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 	if !hello.GetBulk() {
 		s.log.Info("peer linked", "peer", NodeName(p.id), "boot", hello.GetBoot())
 		p.linked.Add(1)
+		p.quality.noteAccept(s.now(), hello.GetBoot(), isDetour(stream.Context()))
 		defer s.linkEnded(p)
 	}
 	s.hearLevel(p.id, hello.GetLevel())

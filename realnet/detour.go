@@ -149,7 +149,18 @@ func (p *peer) hasDirectLinkToUs() bool { return p.linked.Load() > p.detoured.Lo
 // isLocalLink reports whether an incoming link comes from this machine. A tunnel shows only the relay's address, so it
 // counts as remote.
 func isLocalLink(stream context.Context, local, remote net.Addr) bool {
-	return len(metadata.ValueFromIncomingContext(stream, detourHeader)) == 0 && pages.OneMachine(local, remote)
+	return !isDetour(stream) && pages.OneMachine(local, remote)
+}
+
+// isDetour reports whether an incoming link comes through a tunnel.
+func isDetour(stream context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(stream, detourHeader)) > 0
+}
+
+// isDetoured reports whether there are links in both directions, at least one of which takes a detour.
+func (p *peer) isDetoured() bool {
+	isLinked := p.main.linked.Load() != nil && p.linked.Load() > 0
+	return isLinked && (p.main.directLink() == nil || !p.hasDirectLinkToUs())
 }
 
 // countDetour counts an incoming link that has detourHeader, until its stream ends.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/internal/disk"
+	"parley/internal/host"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/socket"
 )
@@ -21,16 +22,30 @@ import (
 const dnsCacheName = "dns-cache.json"
 
 func (s *Server) loadDNSCache() {
+	if err := LoadDNSCache(s.onHost(context.Background()), s.cfg.Dir); err != nil {
+		s.log.Warn("ignoring "+dnsCacheName, "err", err)
+	}
+}
+
+// LoadDNSCache lets this process reach the members of the server in dir during a DNS outage, as that server does.
+func LoadDNSCache(ctx context.Context, dir string) error {
 	var byName map[string][]netip.Addr
-	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, dnsCacheName))
+	text, err := disk.ReadFile(host.From(ctx).Store(), filepath.Join(dir, dnsCacheName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
 	if err == nil {
 		err = json.Unmarshal(text, &byName)
 	}
 	if err == nil {
-		socket.RestoreLastKnown(s.cfg.Network, byName)
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		s.log.Warn("ignoring "+dnsCacheName, "err", err)
+		socket.RestoreLastKnown(host.From(ctx).Network, byName)
 	}
+	return err
+}
+
+// IsDNSFailing reports whether this process's last lookup of the name in a HOST:PORT address failed or is overdue.
+func IsDNSFailing(ctx context.Context, address string) bool {
+	return socket.IsDNSFailing(host.From(ctx).Network, address)
 }
 
 // saveDNSCache rewrites the file whenever an address changes, until ctx ends.

@@ -85,4 +85,5 @@
 //
 //	admin.go operator.go operator_reads.go import.go provider_admin.go domain_revoke.go
 //	status.go warnings.go send_times.go save_times.go delivery_times.go
+//	link_quality.go crashes.go disk_failure.go
 package realnet

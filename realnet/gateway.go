@@ -84,6 +84,9 @@ func (g *Gateway) Logger() *slog.Logger { return g.server.log }
 // Announce puts the page's URL into the server's status.
 func (g *Gateway) Announce(url string) { g.server.page.Store(url) }
 
+// SetWebOpen puts into the server's status whether the web app's port accepts connections.
+func (g *Gateway) SetWebOpen(open bool) { g.server.webIsOpen.Store(open) }
+
 // PortTaken puts into the server's status that the page's usual address was in use.
 func (g *Gateway) PortTaken(address string) { g.server.pageTaken.Store(address) }
 

@@ -61,6 +61,9 @@ func watchedDialer(p *peer, bulk bool, gone func()) func(context.Context, string
 			return nil, err
 		}
 		p.dialed(replica.DialAccepted, bulk)
+		if !bulk {
+			p.quality.noteDial(conn)
+		}
 		c.Conn = &watchedConn{Conn: c.Conn, gone: sync.OnceFunc(gone)}
 		return c, nil
 	}

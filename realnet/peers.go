@@ -37,6 +37,7 @@ type peer struct {
 	heard  atomic.Int64 // when it was last heard, in the machine's time; 0: never
 
 	timeout socket.Timeout // of its connections to us
+	quality linkQuality
 
 	keyless  atomic.Bool                    // it has proved that it is of a version without TLS
 	tlsError atomic.Pointer[trust.TLSError] // of the last connection to it
@@ -304,6 +305,8 @@ func (s *sender) link(ctx context.Context, cc *grpc.ClientConn) (linked bool, er
 	})
 	if s.bulk {
 		reader.Go(func() { s.peer.server.tellPage(ctx, link) })
+	} else {
+		reader.Go(func() { s.peer.quality.measure(ctx, cc, s.peer.server.now) })
 	}
 	err = s.send(ctx, link, broken)
 	cancel()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/internal/latency"
+	"parley/realnet/wire"
 )
 
 // recentSaves has the times of the last syncs, for the 99th percentile in a server's status. That says how the disk is
@@ -20,6 +21,8 @@ type recentSaves struct {
 	n        int  // saves since the start
 	installs bool // the save that is out installs a snapshot, which is long on any disk
 	probing  bool // probeDisk runs
+
+	probeAt time.Duration // when the latest probeDisk begins its sync
 
 	ring    [1024]timedSync
 	samples int // that were ever put into ring
@@ -55,6 +58,26 @@ func (r *recentSaves) p99() time.Duration {
 	return times[len(times)*99/100]
 }
 
+// describeSyncs also starts a probe if the last sync is too old to count, because the disk of an idle server may have
+// become slow or stalled since.
+func (l *loop) describeSyncs(reply *wire.StatusReply) {
+	r := &l.saveTimes
+	now := r.now()
+	var times []time.Duration
+	for _, s := range r.ring[:min(r.samples, len(r.ring))] {
+		if now-s.ended < syncCountsFor {
+			times = append(times, s.took)
+		}
+	}
+	reply.MedianSyncUs = uint64(max(1, median(times).Microseconds()))
+	if r.probing && now-r.probeAt >= l.stallAfter() {
+		reply.ProbeStalledMs = (now - r.probeAt).Milliseconds()
+	}
+	if len(times) == 0 && now >= syncCountsFor {
+		l.startProbe()
+	}
+}
+
 // noteSave takes the time of the save that was out.
 func (l *loop) noteSave(took time.Duration) {
 	l.saveTimes.n++
@@ -66,8 +89,15 @@ func (l *loop) noteSave(took time.Duration) {
 
 func (l *loop) noteSync(took time.Duration) {
 	l.saveTimes.add(took)
-	if took > latency.SlowSync && !l.saveTimes.probing {
-		l.saveTimes.probing = true
+	if took >= latency.SlowMedianSync {
+		l.startProbe()
+	}
+}
+
+func (l *loop) startProbe() {
+	if r := &l.saveTimes; !r.probing {
+		r.probing = true
+		r.probeAt = l.now() + probeEvery
 		l.streams.Go(l.probeDisk)
 	}
 }

@@ -176,6 +176,7 @@ type Server struct {
 
 	page      atomic.Value // string: see Gateway.Announce
 	pageTaken atomic.Value // string: see Gateway.PortTaken
+	webIsOpen atomic.Bool  // see Gateway.SetWebOpen
 	pages     *pages.Directory
 	certs     *certs.Cluster
 	bucket    bucketWatch
@@ -185,6 +186,7 @@ type Server struct {
 
 	inputLog      bool        // it has begun one, which may have ended since
 	beforeRecover atomic.Bool // see watchLeftovers
+	crashDates    []int64     // see noteStart
 }
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.
@@ -360,6 +362,7 @@ func (s *Server) ID() raft.ID { return s.home.ID }
 // returns, all goroutines have ended and the store is closed, unless the error is ErrHung.
 func (s *Server) Serve(ctx context.Context) error {
 	defer s.abort()
+	s.noteStart()
 	s.grpc = grpc.NewServer(append(transport.ServerOptions(loginWithin), grpc.Creds(newPortCredentials(s.keys.cert)), grpc.InTapHandle(s.beginStream))...)
 	wire.RegisterPeersServer(s.grpc, s)
 	wire.RegisterChatServer(s.grpc, s)
@@ -411,6 +414,9 @@ func (s *Server) Serve(ctx context.Context) error {
 		s.streams.Wait()
 		failed := s.store.Close()
 		l.porter.closed()
+		if gentle && s.aborted.Err() == nil {
+			s.noteCleanExit()
+		}
 		s.giveToOwner()
 		return failed
 	}

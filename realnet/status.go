@@ -10,6 +10,7 @@ import (
 
 	"parley/core/raft"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/socket"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -61,6 +62,9 @@ func (l *loop) status() *wire.StatusReply {
 	reply.Erasure = wire.EncodeErasureStatus(&st.Erasure)
 	reply.Erasure.InputLog, reply.Erasure.BeforeRecover = l.inputLog, l.beforeRecover.Load()
 	reply.DiskTestOverdue = l.diskTest.isOverdue()
+	l.describeSyncs(reply)
+	reply.Crashes = l.recentCrashes()
+	reply.WebPending = l.cfg.Web != nil && !l.webIsOpen.Load()
 	reply.DateMs = l.cfg.WallDate()
 	reply.Posts = l.posts.describe()
 	reply.WrongPasswords, reply.RefusedGuesses = l.guesses.wrong, l.guesses.refused
@@ -85,9 +89,12 @@ func (l *loop) memberStatus(c *raft.Members, m raft.Server, progress []raft.Prog
 	if w.Learner && c.Votes(m.InsteadOf) {
 		w.InsteadOf = uint64(m.InsteadOf)
 	}
+	w.DnsFailing = socket.IsDNSFailing(l.cfg.Network, m.Address)
 	if p := l.roster.peer(m.ID); p != nil {
 		w.LinkError, w.Met = p.trouble(), l.witness.of(m.ID).Boot != 0
 		w.Linked = p.hasDirectLinkToUs()
+		w.Detoured = p.isDetoured()
+		p.quality.describe(w, l.now())
 		if err := p.tlsError.Load(); err != nil {
 			w.TlsError = err.Reason()
 		}
@@ -100,9 +107,25 @@ func (l *loop) memberStatus(c *raft.Members, m raft.Server, progress []raft.Prog
 	for _, p := range progress {
 		if p.Peer == m.ID {
 			w.Match, w.Snapshot = uint64(p.Match), p.Snapshot
+			w.BehindMs = l.behindFor(p.Match).Milliseconds()
 		}
 	}
 	return w
+}
+
+// behindFor is the age of the first committed entry after match. It is at most the time for which this server has led,
+// because a new leader doesn't know yet what its peers have.
+func (l *loop) behindFor(match raft.Index) time.Duration {
+	log := l.machine.Raft()
+	if match >= log.Status().Commit {
+		return 0
+	}
+	leading := l.now() - l.leaderSince
+	missing, inLog := log.Mark(match + 1)
+	if !inLog {
+		return leading
+	}
+	return min(leading, max(0, time.Duration(l.machine.ClusterTime(l.now())-int64(missing.Time))))
 }
 
 // statusFor gives a caller what it may learn of this server's status.

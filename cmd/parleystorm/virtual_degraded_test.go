@@ -35,8 +35,9 @@ type degradedRun struct {
 	random *rand.Rand
 	probes []*probe
 
-	lead       *server           // at the last check; nil if there was no leader
-	isSlow     atomic.Bool       // disks and links are degraded
+	lead       *server     // at the last check; nil if there was no leader
+	isSlow     atomic.Bool // disks and links are degraded
+	slowSince  time.Time
 	isFull     atomic.Bool       // all disks
 	broken     map[[2]party]bool // directions between parties
 	reroutedBy time.Time         // when a server behind a broken link must serve again
@@ -85,7 +86,9 @@ func (d *degradedRun) run() error {
 		d.team.recorder = recorder
 		d.team.record = recorder.Observe
 		d.shape()
-		for _, step := range []func() error{d.startProbes, d.endure, d.heal, d.requireFastFailover, d.heal, d.finish} {
+		for _, step := range []func() error{
+			d.startProbes, d.endure, d.checkVerdict, d.heal, d.requireFastFailover, d.heal, d.finish,
+		} {
 			if err := step(); err != nil {
 				return err
 			}
@@ -145,6 +148,7 @@ func (d *degradedRun) degrade() {
 		return
 	}
 	d.say("%v", d.conditions)
+	d.slowSince = time.Now()
 	d.onPlaced = func(m *machine) {
 		d.mendDisks = append(d.mendDisks, m.troubleDisk(&diskTrouble{syncTime: d.syncs[m.server.id-1]}))
 	}

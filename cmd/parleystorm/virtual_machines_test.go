@@ -56,6 +56,7 @@ type machines struct {
 	audit
 
 	slowestReturn time.Duration // from a fault's end to a clean status
+	injected      injected
 
 	onPlaced func(*machine) // if set, prepares each new server's machine
 	byServer map[*server]*machine

@@ -147,6 +147,7 @@ func (c *machines) followPlan() error {
 
 // playPlanned plays a round, and holds the cluster to its promises during and after it.
 func (c *machines) playPlanned(p plannedRound, others []company) error {
+	defer c.injected.beginRound(p)()
 	r := p.round
 	r.fault = new(p.kind.fault)
 	r.fault.begin = func(_ *storm, r *round) (func() error, error) {
@@ -251,7 +252,11 @@ func (c *machines) outlast(d time.Duration) error {
 		}
 		c.team.setPace(resting)
 		defer c.team.setPace(brisk)
-		d -= briskFor
+		left, err := c.checkVerdictDuring(d - briskFor)
+		if err != nil {
+			return err
+		}
+		d = left
 	}
 	return c.pause(d)
 }

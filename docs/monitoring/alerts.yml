@@ -32,12 +32,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.peer }} is connected to no other server. Run parleyd status."
+      - alert: ParleyServerIsolated
+        expr: >-
+          (parley_has_leader == 0 unless parley_disk_stalled_seconds > 0)
+          and on (job, namespace) (parley_has_leader == 1 unless parley_disk_stalled_seconds > 0)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the leader that the other servers follow. Check its network."
       - alert: ParleyNoLeader
-        expr: parley_has_leader == 0 unless parley_disk_stalled_seconds > 0
+        expr: >-
+          (parley_has_leader == 0 unless parley_disk_stalled_seconds > 0)
+          unless on (job, namespace) (parley_has_leader == 1 unless parley_disk_stalled_seconds > 0)
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} knows no leader. Run parleyd status, and start the servers that are down."
+          summary: "{{ $labels.instance }} knows no leader, and neither does any other server. Run parleyd status."
       - alert: ParleyMajorityStalled
         expr: >-
           max by (job, namespace) (parley_voters_linked)
@@ -47,6 +57,23 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Disks do not answer, and too few servers are left to store a message. Check the disks. Parley goes on when they do."
+      # The next two use the verdict of parleyd status, which servers up to 0.6 don't export.
+      - alert: ParleyUnavailable
+        expr: >-
+          max by (job, namespace) (parley_cluster_available) == 0
+          unless on (job, namespace) ALERTS{alertname=~"ParleyNoLeader|ParleyMajorityStalled", alertstate="firing"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster cannot accept messages. Run parleyd status to see the cause."
+      - alert: ParleyDegraded
+        expr: >-
+          max by (job, namespace, cause) (parley_cluster_problem{
+          cause=~"disk-errors|crash-loop|dns|broken-link|catching-up|slow-disk|flapping-link|packet-loss|slow-link"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster needs attention ({{ $labels.cause }}). Run parleyd status to see the next step."
       - alert: ParleyDiskStalled
         expr: parley_disk_stalled_seconds > 0
         for: 1m

@@ -19,6 +19,9 @@ type Set struct {
 // SlowSync is the time above which a disk counts as slow. The alert ParleyDiskSlow has the same.
 const SlowSync = time.Second
 
+// SlowMedianSync is the median sync time from which the health verdict reports a slow disk.
+const SlowMedianSync = 250 * time.Millisecond
+
 // Outcome is how an attempt to send a message has ended.
 type Outcome int
 

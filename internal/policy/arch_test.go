@@ -203,7 +203,7 @@ var rooms = []room{
 		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/emoji realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure",
-		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
+		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/bot", ours: "core/chat core/replica core/session realnet/client realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
@@ -313,8 +313,8 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
 		"core/chat core/replica realnet realnet/sqlite",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "cmd/parleyd/internal/rolling", ours: "core/raft realnet/wire", tests: rapid},
-	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli rolling") + "internal/adminsocket internal/exposure " +
+	{name: "cmd/parleyd/internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
+	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli health") + "internal/adminsocket internal/exposure " +
 		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency realnet realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
@@ -335,9 +335,10 @@ var rooms = []room{
 		"cmd/internal/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
-	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli") + "internal/founding core/raft internal/durable realnet realnet/wire"},
+	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli health") +
+		"internal/founding core/raft internal/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "internal/exposure internal/host internal/latency internal/textfile " +
-		inParleyd("cli status setup storage sample founder") +
+		inParleyd("cli health status setup storage sample founder") +
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
 		"realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},

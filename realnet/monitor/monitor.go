@@ -52,7 +52,14 @@ func Handler(source Source, profiles bool) http.Handler {
 // HandlerWithLatencies is Handler with the histograms that a server fills as its ServerConfig.Latencies. With nil there
 // are none. It is for parleyd: other programs use Handler.
 func HandlerWithLatencies(source Source, latencies *latency.Set, profiles bool) http.Handler {
+	return HandlerWithVerdict(source, func() *Verdict { return nil }, latencies, profiles)
+}
+
+// HandlerWithVerdict is HandlerWithLatencies with metrics for the whole cluster. verdict must not block, and returns
+// nil while there is none. It is for parleyd too.
+func HandlerWithVerdict(source Source, verdict func() *Verdict, latencies *latency.Set, profiles bool) http.Handler {
 	registry := prometheus.NewRegistry()
+	registry.MustRegister(verdictSource(verdict))
 	if latencies != nil {
 		registry.MustRegister(histograms{latencies})
 	}

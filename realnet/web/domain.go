@@ -106,6 +106,7 @@ func (a *announcer) set(which **handler, h *handler) {
 	if h = cmp.Or(a.ofDomain, a.ofFlags); h != nil {
 		h.tellPeers()
 		h.gateway.Announce(h.page)
+		h.gateway.SetWebOpen(h.listens.Load())
 	}
 }
 
@@ -163,6 +164,8 @@ func (s *Site) startDomain(
 			return
 		}
 		keeper.Listens()
+		h.listens.Store(true)
+		page.set(&page.ofDomain, h)
 		if host, port, _ := net.SplitHostPort(address); port == "443" {
 			work.Go(func() { site.redirect(ctx, g, net.JoinHostPort(host, "80")) })
 		}

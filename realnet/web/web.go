@@ -183,6 +183,7 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 		s.cert.report(g)
 		watching.Go(func() { s.cert.watch(ctx, g) })
 	}
+	h.listens.Store(true)
 	page.set(&page.ofFlags, h)
 	watching.Go(func() { h.rotateTicketKeys(ctx) })
 	g.Logger().Info("chat in a browser", "url", h.page, "listen", l.Addr().String())
@@ -220,6 +221,7 @@ type handler struct {
 	routes  http.ServeMux
 	serving openRequests
 	sockets atomic.Int64 // that are open
+	listens atomic.Bool  // its port is open
 
 	page      string // the URL that people open
 	address   string // at which browsers reach this server alone; empty: there is none

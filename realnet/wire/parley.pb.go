@@ -13795,6 +13795,10 @@ type StatusReply struct {
 	HeldBytes        int64                  `protobuf:"varint,107,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`                     // memory for what they have sent, and for what waits to be sent to them
 	StalledMs        int64                  `protobuf:"varint,108,opt,name=stalled_ms,json=stalledMs,proto3" json:"stalled_ms,omitempty"`                     // for so long its disk has not answered; 0: the disk is not stalled
 	DiskTestOverdue  bool                   `protobuf:"varint,109,opt,name=disk_test_overdue,json=diskTestOverdue,proto3" json:"disk_test_overdue,omitempty"` // a sync for test_disk has needed over a second, and none has been quick since
+	MedianSyncUs     uint64                 `protobuf:"varint,1210,opt,name=median_sync_us,json=medianSyncUs,proto3" json:"median_sync_us,omitempty"`         // of the last minute, or 1 if there were too few syncs; 0: the server is 0.6 or older
+	ProbeStalledMs   int64                  `protobuf:"varint,1211,opt,name=probe_stalled_ms,json=probeStalledMs,proto3" json:"probe_stalled_ms,omitempty"`   // how long a test sync has been hanging; 0: that is no stall
+	Crashes          uint32                 `protobuf:"varint,1212,opt,name=crashes,proto3" json:"crashes,omitempty"`                                         // starts in the last ten minutes that followed an unclean exit
+	WebPending       bool                   `protobuf:"varint,1213,opt,name=web_pending,json=webPending,proto3" json:"web_pending,omitempty"`                 // it has a web app whose port is not open yet
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -14291,6 +14295,34 @@ func (x *StatusReply) GetDiskTestOverdue() bool {
 	return false
 }
 
+func (x *StatusReply) GetMedianSyncUs() uint64 {
+	if x != nil {
+		return x.MedianSyncUs
+	}
+	return 0
+}
+
+func (x *StatusReply) GetProbeStalledMs() int64 {
+	if x != nil {
+		return x.ProbeStalledMs
+	}
+	return 0
+}
+
+func (x *StatusReply) GetCrashes() uint32 {
+	if x != nil {
+		return x.Crashes
+	}
+	return 0
+}
+
+func (x *StatusReply) GetWebPending() bool {
+	if x != nil {
+		return x.WebPending
+	}
+	return false
+}
+
 type DomainStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -14776,17 +14808,24 @@ type MemberStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	Linked        bool                   `protobuf:"varint,3,opt,name=linked,proto3" json:"linked,omitempty"`                         // it has a link to us
-	Match         uint64                 `protobuf:"varint,4,opt,name=match,proto3" json:"match,omitempty"`                           // leader: what it is known to have saved
-	Snapshot      bool                   `protobuf:"varint,5,opt,name=snapshot,proto3" json:"snapshot,omitempty"`                     // leader: it is being sent a snapshot
-	HeardMs       int64                  `protobuf:"varint,6,opt,name=heard_ms,json=heardMs,proto3" json:"heard_ms,omitempty"`        // since it was last heard, -1: never
-	Key           []byte                 `protobuf:"bytes,7,opt,name=key,proto3" json:"key,omitempty"`                                // as in Member
-	TlsError      string                 `protobuf:"bytes,8,opt,name=tls_error,json=tlsError,proto3" json:"tls_error,omitempty"`      // why it is not spoken to, though it can be reached
-	Learner       bool                   `protobuf:"varint,80,opt,name=learner,proto3" json:"learner,omitempty"`                      // it does not vote
-	Leaving       bool                   `protobuf:"varint,81,opt,name=leaving,proto3" json:"leaving,omitempty"`                      // it votes until the change that is under way has ended
-	InsteadOf     uint64                 `protobuf:"varint,82,opt,name=instead_of,json=insteadOf,proto3" json:"instead_of,omitempty"` // a learner takes the place of this voter
-	LinkError     string                 `protobuf:"bytes,83,opt,name=link_error,json=linkError,proto3" json:"link_error,omitempty"`  // why there is no link to it
-	Met           bool                   `protobuf:"varint,84,opt,name=met,proto3" json:"met,omitempty"`                              // it was ever heard, be it before a restart
+	Linked        bool                   `protobuf:"varint,3,opt,name=linked,proto3" json:"linked,omitempty"`                                   // it has a link to us
+	Match         uint64                 `protobuf:"varint,4,opt,name=match,proto3" json:"match,omitempty"`                                     // leader: what it is known to have saved
+	Snapshot      bool                   `protobuf:"varint,5,opt,name=snapshot,proto3" json:"snapshot,omitempty"`                               // leader: it is being sent a snapshot
+	HeardMs       int64                  `protobuf:"varint,6,opt,name=heard_ms,json=heardMs,proto3" json:"heard_ms,omitempty"`                  // since it was last heard, -1: never
+	Key           []byte                 `protobuf:"bytes,7,opt,name=key,proto3" json:"key,omitempty"`                                          // as in Member
+	TlsError      string                 `protobuf:"bytes,8,opt,name=tls_error,json=tlsError,proto3" json:"tls_error,omitempty"`                // why it is not spoken to, though it can be reached
+	Learner       bool                   `protobuf:"varint,80,opt,name=learner,proto3" json:"learner,omitempty"`                                // it does not vote
+	Leaving       bool                   `protobuf:"varint,81,opt,name=leaving,proto3" json:"leaving,omitempty"`                                // it votes until the change that is under way has ended
+	InsteadOf     uint64                 `protobuf:"varint,82,opt,name=instead_of,json=insteadOf,proto3" json:"instead_of,omitempty"`           // a learner takes the place of this voter
+	LinkError     string                 `protobuf:"bytes,83,opt,name=link_error,json=linkError,proto3" json:"link_error,omitempty"`            // why there is no link to it
+	Met           bool                   `protobuf:"varint,84,opt,name=met,proto3" json:"met,omitempty"`                                        // it was ever heard, be it before a restart
+	Detoured      bool                   `protobuf:"varint,1210,opt,name=detoured,proto3" json:"detoured,omitempty"`                            // there are links in both directions, and at least one goes through a third server
+	BehindMs      int64                  `protobuf:"varint,1211,opt,name=behind_ms,json=behindMs,proto3" json:"behind_ms,omitempty"`            // leader: the age of the oldest committed entry that it is missing
+	RoundTripMs   int64                  `protobuf:"varint,1212,opt,name=round_trip_ms,json=roundTripMs,proto3" json:"round_trip_ms,omitempty"` // the median of the last minute; 0: unknown
+	LossPercent   uint32                 `protobuf:"varint,1213,opt,name=loss_percent,json=lossPercent,proto3" json:"loss_percent,omitempty"`   // of the bytes sent to it in the last minute, if the loss was persistent
+	Reconnects    uint32                 `protobuf:"varint,1214,opt,name=reconnects,proto3" json:"reconnects,omitempty"`                        // of its direct link to us in the last five minutes, without a restart
+	Restarts      uint32                 `protobuf:"varint,1215,opt,name=restarts,proto3" json:"restarts,omitempty"`                            // that we have seen in the last five minutes
+	DnsFailing    bool                   `protobuf:"varint,1216,opt,name=dns_failing,json=dnsFailing,proto3" json:"dns_failing,omitempty"`      // our last lookup of its host name failed or took over a second
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14908,6 +14947,55 @@ func (x *MemberStatus) GetLinkError() string {
 func (x *MemberStatus) GetMet() bool {
 	if x != nil {
 		return x.Met
+	}
+	return false
+}
+
+func (x *MemberStatus) GetDetoured() bool {
+	if x != nil {
+		return x.Detoured
+	}
+	return false
+}
+
+func (x *MemberStatus) GetBehindMs() int64 {
+	if x != nil {
+		return x.BehindMs
+	}
+	return 0
+}
+
+func (x *MemberStatus) GetRoundTripMs() int64 {
+	if x != nil {
+		return x.RoundTripMs
+	}
+	return 0
+}
+
+func (x *MemberStatus) GetLossPercent() uint32 {
+	if x != nil {
+		return x.LossPercent
+	}
+	return 0
+}
+
+func (x *MemberStatus) GetReconnects() uint32 {
+	if x != nil {
+		return x.Reconnects
+	}
+	return 0
+}
+
+func (x *MemberStatus) GetRestarts() uint32 {
+	if x != nil {
+		return x.Restarts
+	}
+	return 0
+}
+
+func (x *MemberStatus) GetDnsFailing() bool {
+	if x != nil {
+		return x.DnsFailing
 	}
 	return false
 }
@@ -22663,7 +22751,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xca\x11\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xd9\x12\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -22737,7 +22825,12 @@ const file_parley_proto_rawDesc = "" +
 	"held_bytes\x18k \x01(\x03R\theldBytes\x12\x1d\n" +
 	"\n" +
 	"stalled_ms\x18l \x01(\x03R\tstalledMs\x12*\n" +
-	"\x11disk_test_overdue\x18m \x01(\bR\x0fdiskTestOverdue\"\xb7\x01\n" +
+	"\x11disk_test_overdue\x18m \x01(\bR\x0fdiskTestOverdue\x12%\n" +
+	"\x0emedian_sync_us\x18\xba\t \x01(\x04R\fmedianSyncUs\x12)\n" +
+	"\x10probe_stalled_ms\x18\xbb\t \x01(\x03R\x0eprobeStalledMs\x12\x19\n" +
+	"\acrashes\x18\xbc\t \x01(\rR\acrashes\x12 \n" +
+	"\vweb_pending\x18\xbd\t \x01(\bR\n" +
+	"webPending\"\xb7\x01\n" +
 	"\fDomainStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +
@@ -22775,7 +22868,7 @@ const file_parley_proto_rawDesc = "" +
 	"\vretry_in_ms\x18\a \x01(\x03R\tretryInMs\"A\n" +
 	"\x0eRollbackReport\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x15\n" +
-	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\"\xd0\x02\n" +
+	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\"\xb4\x04\n" +
 	"\fMemberStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
@@ -22791,7 +22884,17 @@ const file_parley_proto_rawDesc = "" +
 	"instead_of\x18R \x01(\x04R\tinsteadOf\x12\x1d\n" +
 	"\n" +
 	"link_error\x18S \x01(\tR\tlinkError\x12\x10\n" +
-	"\x03met\x18T \x01(\bR\x03met\"l\n" +
+	"\x03met\x18T \x01(\bR\x03met\x12\x1b\n" +
+	"\bdetoured\x18\xba\t \x01(\bR\bdetoured\x12\x1c\n" +
+	"\tbehind_ms\x18\xbb\t \x01(\x03R\bbehindMs\x12#\n" +
+	"\rround_trip_ms\x18\xbc\t \x01(\x03R\vroundTripMs\x12\"\n" +
+	"\floss_percent\x18\xbd\t \x01(\rR\vlossPercent\x12\x1f\n" +
+	"\n" +
+	"reconnects\x18\xbe\t \x01(\rR\n" +
+	"reconnects\x12\x1b\n" +
+	"\brestarts\x18\xbf\t \x01(\rR\brestarts\x12 \n" +
+	"\vdns_failing\x18\xc0\t \x01(\bR\n" +
+	"dnsFailing\"l\n" +
 	"\fBackupStatus\x12\x19\n" +
 	"\bevery_ms\x18\x01 \x01(\x03R\aeveryMs\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x14\n" +

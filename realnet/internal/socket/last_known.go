@@ -21,6 +21,7 @@ const lookupWithin = time.Second
 type lastKnown struct {
 	byName      sync.Map
 	prefetching sync.Map // names
+	failing     sync.Map // names whose last lookup failed or is overdue
 }
 
 var systemNames lastKnown
@@ -62,6 +63,13 @@ func LastKnown(n host.Network, addresses []string) map[string][]netip.Addr {
 		}
 	}
 	return byName
+}
+
+// IsDNSFailing reports whether this process's last lookup of the name in a HOST:PORT address failed or is overdue.
+func IsDNSFailing(n host.Network, address string) bool {
+	name, _, _ := net.SplitHostPort(address) // a malformed address is never looked up
+	_, failing := namesOf(n).failing.Load(name)
+	return failing
 }
 
 // RestoreLastKnown adds an earlier process's LastKnown. This process's own lookups take precedence.
@@ -138,9 +146,15 @@ func firstThen(first, later lookup) lookup {
 
 func (k *lastKnown) storing(find lookup) lookup {
 	return func(ctx context.Context, name string) ([]netip.Addr, error) {
+		overdue := time.AfterFunc(lookupWithin, func() { k.failing.Store(name, nil) })
 		ips, err := find(ctx, name)
-		if err == nil && len(ips) > 0 {
+		overdue.Stop()
+		switch {
+		case err == nil && len(ips) > 0:
 			k.byName.Store(name, slices.Clone(ips))
+			k.failing.Delete(name)
+		case ctx.Err() == nil:
+			k.failing.Store(name, nil)
 		}
 		return ips, err
 	}

@@ -20,6 +20,21 @@ func (t systemTCP) TCPState() (rtt, minRTT time.Duration, unacked int) {
 	return rtt, minRTT, unacked
 }
 
+// sentBytes does not use the retransmission counter, which misses packets that the local firewall drops.
+func (t systemTCP) sentBytes() (sent, lost int64) {
+	t.control(func(fd uintptr) {
+		queued, _ := unix.IoctlGetUint32(int(fd), unix.SIOCOUTQ)
+		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+		if err != nil {
+			return
+		}
+		inFlight := max(0, int64(queued)-int64(info.Notsent_bytes))
+		sent = int64(info.Bytes_sent)
+		lost = max(0, sent-int64(info.Bytes_acked)-inFlight)
+	})
+	return sent, lost
+}
+
 func (t systemTCP) SetAckTimeout(d time.Duration) {
 	t.control(func(fd uintptr) {
 		// If this fails, keepalive closes a dead connection later.

@@ -9,3 +9,5 @@ func (systemTCP) TCPState() (rtt, minRTT time.Duration, unacked int) { return 0,
 
 // SetAckTimeout leaves dead connections to keepalive.
 func (systemTCP) SetAckTimeout(time.Duration) {}
+
+func (systemTCP) sentBytes() (sent, lost int64) { return 0, 0 }

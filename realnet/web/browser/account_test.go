@@ -44,12 +44,12 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 	}
 	bob.sees("#signin", "signed out")
 	ada.clicks("Administration", "Cluster")
-	ada.sees(".health", "All is well, but there is no backup")
+	ada.sees(".health", "Healthy, but there is no backup")
 	ada.sees("td", "leader")
 	c.kill(3)
 	ada.sees(".health", "n3 does not answer")
 	c.kill(2)
-	ada.sees(".health", "Too few servers are up")
+	ada.sees(".health", "Unavailable: the cluster cannot accept messages")
 }
 
 // A server that knows the public name of its page prints invites as links.

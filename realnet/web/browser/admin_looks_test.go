@@ -14,6 +14,9 @@ import (
 
 // troubledCluster is what /api/cluster says of files, backups and certificates in trouble. The dates are filled in.
 const troubledCluster = `{"health": "degraded", "up": 2, "size": 3, "leader": "n1", "feature_level": 10, "problems": ["n3 does not answer at 10.0.0.3:2056"],
+	"verdict": {"state": "degraded", "summary": "Degraded: the cluster accepts messages, but has no spare server", "findings": [
+		{"cause": "down", "text": "n3 is not running", "next": "start the servers that are down", "in_problems": true},
+		{"cause": "slow-link", "text": "the link between n1 and n2 is slow: a round trip takes 700 ms"}]},
 	"members": [
 		{"id": "n1", "address": "10.0.0.1:2056", "role": "voter", "state": "leader", "applied": 1204551, "behind": 0, "space": "ok", "free_bytes": 4e10,
 			"backups": {"every_ms": 86400000, "age_ms": 11000000}, "files": {"held": 1200, "held_bytes": 5e9, "bucket_error": "access denied"}},
@@ -67,10 +70,9 @@ func TestLooksOfAdministration(t *testing.T) {
 	ada.lookIfAsked("admin-cluster-files")
 	ada.until("all('.entries').at(-1).scrollIntoView(), true")
 	ada.look("admin-cluster-troubled")
-	ada.sees(".health", "It works")
-	ada.until(answerCluster,
-		strings.Replace(fmt.Sprintf(troubledCluster, 0, 0), `"space": "ok"`, `"space": "short"`, 1))
-	ada.sees(".health", "No disk space: nothing can be sent")
+	for _, text := range []string{"Degraded", "The link between n1 and n2 is slow", "Next step: start the servers"} {
+		ada.sees(".health", text)
+	}
 
 	for section, text := range map[string]string{
 		"Invites": "For 10 members", "Rooms": "#lunch", "Settings": "Minimum password length",

@@ -141,7 +141,7 @@ func TestLooks(t *testing.T) {
 	ada.openConversation("#release")
 	c.kill(3)
 	ada.clicks("Administration", "Cluster")
-	ada.sees(".health", "needs attention")
+	ada.sees(".health", "Degraded")
 	ada.look("cluster")
 	ada.click("Close")
 	ada.sees("#title", "#release")

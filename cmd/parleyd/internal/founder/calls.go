@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
 	"parley/internal/founding"
 	"parley/realnet"
 	"parley/realnet/wire"
@@ -135,13 +136,23 @@ func isAt(m *wire.MemberStatus, address string) bool {
 	return m.GetAddress() == address || m.GetAddress() == public[address]
 }
 
-// howToJoin is for an empty directory at an address, whose founder has met a server.
-func (r *reply) howToJoin(address string) string {
+// howToJoin is for an empty directory at an address, whose founder has met a server. Only a majority can create a token.
+func howToJoin(address string, replies []reply) string {
+	var reports health.Reports
+	for _, r := range replies {
+		if r.status != nil {
+			reports = append(reports, r.status)
+		}
+	}
 	invite := "parleyd invite server"
-	for _, m := range r.status.GetMembers() {
+	for _, m := range reports.Members() {
 		if isAt(m, address) {
 			invite = fmt.Sprintf("parleyd invite server --instead-of n%d", m.GetId())
 		}
+	}
+	if health.Judge(health.Evidence{Reports: reports}).Leader.ID == 0 {
+		return "the cluster exists already, but has no majority, so no server can join. Start the servers that are " +
+			"down and still have their data, and this log will show the next step. " + cli.MajorityRemedy
 	}
 	return fmt.Sprintf("the cluster exists already. Run  %s  on one of its servers, "+
 		"and pass the token to  parleyd found join  here", invite)

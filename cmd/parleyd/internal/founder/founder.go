@@ -158,7 +158,7 @@ func (s *shell) obstacle(replies []reply) (why string) {
 	for _, r := range slices.Backward(replies) {
 		switch {
 		case r.Server && !s.record.hasBegun():
-			return r.howToJoin(s.Advertise)
+			return howToJoin(s.Advertise, replies)
 		case first != 0 && cmp.Or(r.Promised, s.record.Promised, first) != first:
 			return "the first founder lost its directory while the cluster was founded. " +
 				"If a majority runs, replace the others. If not, empty the directories of all, and start them again"

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
 	"parley/internal/host"
 	"parley/internal/latency"
 	"parley/realnet"
@@ -25,6 +26,7 @@ type monitoring struct {
 	address  string
 	profiles bool
 	server   atomic.Pointer[realnet.Server] // nil: none is open
+	verdict  atomic.Pointer[health.Verdict] // the latest from status.Watch; nil: there is none
 
 	latencies latency.Set // kept across restarts within this process
 }
@@ -53,7 +55,7 @@ func (m *monitoring) start(ctx context.Context, log *slog.Logger) (stop func(), 
 		if l := m.listen(ctx, log); l != nil {
 			log.Info("metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
 			profiles := m.profiles || l.Addr().(*net.TCPAddr).IP.IsLoopback()
-			monitor.Serve(ctx, l, monitor.HandlerWithLatencies(m.status, &m.latencies, profiles))
+			monitor.Serve(ctx, l, monitor.HandlerWithVerdict(m.status, m.clusterVerdict, &m.latencies, profiles))
 		}
 	}), nil
 }
@@ -85,6 +87,21 @@ func (m *monitoring) status(ctx context.Context) (*wire.StatusReply, error) {
 		return server.Status(ctx, nil)
 	}
 	return nil, monitor.ErrNotOpen
+}
+
+func (m *monitoring) clusterVerdict() *monitor.Verdict {
+	v := m.verdict.Load()
+	if v == nil {
+		return nil
+	}
+	metrics := &monitor.Verdict{Available: v.IsAvailable(), CanLose: v.CanLose, Causes: map[string]bool{}}
+	for _, cause := range health.Causes {
+		metrics.Causes[string(cause)] = false
+	}
+	for _, f := range v.Findings {
+		metrics.Causes[string(f.Cause)] = true
+	}
+	return metrics
 }
 
 // background runs work until stop, which waits for its end, but not for a disk that hangs. The end of ctx

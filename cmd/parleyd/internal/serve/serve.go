@@ -275,7 +275,7 @@ func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
 			}
 			return f.exitFor(err)
 		}
-		if !realnet.AwaitAgain(ctx, f.data, err, pause, logger) {
+		if !f.awaitAgain(ctx, err, pause, logger) {
 			return nil
 		}
 	}
@@ -328,7 +328,9 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
 	defer background(ctx, func(ctx context.Context) { f.backups.Run(ctx, f.data, server, logger) })()
-	defer background(ctx, func(ctx context.Context) { status.WarnAdministrators(ctx, f.data, server.Addr(), f.warnAfter, logger) })()
+	defer background(ctx, func(ctx context.Context) {
+		status.Watch(ctx, f.data, server.Addr(), f.warnAfter, f.monitoring.verdict.Store, logger)
+	})()
 	fmt.Fprintln(io.Out, "Starting server. Listening...")
 	defer announce(ctx, server, f.progress, logger)()
 	return server.Serve(ctx)

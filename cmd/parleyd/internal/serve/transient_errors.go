@@ -1,9 +1,13 @@
 package serve
 
 import (
+	"cmp"
+	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"syscall"
+	"time"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/replica"
@@ -31,6 +35,15 @@ func (f *serveFlags) exitFor(err error) error {
 			"the server is started again, and goes on by itself if this passes. If not: "+exit.Hint)
 	}
 	return explained
+}
+
+// awaitAgain is realnet.AwaitAgain, and meanwhile lets parleyd status learn that the server is waiting for its disk.
+func (f *serveFlags) awaitAgain(ctx context.Context, err error, pause time.Duration, logger *slog.Logger) bool {
+	if home, unreadable := realnet.LoadHome(f.data); unreadable == nil {
+		listen := cmp.Or(f.listen, home.ListenFor(home.Address(home.ID)))
+		defer background(ctx, func(ctx context.Context) { realnet.ReportDiskFailure(ctx, listen, err) })()
+	}
+	return realnet.AwaitAgain(ctx, f.data, err, pause, logger)
 }
 
 // errNoRoute says that no server of a token can be routed to, or that their names do not resolve.

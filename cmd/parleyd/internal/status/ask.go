@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/cmd/parleyd/internal/health"
 	"parley/realnet"
 	"parley/realnet/wire"
 )
@@ -15,8 +16,6 @@ const (
 	answerWithin = 1500 * time.Millisecond // four round trips
 	// AnswerSlowlyWithin is how long a slow server may take. It also covers a name server that does not answer.
 	AnswerSlowlyWithin = 12 * time.Second
-	// heardLatelyMs is less than answerWithin, so a server that hung when it was asked was not heard lately.
-	heardLatelyMs = 1000
 )
 
 // membersTold is the part of a server's status that says whom it hears.
@@ -90,7 +89,7 @@ func worthWaiting(latest map[string]membersTold, open []string) bool {
 		}
 		answered = true
 		for _, m := range r.GetMembers() {
-			if slices.Contains(open, m.GetAddress()) && m.GetLinked() && m.GetHeardMs() < heardLatelyMs {
+			if slices.Contains(open, m.GetAddress()) && m.GetLinked() && m.GetHeardMs() < health.HeardLatelyMs {
 				return true
 			}
 		}

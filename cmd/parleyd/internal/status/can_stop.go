@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/rolling"
+	"parley/cmd/parleyd/internal/health"
 	"parley/core/raft"
 	"parley/realnet"
 	"parley/realnet/wire"
@@ -21,6 +21,7 @@ import (
 // canStopFlags holds the flags of parleyd status --can-stop.
 type canStopFlags struct {
 	asked, insist, mayBeNew bool
+	takeTurn                bool
 	of                      string
 	wait, lasting           time.Duration
 }
@@ -32,6 +33,8 @@ func (f *canStopFlags) add(fl *pflag.FlagSet) {
 	cli.DurationFlag(fl, &f.wait, "wait", 0, "with --can-stop: how long to wait until stopping is safe")
 	cli.DurationFlag(fl, &f.lasting, "for", 0,
 		"with --can-stop: how long stopping must remain safe, in case someone else is stopping servers")
+	fl.BoolVar(&f.takeTurn, "take-turn", false,
+		"with --can-stop: also wait for this server's turn, so that servers that ask at the same time stop one by one")
 	fl.BoolVar(&f.insist, "insist", false,
 		"with --can-stop: print the result, but exit with 0 even if stopping is unsafe")
 	fl.BoolVar(&f.mayBeNew, "may-be-new", false,
@@ -39,7 +42,7 @@ func (f *canStopFlags) add(fl *pflag.FlagSet) {
 }
 
 func (f *canStopFlags) check(fl *pflag.FlagSet) error {
-	for _, name := range []string{"of", "wait", "for", "insist", "may-be-new"} {
+	for _, name := range []string{"of", "wait", "for", "take-turn", "insist", "may-be-new"} {
 		if fl.Changed(name) && !f.asked {
 			return cli.Usage("--%s needs --can-stop", name)
 		}
@@ -66,7 +69,8 @@ type stopAnswer struct {
 	CanStop bool   `json:"can_stop"`
 	Reason  string `json:"reason"`
 
-	nobody bool // no server has answered
+	nobody     bool // no server has answered
+	othersTurn bool // see health.Verdict.HasTurn
 }
 
 // stopQuestion asks a cluster about one server.
@@ -133,13 +137,14 @@ func (f *statusFlags) serverInQuestion(addresses []string) (string, error) {
 }
 
 // await asks until a yes has lasted, or there is a no after the time is over. It tells of each new reason
-// for which it waits.
+// for which it waits. Waiting for the server's turn doesn't count against the time.
 func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion) (stopAnswer, error) {
 	until := time.Now().Add(max(f.wait, settleWithin))
 	told := map[string]bool{}
 	before := q.ask(ctx)
 	lastNo := time.Now()
 	for {
+		began := time.Now()
 		reports := q.ask(ctx)
 		if len(before) == 0 { // then nothing says how far the servers must be
 			before = reports
@@ -147,6 +152,12 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 		answer, err := q.judge(ctx, reports, before.Commit())
 		isLate := !time.Now().Before(until) || (f.insist && f.wait == 0)
 		switch topic := withoutNumbers(answer.Reason); {
+		case answer.CanStop && answer.othersTurn && f.takeTurn:
+			until = until.Add(time.Since(began) + askStopEvery)
+			if !told[waitingForTurn] {
+				told[waitingForTurn] = true
+				fmt.Fprintf(io.Err, waitingForTurn, answer.Server, health.TurnLasts)
+			}
 		case err != nil, answer.CanStop && time.Since(lastNo) >= f.lasting:
 			return answer, err
 		case answer.CanStop:
@@ -171,13 +182,15 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 	}
 }
 
+const waitingForTurn = "waiting: it is not the turn of %s yet. Each server's turn lasts %v\n"
+
 // withoutNumbers drops the numbers of entries from a reason, because they change all the time.
 func withoutNumbers(reason string) string { return entryNumbers.ReplaceAllString(reason, "") }
 
 var entryNumbers = regexp.MustCompile(`\b\d+\b`)
 
 // ask asks the known addresses, and then the members that have not answered at any of them.
-func (q *stopQuestion) ask(ctx context.Context) (reports rolling.Reports) {
+func (q *stopQuestion) ask(ctx context.Context) (reports health.Reports) {
 	asked := map[string]bool{}
 	var answers []Answer
 	for addresses := q.addresses; len(addresses) > 0; {
@@ -208,26 +221,28 @@ func (q *stopQuestion) isAt(m *wire.MemberStatus, address string) bool {
 	return m.GetAddress() == address || m.GetAddress() == q.public[address]
 }
 
-func (q *stopQuestion) judge(ctx context.Context, reports rolling.Reports, commit uint64) (stopAnswer, error) {
+func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit uint64) (stopAnswer, error) {
 	if len(reports) == 0 {
 		return stopAnswer{Version: 1, Server: q.server, Reason: "no server answers", nobody: true}, nil
 	}
+	verdict := health.Judge(health.Evidence{Reports: reports})
 	if id := q.find(ctx, reports); id != 0 {
-		answer := rolling.CanStop(reports, id, commit)
-		return stopAnswer{Version: 1, Server: realnet.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason}, nil
+		answer := verdict.CanStop(id, commit)
+		return stopAnswer{Version: 1, Server: realnet.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason,
+			othersTurn: !verdict.HasTurn(id)}, nil
 	}
 	if _, err := realnet.ParseNode(q.server); err == nil {
 		return stopAnswer{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is no member of the cluster", q.server),
 			"to see the members: parleyd members")
 	}
 	// The address may be mistyped, or that of a server that has yet to join.
-	answer := rolling.CanStopAny(reports, commit)
+	answer := verdict.CanStopAny(commit)
 	return stopAnswer{Version: 1, Server: q.server, CanStop: answer.Yes,
 		Reason: "no member has that address, and " + answer.Reason}, nil
 }
 
 // find returns the member that is in question, or 0.
-func (q *stopQuestion) find(ctx context.Context, reports rolling.Reports) raft.ID {
+func (q *stopQuestion) find(ctx context.Context, reports health.Reports) raft.ID {
 	for _, m := range reports.Members() {
 		id := raft.ID(m.GetId())
 		if realnet.NodeName(id) == q.server || q.isAt(m, q.server) || reports.Of(id).GetAddress() == q.server {

@@ -10,7 +10,7 @@ import (
 
 // Administrators hear of a copy of a server, although the cluster is healthy.
 func TestCopyReachesAdministrators(t *testing.T) {
-	v := judge(map[uint64]*wire.StatusReply{1: {
+	v := judgeReplies(map[uint64]*wire.StatusReply{1: {
 		Id: 1, Leader: 1, Role: wire.Role_ROLE_LEADER, Members: []*wire.MemberStatus{{Id: 1, Linked: true}},
 		WarningTopics: []string{copyTopic + "n3"}, Warnings: []string{"a copy of n3 was started"},
 	}})

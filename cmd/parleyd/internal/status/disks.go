@@ -4,10 +4,6 @@ import (
 	"fmt"
 	"io"
 	"time"
-
-	"parley/core/chat"
-	"parley/internal/latency"
-	"parley/realnet/wire"
 )
 
 // A stalled disk is a problem, because its server does not serve. A slow one is not, but administrators
@@ -15,20 +11,10 @@ import (
 
 func (m *MemberView) isStalled() bool { return m.StalledMs > 0 }
 
-// serves reports whether a server answers, and its disk does.
-func (m *MemberView) serves() bool { return !m.isDown() && !m.isStalled() }
-
 func (m *MemberView) stallText() string {
 	stalled := (time.Duration(m.StalledMs) * time.Millisecond).Round(time.Second)
 	return fmt.Sprintf("the disk of %s has not answered for %v, so %[1]s does not serve. It goes on by itself when the disk does. "+
 		"Check the disk (see dmesg)", m.ID, stalled)
-}
-
-// hasSlowDisk is false for a server that is known to be of 0.5 or older. Its percentile counts saves of any age, so it
-// may never fall.
-func hasSlowDisk(r *wire.StatusReply) bool {
-	isRecent := r.GetDetailsHidden() || r.GetNewestLevel() >= uint32(chat.Everyday)
-	return isRecent && r.GetFsyncP99Us() > uint64(latency.SlowSync.Microseconds())
 }
 
 func (m *MemberView) slowDiskText() string {

@@ -22,15 +22,15 @@ func TestStatusOfStalledServers(t *testing.T) {
 	}{
 		{"nnn", []uint64{3}, cli.ExitNo, "can lose 0 more"},
 		{"hhh", []uint64{3}, cli.ExitNo, "can lose 0 more"},
-		{"nnn", []uint64{2, 3}, cli.ExitNoQuorum, "check the disks of n2, n3"},
-		{"nnd", []uint64{2}, cli.ExitNoQuorum, "check the disks of n2"},
+		{"nnn", []uint64{2, 3}, cli.ExitNoQuorum, "check the disks of n2 and n3"},
+		{"nnd", []uint64{2}, cli.ExitNoQuorum, "check the disk of n2"},
 		{"nnn", []uint64{1}, cli.ExitNoQuorum, "no leader"},
 	} {
 		replies := mixedReplies(chat.NewestLevel, c.servers)
 		for _, id := range c.stalled {
 			replies[id].StalledMs = 25_000
 		}
-		v := judge(replies)
+		v := judgeReplies(replies)
 		out, _ := printed(v, false)
 		var report strings.Builder
 		code := cli.Report(v.verdict(), &report)
@@ -55,11 +55,11 @@ func TestSlowDiskIsNoProblem(t *testing.T) {
 	}{{"nnn", 1_500_000, true}, {"hhh", 1_500_000, true}, {"nnn", 1_000_000, false}, {"non", 1_500_000, false}} {
 		replies := mixedReplies(chat.NewestLevel, c.servers)
 		replies[2].FsyncP99Us = c.us
-		v := judge(replies)
+		v := judgeReplies(replies)
 		screen, _ := printed(v, true)
 		pipe, notes := printed(v, false)
 		l, _ := v.warningLook("n1")
-		shown := strings.Contains(screen, "the disk of n2 is slow: a sync takes up to 1.5 s")
+		shown := strings.Contains(screen, "the disk of n2 is slow: a write takes up to 1.5 s")
 		warned := len(l.Seen) == 1 && l.Seen[0].Topic == "n2 slow disk"
 		if shown != c.slow || warned != c.slow || v.verdict() != nil || strings.Contains(pipe+notes, "slow") {
 			t.Errorf("%+v: verdict %v, warnings %v:\n%s%s%s", c, v.verdict(), l.Seen, screen, pipe, notes)
@@ -77,17 +77,17 @@ func TestHealthyStatusIsShortAtATerminal(t *testing.T) {
 	}
 	replies[3].Backups = &wire.BackupStatus{EveryMs: 60_000, AgeMs: -1,
 		Notes: []string{"on the own disk", "one is damaged"}}
-	screen, _ := printed(judge(replies), true)
+	screen, _ := printed(judgeReplies(replies), true)
 	for _, line := range []string{
 		"last good backups: n1 5s old   n2 5s old   n3 none", "backups of n1, n2, n3: on the own disk",
 		"backups of n3: one is damaged",
 		"page: n1, n2, n3 https://chat.test",
 	} {
-		if !strings.Contains(screen, "\n"+line+"\n") || strings.Count(screen, "\n") != 5+6 {
+		if !strings.Contains(screen, "\n"+line+"\n") || strings.Count(screen, "\n") != 2+5+6 {
 			t.Errorf("want %q among 6 lines below the table:\n%s", line, screen)
 		}
 	}
-	pipe, _ := printed(judge(replies), false)
+	pipe, _ := printed(judgeReplies(replies), false)
 	const released = "can lose 1 more\nthe last good backup of n1 is 5s old\nbackups of n1: on the own disk\nthe last good backup of n2"
 	if !strings.Contains(pipe, released) || strings.Count(pipe, "page of n") != 3 {
 		t.Errorf("in a pipe:\n%s", pipe)

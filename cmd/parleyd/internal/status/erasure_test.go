@@ -77,5 +77,5 @@ func judgeErasure(e *wire.ErasureStatus, third *wire.StatusReply) *View {
 		r.Leader = 1
 		r.Members = []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}
 	}
-	return judge(replies)
+	return judgeReplies(replies)
 }

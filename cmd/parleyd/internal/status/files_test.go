@@ -36,7 +36,7 @@ func TestStatusOfFiles(t *testing.T) {
 		{&wire.FileStatus{Scanned: true, All: two, ChangeWaits: "n4 lacks 2"},
 			"a change of members waits: n4 lacks 2", ""},
 	} {
-		v := judge(map[uint64]*wire.StatusReply{1: {
+		v := judgeReplies(map[uint64]*wire.StatusReply{1: {
 			Id: 1, Leader: 1, Role: wire.Role_ROLE_LEADER, Level: uint32(chat.Teams),
 			Members: []*wire.MemberStatus{{Id: 1}}, Files: c.files,
 		}})

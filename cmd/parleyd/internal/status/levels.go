@@ -7,15 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
 )
 
 // How far an upgrade has come: which servers know the newest feature level, and which lack the level in force.
-
-// namesAsTooOld reports whether a link's error is replica.OlderProgram for this server. Only its text crosses the wire.
-func namesAsTooOld(linkError, server string) bool {
-	return strings.Contains(linkError, "the program on "+server+" knows only level")
-}
 
 func (m *MemberView) isDown() bool      { return m.State == "down" }
 func (m *MemberView) isLockedOut() bool { return m.lockedOut }
@@ -140,7 +136,7 @@ func (v *View) shortProblems() []string {
 	list := slices.Clone(v.Wrong)
 	for _, m := range v.Members {
 		if m.lockedOut {
-			list = slices.DeleteFunc(list, func(text string) bool { return namesAsTooOld(text, m.ID) })
+			list = slices.DeleteFunc(list, func(text string) bool { return health.NamesAsTooOld(text, m.ID) })
 			list = append(list, fmt.Sprintf("%s is locked out: its version does not know feature level %d",
 				m.ID, v.Level))
 		}

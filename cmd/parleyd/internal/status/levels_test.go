@@ -4,10 +4,13 @@ package status
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/wire"
@@ -18,7 +21,7 @@ func mixedReplies(level uint8, servers string) map[uint64]*wire.StatusReply {
 	replies := map[uint64]*wire.StatusReply{}
 	for i, kind := range servers {
 		r := &wire.StatusReply{
-			Id: uint64(i + 1), Leader: 1, Level: uint32(level), UptimeMs: 2 * linkWithinMs, Durable: uint64(i),
+			Id: uint64(i + 1), Leader: 1, Level: uint32(level), UptimeMs: 2 * health.LinkWithinMs, Durable: uint64(i),
 			Members: []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}, PaceLargeRooms: kind == 'p',
 			DetailsHidden: kind == 'h',
 		}
@@ -29,8 +32,21 @@ func mixedReplies(level uint8, servers string) map[uint64]*wire.StatusReply {
 			replies[r.Id] = r
 		}
 	}
+	for _, r := range replies {
+		for _, m := range r.Members {
+			m.Linked = replies[m.Id] != nil
+		}
+	}
 	replies[1].Role = wire.Role_ROLE_LEADER
 	return replies
+}
+
+func judgeReplies(replies map[uint64]*wire.StatusReply, problems ...string) *View {
+	var e health.Evidence
+	for _, id := range slices.Sorted(maps.Keys(replies)) {
+		e.Reports = append(e.Reports, replies[id])
+	}
+	return judge(e, problems...)
 }
 
 func printed(v *View, onScreen bool) (stdout, stderr string) {
@@ -51,7 +67,7 @@ func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
 		"hhh": "needs the new version on all servers",
 		"nnn": "cannot be undone: parleyd upgrade --data here\n",
 	} {
-		v := judge(mixedReplies(chat.Upkeep, servers))
+		v := judgeReplies(mixedReplies(chat.Upkeep, servers))
 		if out, notes := printed(v, true); !strings.Contains(out, want) ||
 			!strings.Contains(out, "not compared") || notes != "" {
 			t.Errorf("%s at a terminal:\n%s%s", servers, out, notes)
@@ -67,7 +83,7 @@ func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
 // After the upgrade a terminal still shows the level. Standard error only warns of servers that pace differently.
 func TestStatusAfterUpgrade(t *testing.T) {
 	for servers, warns := range map[string]bool{"nnn": false, "ppp": false, "ppd": false, "ppo": false, "pnp": true} {
-		out, notes := printed(judge(mixedReplies(chat.NewestLevel, servers)), true)
+		out, notes := printed(judgeReplies(mixedReplies(chat.NewestLevel, servers)), true)
 		if !strings.Contains(out, fmt.Sprintf("level %d is in force\n", chat.NewestLevel)) || (notes != "") != warns {
 			t.Errorf("%s:\n%s%s", servers, out, notes)
 		}
@@ -83,7 +99,7 @@ func TestStatusOfLockedOutServer(t *testing.T) {
 		replies[id].Members[2].LinkError = why
 		replies[3].Members[id-1].LinkError = why
 	}
-	v := judge(replies)
+	v := judgeReplies(replies)
 	if got := v.verdict().Error(); strings.Count(got, "n3") != 1 || len(v.Wrong) != 4 {
 		t.Errorf("it ends with %q, and JSON has %q", got, v.Wrong)
 	}
@@ -110,7 +126,7 @@ func TestLegacyConflict(t *testing.T) {
 	} {
 		replies := mixedReplies(c.level, c.servers)
 		replies[1].NoLegacy = "api"
-		if got := judge(replies).LegacyConflict(); got != c.want {
+		if got := judgeReplies(replies).LegacyConflict(); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

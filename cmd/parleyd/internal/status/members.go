@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
 	"parley/core/raft"
 	"parley/internal/adminsocket"
 	"parley/realnet"
@@ -33,6 +35,7 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	if err := realnet.MayServe(data); errors.Is(err, realnet.ErrSuperseded) {
 		return cli.ExplainDataError(data, err)
 	}
+	_ = realnet.LoadDNSCache(ctx, data) // the server logs the error
 	v := AskWithKeys(ctx, AddressesOf(home), keys)
 	switch {
 	case v.Size == 0 && adminsocket.IsOpen(ctx, data):
@@ -42,7 +45,7 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 				cli.DirOf(data).Command("parleyd status --server HOST:PORT")+" asks it where it listens")
 	case v.Size == 0:
 		return cli.Fail(cli.ExitNobody, fmt.Errorf("no server answers at %s", strings.Join(AddressesOf(home), ", ")),
-			"start it: "+cli.DirOf(data).StartCommand()+". "+cli.MovedRemedy)
+			cmp.Or(v.remedyIfRunning(), "start it: "+cli.DirOf(data).StartCommand()+". "+cli.MovedRemedy))
 	case asJSON:
 		answer := map[string]any{"v": 1, "leader": v.Leader, "members": v.Members}
 		if v.Files != nil {
@@ -108,7 +111,6 @@ func (v *View) findLinks(replies map[uint64]*wire.StatusReply) {
 	for i := range v.Members {
 		m := &v.Members[i]
 		m.NeverHeard = m.State == "down"
-		m.heardByOthers = m.State == "down" && isHeard(m.ID, replies)
 		for j := range v.Members {
 			by := &v.Members[j]
 			id, _ := realnet.ParseNode(by.ID)
@@ -121,16 +123,13 @@ func (v *View) findLinks(replies map[uint64]*wire.StatusReply) {
 	}
 }
 
-// linkWithinMs is how long servers that have just started may take to link.
-const linkWithinMs = 5000
-
 func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
 	heard := said.GetHeardMs()
 	m.NeverHeard = m.NeverHeard && !said.GetMet() && heard < 0
 	if m.State == "down" && heard > 0 && (m.HeardMs == 0 || heard < m.HeardMs) {
 		m.HeardMs = heard
 	}
-	if !m.isDown() && m.newestLevel < v.Level && namesAsTooOld(said.GetLinkError(), m.ID) {
+	if !m.isDown() && m.newestLevel < v.Level && health.NamesAsTooOld(said.GetLinkError(), m.ID) {
 		m.lockedOut = true
 	}
 	switch why := said.GetLinkError(); {
@@ -139,9 +138,7 @@ func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
 		v.Wrong = append(v.Wrong,
 			fmt.Sprintf("%s has a link from %s, but cannot reach it at %s (%s). If %[2]s runs, its log says what to do",
 				by.ID, m.ID, m.Address, why))
-	case min(m.UptimeMs, by.UptimeMs) > linkWithinMs, m.heardByOthers && by.UptimeMs > linkWithinMs:
-		by.unlinked = by.unlinked || m.ID == v.Leader
-		m.unlinked = m.unlinked || by.ID == v.Leader
+	case by.UptimeMs > health.LinkWithinMs && (m.UptimeMs > health.LinkWithinMs || (m.isDown() && m.runs)):
 		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has no link to %s: %s", by.ID, m.ID, why))
 	}
 }

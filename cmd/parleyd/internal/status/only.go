@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
 	"parley/core/raft"
 	"parley/realnet"
 	"parley/realnet/wire"
@@ -43,8 +44,10 @@ func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *Serv
 		if errors.As(errs[0], new(*realnet.TLSError)) {
 			why = errs[0].Error()
 		}
+		evidence := health.Evidence{Failures: map[string]health.Failure{}}
+		noteFailures(ctx, &evidence, []string{address}, errs)
 		return &ServerView{Version: 1, Health: "down", Server: MemberView{Address: address, State: "down"},
-			Wrong: []string{why}}
+			Wrong: []string{why}, ifDown: judge(evidence).remedyIfRunning()}
 	}
 	r := replies[0].StatusReply
 	self := &wire.MemberStatus{Id: r.GetId(), Address: address}

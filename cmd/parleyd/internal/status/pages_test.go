@@ -14,7 +14,7 @@ func TestStatusShowsPages(t *testing.T) {
 	t.Parallel()
 	members := []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}
 	var out strings.Builder
-	if err := judge(map[uint64]*wire.StatusReply{
+	if err := judgeReplies(map[uint64]*wire.StatusReply{
 		1: {Id: 1, Members: members, Page: "http://127.0.0.1:12001", PageAddress: "http://127.0.0.1:12001",
 			PageTaken: "127.0.0.1:12000"},
 		2: {Id: 2, Members: members, Page: "https://chat.example", PageAddress: "https://n2.chat.example"},

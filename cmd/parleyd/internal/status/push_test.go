@@ -36,7 +36,7 @@ func TestStatusOfWebPush(t *testing.T) {
 		{push: &wire.WebPushStatus{Unconfirmed: true}, shown: "parleyd confirm-restore"},
 	} {
 		members := []*wire.MemberStatus{{Id: 1}, {Id: 2}}
-		v := judge(map[uint64]*wire.StatusReply{
+		v := judgeReplies(map[uint64]*wire.StatusReply{
 			1: {Id: 1, Leader: 2, Level: uint32(chat.Teams), Members: members,
 				WebPush: failing(999_000, "while it led")},
 			2: {Id: 2, Leader: 2, Level: uint32(chat.Teams), Members: members, WebPush: c.push,

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
 	"parley/internal/adminsocket"
 	"parley/realnet"
 	"parley/realnet/wire"
@@ -39,6 +40,10 @@ func Command(io cli.Stdio) *cobra.Command {
 		Long: `Show the state of every server, as seen from this machine. The exit code is 0 if the cluster is
 healthy, 1 if it works but needs attention, and 2 if there is no majority.
 
+At a terminal, the first lines say whether the cluster accepts messages, what is wrong and what to
+do next. With --json, they are in the verdict field. Slow disks, unreliable links, DNS failures,
+crash loops and lagging servers appear there without changing the exit code.
+
 The DIGEST column compares the data on servers that are at the same log entry. Only DIFFERS
 indicates a mismatch. In a busy cluster, the servers are often at different entries, so the column
 shows "not compared" (or a checksum such as "af92 at 48" when the output is piped).
@@ -49,6 +54,7 @@ not, and 2 if it is down or has no leader.
 Use --can-stop before every restart or upgrade to check whether it is safe to stop a server. The
 exit code is 0 if the other servers form a majority that is caught up and connected in both
 directions, or if the server is the only voter. Otherwise it is 1, or 69 if no server responds.
+Add --take-turn if several servers may be restarted at the same time.
 
 Versions, free disk space, account counts, erasure progress and warning details require access to a
 data directory. Without --data, the command looks in $PARLEYD_DATA, ./parley-data and
@@ -126,6 +132,7 @@ func (f *statusFlags) serversOf(ctx context.Context, dir string) (addresses []st
 	if err := realnet.MayServe(dir); errors.Is(err, realnet.ErrSuperseded) { // its addresses may be the successor's by now
 		return nil, keys, "", cli.ExplainDataError(dir, err)
 	}
+	_ = realnet.LoadDNSCache(ctx, dir) // the server logs the error
 	if addresses = AddressesOf(home); f.only {
 		addresses = []string{home.Address(home.ID)}
 	}
@@ -181,7 +188,7 @@ type statusView interface {
 func (f *statusFlags) look(ctx context.Context, addresses []string, keys realnet.ClusterKeys, hint string) statusView {
 	if f.only {
 		v := AskOne(ctx, addresses[0], keys)
-		v.ifDown = hint
+		v.ifDown = cmp.Or(v.ifDown, hint)
 		v.onScreen = f.onScreen
 		return v
 	}
@@ -199,12 +206,17 @@ func Ask(ctx context.Context, addresses []string) *View {
 func AskWithKeys(ctx context.Context, addresses []string, keys realnet.ClusterKeys) *View {
 	var refused, foreign []string
 	var cluster string
-	replies := map[uint64]*wire.StatusReply{}
+	var responded []string
+	evidence := health.Evidence{Failures: map[string]health.Failure{}}
 	asked, clocks := map[string]bool{}, map[uint64]clockOffset{}
 	for len(addresses) > 0 {
 		var next []string
 		answers, errs := AskEach(ctx, addresses, asked, keys)
-		for _, err := range errs {
+		noteFailures(ctx, &evidence, addresses, errs)
+		for i, err := range errs {
+			if err == nil {
+				responded = append(responded, addresses[i])
+			}
 			if errors.As(err, new(*realnet.TLSError)) {
 				refused = append(refused, err.Error())
 			}
@@ -217,7 +229,8 @@ func AskWithKeys(ctx context.Context, addresses []string, keys realnet.ClusterKe
 				foreign = append(foreign, fmt.Sprintf("%s answers for another cluster, %s %.2x", r.GetAddress(), r.GetClusterName(), r.GetCluster()))
 				continue
 			}
-			replies[r.GetId()], clocks[r.GetId()] = r.StatusReply, r.clock
+			addReport(&evidence, r)
+			clocks[r.GetId()] = r.clock
 			for _, m := range r.GetMembers() {
 				if !asked[m.GetAddress()] && !slices.Contains(next, m.GetAddress()) {
 					next = append(next, m.GetAddress())
@@ -227,10 +240,10 @@ func AskWithKeys(ctx context.Context, addresses []string, keys realnet.ClusterKe
 		addresses = next
 	}
 	problems := append(foreign, clockProblems(clocks)...)
-	v := judge(replies, problems...)
-	if v.LeaderUnreachable {
-		refresh(ctx, replies, keys)
-		v = judge(replies, problems...)
+	v := judge(evidence, problems...)
+	if v.hasHiddenServer() {
+		refresh(ctx, &evidence, responded, keys)
+		v = judge(evidence, problems...)
 	}
 	v.noteClocks(clocks)
 	v.TLSErrors, v.Wrong = append(v.TLSErrors, refused...), append(v.Wrong, refused...)

@@ -17,7 +17,7 @@ func TestBrokenLinkIsNoOutage(t *testing.T) {
 		{Id: 1, HeardMs: 20}:                                     "no majority",
 		{Id: 1, Linked: true, HeardMs: 20, LinkError: "refused"}: "no majority",
 	} {
-		v := judge(map[uint64]*wire.StatusReply{
+		v := judgeReplies(map[uint64]*wire.StatusReply{
 			2: {Id: 2, Leader: 1, UptimeMs: 60_000, Members: []*wire.MemberStatus{seenByN2, {Id: 2}, {Id: 3}}},
 			3: {Id: 3, UptimeMs: 60_000,
 				Members: []*wire.MemberStatus{{Id: 1, LinkError: "timeout"}, {Id: 2}, {Id: 3}}},

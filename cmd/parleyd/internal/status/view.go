@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
@@ -43,6 +44,8 @@ type View struct {
 	// from this machine; its followers confirm that it leads
 	LeaderUnreachable bool `json:"leader_unreachable,omitempty"`
 
+	Verdict verdictView `json:"verdict"`
+
 	TLSErrors []string `json:"tls_errors,omitempty"` // those of the problems that are about encryption
 
 	Files *filesView `json:"files,omitempty"`
@@ -67,7 +70,7 @@ type View struct {
 
 	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"` // no problems: a device may lie
 	topics    map[string]string // of the members' problems, by text
-	leading   time.Duration
+	judged    health.Verdict
 	ifNobody  string // what to do if no server answers; empty: nothing is known
 
 	dir      cli.ServerDir // for the commands that it names
@@ -137,27 +140,23 @@ type MemberView struct {
 
 	scheduled *scheduledView
 
-	heardByOthers bool // it does not respond to this machine, but another server has just heard from it
+	runs bool // it responds to this machine, or another server has just heard from it
 
-	unlinked bool // it has no direct link with the leader
-	leader   uint64
-	digest   row.Digest
-	differ   bool // it leads, and knows that nobody is known to be right
+	digest row.Digest
+	differ bool // it leads, and knows that nobody is known to be right
 }
 
 // judge makes one picture of what the members said.
-func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
-	v := &View{Version: 1, Members: []MemberView{}, Wrong: append([]string{}, problems...), Older: []string{}}
-	var first *wire.StatusReply
-	for _, r := range replies {
-		if first == nil || cmp.Or(cmp.Compare(r.GetMembersIndex(), first.GetMembersIndex()),
-			cmp.Compare(r.GetTerm(), first.GetTerm()),
-			cmp.Compare(first.GetId(), r.GetId())) > 0 {
-			first = r
-		}
+func judge(evidence health.Evidence, problems ...string) *View {
+	v := &View{Version: 1, Members: []MemberView{}, Wrong: append([]string{}, problems...), Older: []string{},
+		judged: health.Judge(evidence)}
+	replies := map[uint64]*wire.StatusReply{}
+	for _, r := range evidence.Reports {
+		replies[r.GetId()] = r
 	}
+	first := evidence.Reports.Newest()
 	if first == nil {
-		v.Health = "no majority"
+		v.weigh()
 		return v
 	}
 	v.Cluster = first.GetClusterName()
@@ -167,7 +166,9 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
 	v.Login = cli.Either(first.GetPolicy().GetMultiLogin(), "multi", "exclusive")
 	for _, m := range first.GetMembers() {
 		r := replies[m.GetId()]
-		v.Members = append(v.Members, describe(m, r))
+		member := describe(m, r)
+		member.runs = v.judged.IsRunning(raft.ID(m.GetId()))
+		v.Members = append(v.Members, member)
 		if r != nil {
 			v.Up++
 			v.Index = max(v.Index, r.GetCommit())
@@ -175,8 +176,12 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
 			v.StrandedPasskeys = cmp.Or(v.StrandedPasskeys, r.GetStrandedPasskeys())
 		}
 	}
-	v.findLeader(replies)
-	v.findUnreachableLeader(replies)
+	if l := v.judged.Leader; l.ID != 0 {
+		v.Leader = realnet.NodeName(l.ID)
+		v.Term = l.Term
+		v.LeadsMs = l.ForMs
+		v.LeaderUnreachable = replies[uint64(l.ID)] == nil
+	}
 	v.findOlder(replies)
 	v.findKeys(replies)
 	v.findLinks(replies)
@@ -222,7 +227,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	if d.isStalled() {
 		d.State = "stalled"
 	}
-	d.SlowDisk = hasSlowDisk(r)
+	d.SlowDisk = health.HasSlowSyncs(r)
 	if b := r.GetBackups(); b != nil {
 		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError(), b.GetNotes()}
 	}
@@ -251,7 +256,6 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.Feeds = r.GetFeeds()
 	d.Accounts = r.GetAccounts()
 	d.Sessions = r.GetSessions()
-	d.leader = r.GetLeader()
 	d.Free = r.GetFree()
 	d.Space = "ok"
 	switch {
@@ -263,27 +267,6 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	copy(d.digest[:], r.GetDigest())
 	d.Digest = d.digest.String()
 	return d
-}
-
-// findLeader believes a leader whom a majority names, in its own term.
-func (v *View) findLeader(replies map[uint64]*wire.StatusReply) {
-	for id, r := range replies {
-		if r.GetRole() != wire.Role_ROLE_LEADER || r.GetStalledMs() > 0 {
-			continue
-		}
-		followers := 0
-		for _, m := range v.Members {
-			if m.Role == "voter" && m.serves() && m.leader == id && m.Term == r.GetTerm() {
-				followers++
-			}
-		}
-		if followers > v.voters()/2 {
-			v.Leader = realnet.NodeName(raft.ID(id))
-			v.Term = r.GetTerm()
-			v.leading = time.Duration(r.GetLeaderForMs()) * time.Millisecond
-			v.LeadsMs = r.GetLeaderForMs()
-		}
-	}
 }
 
 // findOlder asks the leader who is behind. One of the first version does not know; then those are that do
@@ -379,28 +362,12 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 	return append(list, m.erasureProblems(leads)...)
 }
 
-// margin says how many more servers may fail. Only voters that can store a message count.
+// margin says how many more servers may fail.
 func (v *View) margin() string {
-	voters := 0
-	able := 0
-	roomy := false
-	for _, m := range v.Members {
-		if m.Role != "voter" {
-			continue
-		}
-		voters++
-		isUnreachableLeader := v.LeaderUnreachable && m.ID == v.Leader
-		running := m.serves() || isUnreachableLeader
-		takesPart := running && m.State != "mending" && !m.unlinked && !m.lockedOut
-		if takesPart && m.Space != "full" {
-			able++
-			roomy = roomy || m.Space == "ok"
-		}
+	if !v.judged.IsAvailable() {
+		return "takes no new messages: too few servers can store them"
 	}
-	if spare := able - (voters/2 + 1); spare >= 0 && roomy {
-		return fmt.Sprintf("can lose %d more", spare)
-	}
-	return "takes no new messages: too few servers can store them"
+	return fmt.Sprintf("can lose %d more", v.judged.CanLose)
 }
 
 func (v *View) weigh() {
@@ -419,6 +386,10 @@ func (v *View) weigh() {
 	default:
 		v.Health = "ok"
 	}
+	if len(v.judged.Findings) == 0 && len(v.Wrong) > 0 {
+		v.judged.AddProblem(v.Wrong[0])
+	}
+	v.Verdict = v.describeVerdict()
 }
 
 func (v *View) verdict() error {
@@ -428,13 +399,14 @@ func (v *View) verdict() error {
 			"check the addresses, and that each server runs in its own directory")
 	case v.Size == 0:
 		return cli.Fail(cli.ExitNoQuorum, errors.New("no server answers"),
-			cmp.Or(v.ifNobody, "parleyd dev starts three on this machine; --server names others"))
+			v.remedyIfNobody())
 	case v.Health == "no majority":
 		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"},
 			v.shortProblems()...)
-		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(problems, "; ")), v.leaderRemedy())
+		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(problems, "; ")), cli.Either(v.onScreen, "", v.remedy()))
 	case v.Health == "degraded":
-		return cli.Fail(cli.ExitNo, errors.New(strings.Join(v.shortProblems(), "; ")), v.diskRemedy())
+		return cli.Fail(cli.ExitNo, errors.New(strings.Join(v.shortProblems(), "; ")),
+			cli.Either(v.onScreen && v.hasCause(health.DiskFull), "", v.diskRemedy()))
 	}
 	return nil
 }
@@ -455,35 +427,19 @@ func (v *View) diskRemedy() string {
 	return cli.FullDiskRemedy(v.voters() == 1 || 2*fullVoters < v.voters())
 }
 
-// leaderRemedy is for a cluster without a leader. It names recover only if too few voters answer to elect one.
-func (v *View) leaderRemedy() string {
-	up := 0
-	for _, m := range v.Members {
-		if m.Role == "voter" && m.State != "down" {
-			up++
-		}
-	}
-	if stalled := v.names((*MemberView).isStalled); stalled != "" && up > v.voters()/2 {
-		return "check the disks of " + stalled +
-			", and start the servers that are down. The cluster goes on when a majority serves"
-	}
-	if up > v.voters()/2 {
-		return "a majority runs, so ask again in a few seconds. If there is still no leader, start the servers that are down, " +
-			"and read the logs of the others. " + cli.MovedRemedy
-	}
-	return "start the servers that are down. " + cli.MovedRemedy + ". " + cli.MajorityRemedy
-}
-
 func (v *View) print(w io.Writer, asJSON bool) error {
 	if asJSON {
 		return json.NewEncoder(w).Encode(v)
+	}
+	if v.onScreen {
+		v.printVerdict(w)
 	}
 	if v.Size == 0 {
 		return nil
 	}
 	leader := "no leader"
 	if v.Leader != "" {
-		leader = fmt.Sprintf("leader %s, term %d, for %s", v.Leader, v.Term, v.leading.Round(time.Second))
+		leader = fmt.Sprintf("leader %s, term %d, for %s", v.Leader, v.Term, v.leading().Round(time.Second))
 	}
 	up := fmt.Sprintf("%d of %d up", v.Up, v.Size)
 	if names := v.names((*MemberView).isLockedOut); names != "" && v.onScreen {
@@ -498,7 +454,8 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	fmt.Fprintln(t, "ID\tADDRESS\tROLE\tSTATE\tAPPLIED\tBEHIND\tFSYNC p99\tFREE\tDIGEST\tVERSION")
 	for _, m := range v.Members {
 		if m.State == "down" {
-			fmt.Fprintf(t, "%s\t%s\t%s\tdown\t-\t-\t-\t-\t-\t-\n", m.ID, m.Address, m.Role)
+			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t-\t-\t-\t-\t-\t-\n", m.ID, m.Address, m.Role,
+				cli.Either(v.onScreen && m.runs, "unreachable", m.State))
 			continue
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%.1f ms\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State,
@@ -508,7 +465,7 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 		return err
 	}
 	v.printMargin(w)
-	if v.onScreen {
+	if v.onScreen && !v.hasCause(health.SlowDisk) {
 		v.printSlowDisks(w)
 	}
 	v.printFiles(w)
@@ -530,6 +487,8 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	}
 	return v.printLevel(w)
 }
+
+func (v *View) leading() time.Duration { return time.Duration(v.LeadsMs) * time.Millisecond }
 
 // printMargin gives a terminal the feature level in the same line, unless there is more to say about that.
 func (v *View) printMargin(w io.Writer) {

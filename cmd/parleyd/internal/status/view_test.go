@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
 	"parley/realnet/wire"
 )
 
@@ -18,7 +19,7 @@ func TestStatusWithoutLeaderShowsWarnings(t *testing.T) {
 	for id := uint64(1); id <= 2; id++ {
 		replies[id] = &wire.StatusReply{Id: id, Members: members, Warnings: []string{"it listens on loopback only"}}
 		var text strings.Builder
-		cli.Report(judge(replies).verdict(), &text)
+		cli.Report(judgeReplies(replies).verdict(), &text)
 		if got := text.String(); !strings.Contains(got, "n1: it listens on loopback only") ||
 			strings.Contains(got, "recover") != (id == 1) {
 			t.Errorf("with %d of 3 up:\n%s", id, got)
@@ -32,7 +33,7 @@ func TestStatusTellsOfACopyFromBeforeARepair(t *testing.T) {
 	for quarantine, want := range map[string]string{
 		"": "keeps the damaged one in store/before-repair", "damaged": "n1 is fetching its data again: damaged",
 	} {
-		v := judge(map[uint64]*wire.StatusReply{
+		v := judgeReplies(map[uint64]*wire.StatusReply{
 			1: {Id: 1, Role: wire.Role_ROLE_LEADER, Leader: 1, Members: members, Quarantine: quarantine, Aside: true},
 		})
 		if v.Health != "degraded" || len(v.Wrong) != 1 || !strings.Contains(v.Wrong[0], want) || !v.Members[0].Aside {
@@ -43,13 +44,12 @@ func TestStatusTellsOfACopyFromBeforeARepair(t *testing.T) {
 
 // A server with a full disk is none that the cluster could count on.
 func TestStatusCountsFullDisksAsLost(t *testing.T) {
-	members := []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}
 	for full, want := range []string{"can lose 1", "can lose 0", "takes no new", "takes no new"} {
-		replies := map[uint64]*wire.StatusReply{}
-		for i, m := range members {
-			replies[m.GetId()] = &wire.StatusReply{Id: m.GetId(), Members: members, Full: i < full}
+		replies := mixedReplies(chat.NewestLevel, "nnn")
+		for id := range uint64(full) {
+			replies[3-id].Full = true
 		}
-		if got := judge(replies).margin(); !strings.HasPrefix(got, want) {
+		if got := judgeReplies(replies).margin(); !strings.HasPrefix(got, want) {
 			t.Errorf("%d disks full: %q, want %q", full, got, want)
 		}
 	}

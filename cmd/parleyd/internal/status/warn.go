@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
 	"parley/realnet"
 )
@@ -25,14 +26,18 @@ type problem struct {
 
 const warnWithin = 10 * time.Second // for one command; the next look repeats it
 
-// WarnAdministrators watches the cluster of the server in data, which listens at listen, until ctx ends.
-func WarnAdministrators(ctx context.Context, data, listen string, after time.Duration, logger *slog.Logger) {
-	if after == 0 {
-		return
-	}
+// judgeEvery is the interval of Watch if administrators get no warnings.
+const judgeEvery = 15 * time.Second
+
+// Watch judges the cluster of the server in data, which listens at listen, until ctx ends. It passes each verdict to
+// publish, or nil if there is none. Unless after is 0, it warns administrators of problems that last that long.
+func Watch(
+	ctx context.Context, data, listen string, after time.Duration, publish func(*health.Verdict), logger *slog.Logger,
+) {
+	defer publish(nil)
 	watch := chat.WarningWatch{After: after}
 	began := time.Now()
-	looks := time.NewTicker(watch.Interval())
+	looks := time.NewTicker(cmp.Or(watch.Interval(), judgeEvery))
 	defer looks.Stop()
 	for {
 		select {
@@ -40,9 +45,15 @@ func WarnAdministrators(ctx context.Context, data, listen string, after time.Dur
 			return
 		case <-looks.C:
 		}
-		look, ok := lookForWarnings(ctx, data, listen)
+		v, self := askFromServer(ctx, data, listen)
+		look, ok := v.warningLook(self)
 		look.Now = time.Since(began)
 		if !ok {
+			publish(nil)
+			continue
+		}
+		publish(&v.judged)
+		if after == 0 {
 			continue
 		}
 		for _, warn := range watch.Look(look) {
@@ -53,29 +64,29 @@ func WarnAdministrators(ctx context.Context, data, listen string, after time.Dur
 	}
 }
 
-// lookForWarnings asks what parleyd status asks. It fails if the server in data does not answer itself. That one is
-// also asked where it listens, because behind NAT it may not reach its advertised address.
-func lookForWarnings(ctx context.Context, data, listen string) (l chat.WarningLook, ok bool) {
+// askFromServer asks what parleyd status asks, and also returns the name of the server in data. That server is also
+// asked where it listens, because behind NAT it may not reach its advertised address.
+func askFromServer(ctx context.Context, data, listen string) (v *View, self string) {
 	home, err := realnet.LoadHome(data)
 	if err != nil {
-		return l, false
+		return new(View), ""
 	}
 	keys, err := realnet.ReadKeys(data)
 	if err != nil {
-		return l, false
+		return new(View), ""
 	}
 	addresses := AddressesOf(home)
 	if own := fromOwnMachine(listen); !slices.Contains(addresses, own) {
 		addresses = append(addresses, own)
 	}
-	return AskWithKeys(ctx, addresses, keys).warningLook(realnet.NodeName(home.ID))
+	return AskWithKeys(ctx, addresses, keys), realnet.NodeName(home.ID)
 }
 
-// warningLook is the view as the server with that name takes it.
+// warningLook is the view as the server with that name takes it. It fails if that server has not responded.
 func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 	l.Leads = v.Leader == self && v.Level >= uint32(chat.Teams)
 	l.NoMajority = v.Leader == "" && v.Level >= uint32(chat.Teams)
-	l.LeaderFor = v.leading
+	l.LeaderFor = v.leading()
 	for _, m := range v.Members {
 		if m.State == "down" {
 			l.Silent = append(l.Silent, m.ID)
@@ -91,10 +102,32 @@ func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 		l.Seen = append(l.Seen,
 			chat.Warn{Topic: fitWarning(cmp.Or(v.topics[text], subject(text))), Text: fitWarning(text)})
 	}
+	for _, f := range v.Verdict.Findings {
+		if f.Cause == health.CatchingUp || f.Cause == health.CrashLoop {
+			// The warning that the server is down is resolved only when the cluster can rely on the server again.
+			l.Silent = append(l.Silent, f.Servers...)
+		}
+		isNew := !slices.ContainsFunc(l.Seen, func(w chat.Warn) bool { return w.Topic == f.topic() })
+		if !f.InProblems && isNew {
+			l.Seen = append(l.Seen, chat.Warn{Topic: f.topic(), Text: fitWarning(f.Text + ". Next step: " + f.Next)})
+		}
+	}
 	for _, c := range v.Copies {
 		l.Seen = append(l.Seen, chat.Warn{Topic: copyTopic + c.Of, Text: fitWarning(c.Text)})
 	}
 	return l, ok
+}
+
+// topic names a server only if the finding is about a single server, because the set of affected links keeps changing.
+func (f *findingView) topic() string {
+	subject := "cluster"
+	if len(f.Servers) == 1 {
+		subject = f.Servers[0]
+	}
+	if f.Cause == health.DiskStalled {
+		return subject + " stalled" // as when a write hangs
+	}
+	return subject + " " + strings.ReplaceAll(string(f.Cause), "-", " ")
 }
 
 var (

@@ -65,10 +65,12 @@ import { duration, showRows, tag } from './elements.js';
  * }} WebPush
  */
 
+/** @typedef {{cause: string, text: string, next?: string, in_problems?: boolean}} Finding */
+
 /**
  * @typedef {object} Cluster
  * @property {string[]} problems
- * @property {string} [health]
+ * @property {{state: string, summary: string, findings: Finding[]}} [verdict]
  * @property {number} [up]
  * @property {number} [size]
  * @property {string} [leader]
@@ -85,16 +87,6 @@ import { duration, showRows, tag } from './elements.js';
  * @typedef {{title: string, lines: (string | false | undefined)[], bad?: string | false}} Fact
  *   about one server, certificate or the like; bad is a word for what is wrong
  */
-
-/** @type {Record<string, string | undefined>} */
-const HEALTH = {
-  ok: 'All is well',
-  'no backup': 'All is well, but there is no backup',
-  'one copy': 'One server and no backup: if its disk fails, everything is lost',
-  degraded: 'It works, but needs attention',
-  'no majority': 'Too few servers are up: nothing can be sent',
-  full: 'No disk space: nothing can be sent',
-};
 
 /** @returns {Section} */
 export function clusterSection() {
@@ -138,31 +130,46 @@ export function clusterSection() {
 /** riskOf says what a healthy cluster can still lose. @param {Server[]} members */
 function riskOf(members = []) {
   if (members.some((m) => m.backups && m.backups.age_ms >= 0)) return '';
-  return members.length > 1 ? 'no backup' : 'one copy';
+  return members.length > 1
+    ? 'Healthy, but there is no backup'
+    : 'One server and no backup: if its disk fails, everything is lost';
 }
 
+/** @param {string} text a finding, which the server writes in lower case; server names stay that way */
+const asSentence = (text) => `${/^n\d/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1)}.`;
+
 /** @param {Cluster} view */
-function describeHealth({ health = '', up, size, leader, problems, older, members, feature_level: level = LEVEL }) {
+function describeHealth({ verdict, up, size, leader, problems, older, members, feature_level: level = LEVEL }) {
   const waiting = older?.length
     ? `${older.join(', ')}: an older version, or not heard yet`
     : level < LEVEL &&
       `Feature level ${level} is in force. Newer features wait for \`parleyd upgrade --data DIR\` on one of the servers.`;
-  const isFull = health === 'degraded' && members?.some((m) => m.id === leader && ['short', 'full'].includes(m.space));
-  const risk = health === 'ok' && riskOf(members);
-  const slow = (members ?? []).filter((m) => m.slow_disk).map((m) => `The disk of ${m.id} is slow. Check it.`);
+  const { state = '', summary = 'No response', findings = [] } = verdict ?? {};
+  const risk = state === 'healthy' && riskOf(members);
+  const causes = findings.filter((f) => !f.in_problems).map((f) => asSentence(f.text));
+  const slow = findings.some((f) => f.cause === 'slow-disk') ? [] : (members ?? []).filter((m) => m.slow_disk);
+  const next = findings[0]?.next;
   return {
-    health: isFull ? 'full' : risk || health,
+    state,
+    title: risk || summary,
     isAtRisk: Boolean(risk),
-    text: size && `${up} of ${count(size, 'server')} up. ${leader ? `${leader} leads.` : ''}`,
-    lines: [...problems, ...slow, waiting, risk && 'See Backups, below. This page knows only of scheduled ones.'],
+    text: size && `${up} of ${count(size, 'server')} up. ${leader ? `${leader} is the leader.` : ''}`,
+    lines: [
+      ...causes,
+      ...problems,
+      ...slow.map((m) => `Some recent writes to the disk of ${m.id} took over a second.`),
+      next && `Next step: ${next}.`,
+      waiting,
+      risk && 'See Backups below. Only automatic backups are shown here.',
+    ],
   };
 }
 
 /** @param {ReturnType<typeof describeHealth>} summary */
-function renderHealth({ health, text, lines, isAtRisk }) {
+function renderHealth({ state, title, text, lines, isAtRisk }) {
   return el(
-    health === 'ok' ? 'div.health' : isAtRisk ? 'div.health.at-risk' : 'div.health.bad',
-    el('b', HEALTH[health] ?? 'No answer'),
+    isAtRisk ? 'div.health.at-risk' : state === 'healthy' ? 'div.health' : 'div.health.bad',
+    el('b', title),
     text && el('p', text),
     el(
       'ul',

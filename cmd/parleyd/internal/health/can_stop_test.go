@@ -1,4 +1,4 @@
-package rolling
+package health
 
 import (
 	"maps"
@@ -18,9 +18,11 @@ const commit = 100
 // healthy returns the reports of a cluster in which n1 leads, and all is well.
 func healthy(voters int) (rs Reports) {
 	for id := uint64(1); id <= uint64(voters); id++ {
-		r := &wire.StatusReply{Id: id, Term: 2, Leader: 1, Applied: commit, Commit: commit}
+		r := &wire.StatusReply{Id: id, Term: 2, Leader: 1, Applied: commit, Commit: commit, UptimeMs: 3_600_000,
+			MedianSyncUs: 1000, Page: "https://chat.test"}
 		for peer := uint64(1); peer <= uint64(voters); peer++ {
-			r.Members = append(r.Members, &wire.MemberStatus{Id: peer, Linked: true, Match: commit})
+			r.Members = append(r.Members,
+				&wire.MemberStatus{Id: peer, Address: address(raft.ID(peer)), Linked: true, Match: commit})
 		}
 		rs = append(rs, r)
 	}
@@ -29,6 +31,11 @@ func healthy(voters int) (rs Reports) {
 	return rs
 }
 
+func address(id raft.ID) string { return id.String() + ".test:2056" }
+
+func judged(rs Reports) *Verdict { return new(Judge(Evidence{Reports: rs})) }
+
+// without drops a server's report, although the other servers are still connected to it.
 func (rs Reports) without(id raft.ID) Reports {
 	return slices.DeleteFunc(slices.Clone(rs), func(r *wire.StatusReply) bool { return raft.ID(r.GetId()) == id })
 }
@@ -68,6 +75,15 @@ func TestCanStop(t *testing.T) {
 		{3, func(rs *Reports) { member(rs.Of(3), 1).Linked = false }, false, "n1 has no link to n3"},
 		{3, func(rs *Reports) { member(rs.Of(1), 3).LinkError = "routed through n2" }, false, "n1 has no link to n3"},
 		{3, func(rs *Reports) { member(rs.Of(3), 2).Linked = false }, true, "n1 and n3 are a majority"},
+		{3, func(rs *Reports) { rs.Of(3).WebPending = true }, false, "n3 is not serving the web app yet"},
+		{3, func(rs *Reports) {
+			rs.Of(2).WebPending = true
+			rs.Of(3).WebPending = true
+		}, true, "n1 and n3 are a majority"},
+		{3, func(rs *Reports) {
+			rs.Of(3).Crashes = 3
+			rs.Of(3).UptimeMs = 9000
+		}, false, "n3 keeps crashing"},
 		{3, func(rs *Reports) { rs.Of(1).Diverged = true }, false, "different data"},
 		{3, func(rs *Reports) { member(rs.Of(1), 3).Leaving = true }, false, "being changed"},
 		{3, func(rs *Reports) { rs.Of(1).MembersIndex = commit + 1 }, false, "being changed"},
@@ -79,7 +95,7 @@ func TestCanStop(t *testing.T) {
 	} {
 		rs := healthy(c.voters)
 		c.change(&rs)
-		if got := CanStop(rs, 2, commit); got.Yes != c.yes || !strings.Contains(got.Reason, c.reason) {
+		if got := judged(rs).CanStop(2, commit); got.Yes != c.yes || !strings.Contains(got.Reason, c.reason) {
 			t.Errorf("%d voters: got %+v, want %t and %q", c.voters, got, c.yes, c.reason)
 		}
 	}
@@ -87,10 +103,10 @@ func TestCanStop(t *testing.T) {
 
 // For a server that is not known, the answer is yes only if it is for each voter.
 func TestCanStopAny(t *testing.T) {
-	if got := CanStopAny(healthy(3), commit); !got.Yes {
+	if got := judged(healthy(3)).CanStopAny(commit); !got.Yes {
 		t.Errorf("all is well: %+v", got)
 	}
-	if got := CanStopAny(healthy(3).without(3), commit); got.Yes {
+	if got := judged(healthy(3).without(3)).CanStopAny(commit); got.Yes {
 		t.Errorf("n3 is down: %+v", got)
 	}
 }
@@ -125,8 +141,35 @@ func TestCanStopAgreesWithAllSubsets(t *testing.T) {
 			}
 		}
 		want := slices.Contains(slices.Collect(maps.Values(intact)), true)
-		if got := CanStop(rs, raft.ID(stopping), commit); got.Yes != want {
+		if got := judged(rs).CanStop(raft.ID(stopping), commit); got.Yes != want {
 			t.Errorf("got %+v, want %t", got, want)
 		}
+		if spare := judged(rs).Spare; want && !slices.Contains(spare, raft.ID(stopping)) {
+			t.Errorf("n%d may stop, but only %v are spare", stopping, spare)
+		}
 	})
+}
+
+// Every voter gets a turn in each cycle, and a voter's turn starts at least ten seconds after another has decided.
+func TestTurnsNeverCollide(t *testing.T) {
+	for _, voters := range []int{3, 5, 7} {
+		rs := healthy(voters)
+		var last raft.ID
+		var lastMs int64
+		seen := map[raft.ID]bool{}
+		for ms := int64(1); ms < int64(voters+1)*TurnLasts.Milliseconds(); ms += 500 {
+			rs.Of(1).DateMs = ms
+			for _, id := range filter(rs.voters(), judged(rs).HasTurn) {
+				if last != 0 && id != last && ms-lastMs < 10_000 {
+					t.Fatalf("%v has its turn %d ms after %v", id, ms-lastMs, last)
+				}
+				last = id
+				lastMs = ms
+				seen[id] = true
+			}
+		}
+		if len(seen) != voters {
+			t.Errorf("of %d voters, only %v get a turn", voters, seen)
+		}
+	}
 }

@@ -1,0 +1,140 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/raft"
+	"parley/realnet/wire"
+)
+
+// Answer says whether a server may stop.
+type Answer struct {
+	Yes    bool
+	Reason string // a sentence without the server's name in front, and without a full stop
+}
+
+func no(format string, args ...any) Answer { return Answer{Reason: fmt.Sprintf(format, args...)} }
+
+// CanStop says yes if the other voters are a majority that is caught up and linked both ways, or if there are no
+// others. It is stricter than Spare, because a planned stop can wait until users won't notice it.
+//
+// Servers answer at different moments. So "caught up" means to have the entries up to commit, which the caller has
+// taken from earlier reports.
+func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
+	c := v.cluster
+	rs := c.Reports
+	voters := rs.voters()
+	others := without(voters, id)
+	need := len(voters)/2 + 1
+	leader := rs.leader()
+	switch {
+	case len(rs) == 0:
+		return no("no server answers")
+	case len(others) == 0:
+		return Answer{true, "it is the only voter, so nobody can send until it is back"}
+	case len(others) < need:
+		return no("the cluster has only two voters, and needs both")
+	case leader.GetDiverged():
+		return no("the servers hold different data, and a restart would make them forget that")
+	case leader != nil && rs.membersChange():
+		return no("the members are being changed")
+	}
+	var able []raft.ID
+	var troubles []string
+	for _, other := range others {
+		if trouble := c.unreadiness(other, id, commit); trouble != "" {
+			troubles = append(troubles, fmt.Sprintf("%v %s", other, trouble))
+		} else {
+			able = append(able, other)
+		}
+	}
+	majority := rs.linkedGroup(nil, able, need)
+	responding := filter(voters, func(id raft.ID) bool { return rs.Of(id) != nil })
+	switch {
+	case majority == nil:
+		troubles = append(troubles, rs.missingLinks(able)...)
+		return no("the others are no majority without it: %s", strings.Join(troubles, "; "))
+	case c.allShort(able) && !c.allShort(responding):
+		return no("the others would refuse messages, because their disks are filling up")
+	}
+	if len(majority) == 1 {
+		return Answer{true, JoinIDs(majority) + " is a majority by itself"}
+	}
+	return Answer{true, JoinIDs(majority) + " are a majority that is caught up and linked both ways"}
+}
+
+// CanStopAny is CanStop for whichever voter is the hardest to do without.
+func (v *Verdict) CanStopAny(commit uint64) Answer {
+	answer := no("no server answers")
+	for _, id := range v.cluster.Reports.voters() {
+		if answer = v.CanStop(id, commit); !answer.Yes {
+			return no("%v may not stop: %s", id, answer.Reason)
+		}
+		answer.Reason = "any one server may stop"
+	}
+	return answer
+}
+
+// membersChange says that a majority of the listed voters may not be enough, because one of the earlier
+// voters is needed too.
+func (rs Reports) membersChange() bool {
+	return rs.Newest().GetMembersIndex() > rs.Commit() ||
+		slices.ContainsFunc(rs.Members(), (*wire.MemberStatus).GetLeaving)
+}
+
+// unreadiness says why a voter cannot take over from the stopping server right now. It is empty if it can.
+func (c *cluster) unreadiness(id, stopping raft.ID, commit uint64) string {
+	r := c.Reports.Of(id)
+	leader := c.Reports.leader()
+	unfitness := c.unfitness(id, Leadership{ID: raft.ID(leader.GetId()), Term: leader.GetTerm()})
+	// A server that serves no browsers may stop regardless. Otherwise a wrong flag on all servers could never be fixed.
+	stops := c.Reports.Of(stopping)
+	servesBrowsers := stops.GetPage() != "" && !stops.GetWebPending()
+	switch {
+	case r.GetDiskTestOverdue():
+		return waitsForDisk
+	case unfitness != "":
+		return unfitness
+	case c.saved(id) < commit:
+		return behind(c.saved(id), commit)
+	case r.GetWebPending() && servesBrowsers:
+		return "is not serving the web app yet"
+	}
+	return ""
+}
+
+func (rs Reports) missingLinks(ids []raft.ID) (missing []string) {
+	for _, from := range ids {
+		for _, to := range ids {
+			if from != to && !rs.hasLink(from, to) {
+				missing = append(missing, fmt.Sprintf("%v has no link to %v", from, to))
+			}
+		}
+	}
+	return missing
+}
+
+// Servers that all ask at the same moment would all get a yes. To prevent that, time is divided into turns, which the
+// voters take in order. A voter may decide to stop only at the start of its turn, and the rest of the turn is for the
+// stop to become visible. All callers use the leader's clock. Unlike a lock, this needs nothing from the running
+// servers, which during an upgrade are still on the old version.
+const (
+	TurnLasts  = 15 * time.Second
+	turnOpenMs = 4000
+)
+
+// HasTurn reports whether a server that may stop can do so now without colliding with another server's stop.
+func (v *Verdict) HasTurn(id raft.ID) bool {
+	voters := v.cluster.Reports.voters()
+	place := slices.Index(voters, id)
+	date := v.cluster.Reports.leader().GetDateMs() // 0 before version 0.3
+	if place < 0 || len(voters) == 1 || date == 0 {
+		return true
+	}
+	turnMs := uint64(TurnLasts.Milliseconds())
+	inCycle := uint64(date) % (turnMs * uint64(len(voters)))
+	return inCycle/turnMs == uint64(place) && inCycle%turnMs < turnOpenMs
+}

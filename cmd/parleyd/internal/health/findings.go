@@ -1,0 +1,200 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/internal/latency"
+	"parley/realnet/wire"
+)
+
+// Finding is one thing that is wrong.
+type Finding struct {
+	Cause   Cause
+	Servers []raft.ID // empty if it affects no particular server, or if the server's name is unknown
+	Text    string    // a sentence in lower case, without a full stop
+}
+
+// Cause is the kind of a Finding. Its values appear in JSON and in metrics.
+type Cause string
+
+// The causes.
+const (
+	Diverged     Cause = "diverged"
+	DiskErrors   Cause = "disk-errors"
+	DiskStalled  Cause = "disk-stalled"
+	DiskFull     Cause = "disk-full"
+	CrashLoop    Cause = "crash-loop"
+	Down         Cause = "down"
+	DNS          Cause = "dns"
+	Unreachable  Cause = "unreachable"
+	Rejected     Cause = "rejected"
+	BrokenLink   Cause = "broken-link"
+	Repairing    Cause = "repairing"
+	CatchingUp   Cause = "catching-up"
+	SlowDisk     Cause = "slow-disk"
+	FlappingLink Cause = "flapping-link"
+	PacketLoss   Cause = "packet-loss"
+	SlowLink     Cause = "slow-link"
+	Election     Cause = "election"
+	Other        Cause = "other"
+)
+
+// Causes lists all causes, the most serious first.
+var Causes = []Cause{Diverged, DiskErrors, DiskStalled, DiskFull, CrashLoop, Down, DNS, Unreachable, Rejected,
+	BrokenLink, Repairing, CatchingUp, SlowDisk, FlappingLink, PacketLoss, SlowLink, Election, Other}
+
+const (
+	// A server is in a crash loop after leastCrashes, until it has stayed up for stableAfterMs.
+	leastCrashes  = 3
+	stableAfterMs = 5 * 60_000
+	// mostBehindMs is how long a follower may take to save a committed entry.
+	mostBehindMs = 10_000
+)
+
+func (c *cluster) findings() (list []Finding) {
+	if len(c.Reports) == 0 {
+		list = c.addressFindings()
+	}
+	for _, m := range c.Reports.Members() {
+		id := raft.ID(m.GetId())
+		add := func(cause Cause, format string, args ...any) {
+			list = append(list, Finding{cause, []raft.ID{id}, fmt.Sprintf(format, args...)})
+		}
+		if c.isCrashLooping(id) {
+			add(CrashLoop, "%v keeps crashing and restarting", id)
+		}
+		if c.Reports.Of(id) != nil {
+			c.checkDisk(id, add)
+			c.checkData(id, add)
+		} else if !c.isRunning(id) {
+			f := absence(id.String(), c.failure(id))
+			if slices.Contains(c.DNSFailing, m.GetAddress()) {
+				f.Text += ", and its host name does not resolve"
+			}
+			add(f.Cause, "%s", f.Text)
+		}
+	}
+	list = slices.Concat(list, c.dnsFindings(), c.linkFindings())
+	if c.leader.ID == 0 && len(c.Reports) > 0 && len(list) == 0 {
+		list = append(list, Finding{Cause: Election, Text: "the servers are electing a leader"})
+	}
+	slices.SortStableFunc(list, func(a, b Finding) int {
+		return cmp.Compare(slices.Index(Causes, a.Cause), slices.Index(Causes, b.Cause))
+	})
+	return list
+}
+
+// addressFindings is for a cluster in which no server has responded, so that their names are unknown.
+func (c *cluster) addressFindings() (list []Finding) {
+	for _, address := range slices.Sorted(maps.Keys(c.Failures)) {
+		list = append(list, absence("the server at "+address, c.Failures[address]))
+	}
+	return list
+}
+
+func absence(server string, why Failure) Finding {
+	switch why {
+	case NoResponse:
+		return Finding{Cause: Unreachable, Text: server + " does not respond"}
+	case HasDiskErrors:
+		return Finding{Cause: DiskErrors, Text: server + " is running, but its disk returns I/O errors"}
+	case HasNoSpace:
+		return Finding{Cause: DiskFull, Text: server + " is running, but its disk is too full to open the database"}
+	}
+	return Finding{Cause: Down, Text: server + " is not running"}
+}
+
+type addFinding func(cause Cause, format string, args ...any)
+
+func (c *cluster) checkDisk(id raft.ID, add addFinding) {
+	r := c.Reports.Of(id)
+	stalled := time.Duration(max(r.GetStalledMs(), r.GetProbeStalledMs())) * time.Millisecond
+	sync := time.Duration(r.GetMedianSyncUs()) * time.Microsecond
+	switch {
+	case stalled > 0:
+		add(DiskStalled, "the disk of %v has not responded for %v", id, stalled.Round(time.Second))
+	case r.GetFull():
+		add(DiskFull, "the disk of %v is full", id)
+	case r.GetShortOfSpace():
+		add(DiskFull, "the disk of %v is almost full", id)
+	case sync >= latency.SlowMedianSync:
+		add(SlowDisk, "the disk of %v is slow: a write typically takes %.1f s", id, sync.Seconds())
+	case sync == 0 && HasSlowSyncs(r):
+		add(SlowDisk, "the disk of %v is slow: a write takes up to %.1f s", id, float64(r.GetFsyncP99Us())/1e6)
+	}
+}
+
+func (c *cluster) checkData(id raft.ID, add addFinding) {
+	switch r := c.Reports.Of(id); {
+	case r.GetDiverged() && id == c.leader.ID:
+		add(Diverged, "the servers hold different data, and none is known to be right")
+	case r.GetQuarantine() == replica.Joining:
+		add(CatchingUp, "%v is new and is still copying the data", id)
+	case r.GetMending()+r.GetQuarantine() != "":
+		add(Repairing, "%v is repairing its data from the other servers", id)
+	case !c.isCatchingUp(id) || !c.follows(id, c.leader) || r.GetFull(): // those have another cause
+	case member(c.Reports.Of(c.leader.ID), id).GetSnapshot():
+		add(CatchingUp, "%v is catching up from a snapshot, and has %d of %d entries", id, c.saved(id),
+			c.Reports.Commit())
+	default:
+		add(CatchingUp, "%v is catching up, and has %d of %d entries", id, c.saved(id), c.Reports.Commit())
+	}
+}
+
+func (c *cluster) isCatchingUp(id raft.ID) bool {
+	progress := member(c.Reports.Of(c.leader.ID), id)
+	return progress.GetSnapshot() || progress.GetBehindMs() > mostBehindMs
+}
+
+// isCrashLooping relies on the other servers while a server is between two crashes.
+func (c *cluster) isCrashLooping(id raft.ID) bool {
+	if r := c.Reports.Of(id); r != nil {
+		return r.GetCrashes() >= leastCrashes && r.GetUptimeMs() < stableAfterMs
+	}
+	for _, r := range c.Reports {
+		if m := member(r, id); m.GetRestarts() >= leastCrashes && m.GetHeardMs() < provenAfterMs {
+			return !c.isRunning(id) && c.failure(id) == Refused
+		}
+	}
+	return false
+}
+
+// dnsFindings ignores the names of servers that are not running, because Kubernetes removes the record of a stopped pod.
+func (c *cluster) dnsFindings() []Finding {
+	var hosts, machines []string
+	note := func(machine, address string) {
+		if slices.ContainsFunc(c.Reports.Members(), func(m *wire.MemberStatus) bool {
+			return m.GetAddress() == address && !c.isRunning(raft.ID(m.GetId()))
+		}) {
+			return
+		}
+		host, _, _ := net.SplitHostPort(address) // an address that was looked up is well-formed
+		hosts = append(hosts, host)
+		if !slices.Contains(machines, machine) {
+			machines = append(machines, machine)
+		}
+	}
+	for _, address := range c.DNSFailing {
+		note("this machine", address)
+	}
+	for _, r := range c.Reports {
+		for _, m := range r.GetMembers() {
+			if m.GetDnsFailing() {
+				note(raft.ID(r.GetId()).String(), m.GetAddress())
+			}
+		}
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+	slices.Sort(hosts)
+	text := fmt.Sprintf("DNS lookups of %s are failing on %s", joinWords(slices.Compact(hosts)), joinWords(machines))
+	return []Finding{{Cause: DNS, Text: text}}
+}

@@ -1,0 +1,130 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/raft"
+	"parley/realnet/wire"
+)
+
+const (
+	// HeardLatelyMs is less than parleyd status waits for a response, so a server that hung when it was asked was not
+	// heard lately.
+	HeardLatelyMs = 1000
+	// LinkWithinMs is how long servers that have just started may take to link.
+	LinkWithinMs = 5000
+
+	leastReconnects  = 3
+	leastLossPercent = 5
+	slowRoundTripMs  = 250
+)
+
+// isConnected reports whether there are links in both directions, direct or not.
+func isConnected(m *wire.MemberStatus) bool {
+	return (m.GetLinked() && m.GetLinkError() == "") || m.GetDetoured()
+}
+
+// hears reports whether a server is connected to a peer and has just heard from that peer.
+func hears(r *wire.StatusReply, peer raft.ID) bool {
+	m := member(r, peer)
+	return isConnected(m) && m.GetHeardMs() >= 0 && m.GetHeardMs() < HeardLatelyMs
+}
+
+// NamesAsTooOld reports whether a link's error is replica.OlderProgram for this server. Only its text crosses the wire.
+func NamesAsTooOld(linkError, server string) bool {
+	return strings.Contains(linkError, "the program on "+server+" knows only level")
+}
+
+// link is the connection between two running servers. The lower ID is first.
+type link [2]raft.ID
+
+func (l link) String() string { return fmt.Sprintf("%v and %v", l[0], l[1]) }
+
+// linkFindings returns one finding for each cause, because a single machine often affects all of its links.
+func (c *cluster) linkFindings() (list []Finding) {
+	var running []raft.ID
+	for _, m := range c.Reports.Members() {
+		if id := raft.ID(m.GetId()); c.isRunning(id) {
+			running = append(running, id)
+		}
+	}
+	links := map[Cause][]link{}
+	first := map[Cause]string{}
+	for i, a := range running {
+		for _, b := range running[i+1:] {
+			if cause, text := c.checkLink(link{a, b}); cause != "" {
+				links[cause] = append(links[cause], link{a, b})
+				if first[cause] == "" {
+					first[cause] = text
+				}
+			}
+		}
+	}
+	for _, cause := range Causes {
+		if affected := links[cause]; len(affected) > 0 {
+			list = append(list, Finding{cause, endsOf(affected), first[cause] + likewise(affected[1:])})
+		}
+	}
+	return append(list, c.hiddenFindings(running)...)
+}
+
+func endsOf(links []link) (ids []raft.ID) {
+	for _, l := range links {
+		ids = append(ids, l[:]...)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+func likewise(links []link) string {
+	switch len(links) {
+	case 0:
+		return ""
+	case 1:
+		return fmt.Sprintf(". The link between %v is also affected", links[0])
+	}
+	return fmt.Sprintf(". %d other links are also affected", len(links))
+}
+
+// checkLink returns the most serious problem that either end reports, if any.
+func (c *cluster) checkLink(l link) (Cause, string) {
+	a := c.Reports.Of(l[0])
+	b := c.Reports.Of(l[1])
+	ab := member(a, l[1])
+	ba := member(b, l[0])
+	isSettled := (a == nil || a.GetUptimeMs() > LinkWithinMs) && (b == nil || b.GetUptimeMs() > LinkWithinMs)
+	for _, m := range []*wire.MemberStatus{ab, ba} {
+		switch why := m.GetLinkError(); {
+		case why == "" || !isSettled:
+		case m.GetTlsError() != "" || NamesAsTooOld(why, l[0].String()) || NamesAsTooOld(why, l[1].String()):
+			return Rejected, fmt.Sprintf("%v reject each other: %s", l, why)
+		default:
+			return BrokenLink, fmt.Sprintf("the link between %v is broken: %s", l, why)
+		}
+	}
+	reconnects := max(ab.GetReconnects(), ba.GetReconnects())
+	loss := max(ab.GetLossPercent(), ba.GetLossPercent())
+	roundTripMs := max(ab.GetRoundTripMs(), ba.GetRoundTripMs())
+	switch {
+	case reconnects >= leastReconnects:
+		return FlappingLink, fmt.Sprintf("the link between %v has broken %d times in five minutes", l, reconnects)
+	case loss >= leastLossPercent:
+		return PacketLoss, fmt.Sprintf("the link between %v is losing about %d%% of its traffic", l, loss)
+	case roundTripMs >= slowRoundTripMs:
+		return SlowLink, fmt.Sprintf("the link between %v is slow: a round trip takes %d ms", l, roundTripMs)
+	}
+	return "", ""
+}
+
+// hiddenFindings reports running servers that this machine cannot reach, unless DNS explains that.
+func (c *cluster) hiddenFindings(running []raft.ID) []Finding {
+	hidden := filter(running, func(id raft.ID) bool {
+		return c.Reports.Of(id) == nil && !slices.Contains(c.DNSFailing, member(c.Reports.Newest(), id).GetAddress())
+	})
+	if len(hidden) == 0 {
+		return nil
+	}
+	return []Finding{{BrokenLink, hidden, "this machine cannot reach " + JoinIDs(hidden) + ", although other servers can"}}
+}

@@ -1,0 +1,97 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/raft"
+)
+
+// A cluster can lose some voters if the rest contains a majority of fit servers with direct links to each other.
+
+// redundancy returns how many arbitrary voters the cluster can lose, and which single ones.
+func (c *cluster) redundancy() (canLose int, spare []raft.ID) {
+	fit := filter(c.voters, func(id raft.ID) bool { return c.unfitness(id, c.leader) == "" })
+	for canLose < len(c.voters) && c.survivesAny(fit, canLose+1) {
+		canLose++
+	}
+	return canLose, filter(c.voters, func(id raft.ID) bool { return c.survivesAny(without(fit, id), 0) })
+}
+
+// survivesAny reports whether a majority remains of the fit servers after any losses of them have failed.
+func (c *cluster) survivesAny(fit []raft.ID, losses int) bool {
+	if c.Reports.linkedGroup(nil, fit, c.quorum()) == nil || c.allShort(fit) {
+		return false
+	}
+	return losses == 0 ||
+		!slices.ContainsFunc(fit, func(id raft.ID) bool { return !c.survivesAny(without(fit, id), losses-1) })
+}
+
+func without(ids []raft.ID, id raft.ID) []raft.ID {
+	return filter(ids, func(other raft.ID) bool { return other != id })
+}
+
+// provenAfterMs is how long a server in a crash loop must stay up before it counts again.
+const provenAfterMs = 60_000
+
+// unfitness says why the cluster cannot rely on a voter. It is empty if the cluster can.
+func (c *cluster) unfitness(id raft.ID, l Leadership) string {
+	r := c.Reports.Of(id)
+	switch {
+	case r == nil:
+		return "does not answer"
+	case r.GetStalledMs() > 0 || r.GetProbeStalledMs() > 0:
+		return waitsForDisk
+	case r.GetResigning():
+		return "is stopping"
+	case r.GetMending()+r.GetQuarantine() != "":
+		return "fetches data from the others"
+	case r.GetFull():
+		return "has a full disk"
+	case l.ID == 0 || !c.follows(id, l):
+		return "follows no leader that answers"
+	case c.isCatchingUp(id):
+		return behind(c.saved(id), c.Reports.Commit())
+	case c.isCrashLooping(id) && r.GetUptimeMs() < provenAfterMs:
+		return "keeps crashing"
+	}
+	return ""
+}
+
+const waitsForDisk = "waits for its disk"
+
+func behind(has, commit uint64) string {
+	return fmt.Sprintf("is behind, at entry %d of %d", has, commit)
+}
+
+// saved returns the last entry that a server has both applied and saved.
+func (c *cluster) saved(id raft.ID) uint64 {
+	has := c.Reports.Of(id).GetApplied()
+	if leader := c.Reports.leader(); raft.ID(leader.GetId()) != id {
+		has = min(has, member(leader, id).GetMatch())
+	}
+	return has
+}
+
+// hasLink reports whether one server has a direct link to another. Both must agree, because servers up to 0.6 can't
+// tell whether an incoming link is routed through a third server.
+func (rs Reports) hasLink(from, to raft.ID) bool {
+	return member(rs.Of(to), from).GetLinked() && member(rs.Of(from), to).GetLinkError() == ""
+}
+
+// linkedGroup adds candidates to a group, so that all are linked with each other. It returns nil if it
+// cannot reach that size.
+func (rs Reports) linkedGroup(group, candidates []raft.ID, size int) []raft.ID {
+	if len(group) == size {
+		return group
+	}
+	for i, next := range candidates {
+		if slices.ContainsFunc(group, func(id raft.ID) bool { return !rs.hasLink(id, next) || !rs.hasLink(next, id) }) {
+			continue
+		}
+		if found := rs.linkedGroup(append(slices.Clip(group), next), candidates[i+1:], size); found != nil {
+			return found
+		}
+	}
+	return nil
+}

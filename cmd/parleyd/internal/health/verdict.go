@@ -1,0 +1,205 @@
+// Package health decides whether a cluster accepts messages, which servers it could lose, and what is wrong with it.
+// parleyd status, its --can-stop, the administrators' warnings, the web app and the cluster metrics all present the
+// result of Judge, which is a pure function of the servers' status reports.
+//
+// It uses only public fields, so callers with and without the cluster secret get the same verdict. Older servers either
+// report those fields too or leave them at a value that means healthy.
+package health
+
+import (
+	"slices"
+
+	"parley/core/raft"
+	"parley/realnet/wire"
+)
+
+// Evidence is what one machine has learned by asking the servers.
+type Evidence struct {
+	Reports    Reports
+	Failures   map[string]Failure // by address, for servers that have sent no report
+	DNSFailing []string           // addresses whose host names this machine could not resolve
+}
+
+// Failure is why a server has sent no report.
+type Failure uint8
+
+// The failures.
+const (
+	Refused       Failure = iota // its machine responded, but the server is not running there
+	NoResponse                   // that says nothing about the server, because the network may be at fault
+	HasDiskErrors                // the process is running, but cannot open its store
+	HasNoSpace                   // likewise
+)
+
+// State is the verdict in one word.
+type State string
+
+// The states.
+const (
+	Healthy     State = "healthy"
+	Degraded    State = "degraded" // it accepts messages, but something needs attention
+	Unavailable State = "unavailable"
+	Unknown     State = "unknown" // the servers that this machine cannot reach may be working without it
+)
+
+// Verdict is the health of a cluster.
+type Verdict struct {
+	State    State
+	CanLose  int       // any so many voters can fail
+	Spare    []raft.ID // each of these voters can fail on its own
+	Findings []Finding // the most serious first
+
+	Leader Leadership // zero unless a majority confirms it
+	// MajorityStopped means that too many voters are known not to be running for any leader to be elected. Nothing else
+	// justifies suggesting parleyd recover.
+	MajorityStopped bool
+
+	cluster *cluster
+}
+
+// Leadership is a leader in one term.
+type Leadership struct {
+	ID    raft.ID
+	Term  uint64
+	ForMs int64
+}
+
+// cluster is the evidence with what Judge has derived from it so far.
+type cluster struct {
+	Evidence
+	voters []raft.ID // without those that are being removed
+	leader Leadership
+}
+
+// Judge returns the verdict on a cluster.
+func Judge(e Evidence) Verdict {
+	c := &cluster{Evidence: e}
+	for _, m := range e.Reports.Members() {
+		if !m.GetLearner() && !m.GetLeaving() {
+			c.voters = append(c.voters, raft.ID(m.GetId()))
+		}
+	}
+	c.leader = c.confirmedLeader()
+	v := Verdict{Leader: c.leader, Findings: c.findings(), cluster: c}
+	switch {
+	case c.leader.ID == 0 && c.mayWorkUnseen():
+		v.State = Unknown
+	case !c.commits():
+		v.State = Unavailable
+		v.MajorityStopped = c.leader.ID == 0 && len(c.voters) > 0 && !c.isMajority(c.mayBeRunning)
+	default:
+		v.State = Healthy
+		if len(v.Findings) > 0 {
+			v.State = Degraded
+		}
+		v.CanLose, v.Spare = c.redundancy()
+	}
+	return v
+}
+
+// IsAvailable reports whether the cluster is known to accept messages.
+func (v *Verdict) IsAvailable() bool { return v.State == Healthy || v.State == Degraded }
+
+// IsRunning reports whether a server has responded, or is connected to one that has.
+func (v *Verdict) IsRunning(id raft.ID) bool { return v.cluster.isRunning(id) }
+
+// AddProblem adds a problem that has no bearing on availability, such as a failed backup.
+func (v *Verdict) AddProblem(text string) {
+	v.Findings = append(v.Findings, Finding{Cause: Other, Text: text})
+	if v.State == Healthy {
+		v.State = Degraded
+	}
+}
+
+func (c *cluster) quorum() int { return len(c.voters)/2 + 1 }
+
+func (c *cluster) isMajority(counts func(raft.ID) bool) bool {
+	return len(filter(c.voters, counts)) >= c.quorum()
+}
+
+func filter(ids []raft.ID, keep func(raft.ID) bool) []raft.ID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id raft.ID) bool { return !keep(id) })
+}
+
+// confirmedLeader returns the newest leader that a majority follows. Neither the leader nor its followers need to
+// respond to this machine, as long as a server that does respond vouches for them.
+func (c *cluster) confirmedLeader() (newest Leadership) {
+	for _, r := range c.Reports {
+		l := Leadership{raft.ID(r.GetLeader()), r.GetTerm(), r.GetLeaderForMs()}
+		own := c.Reports.Of(l.ID)
+		leads := r == own && r.GetRole() == wire.Role_ROLE_LEADER
+		vouches := own == nil && hears(r, l.ID)
+		if (!leads && !vouches) || r.GetStalledMs() > 0 || l.Term < newest.Term {
+			continue
+		}
+		if c.isMajority(func(id raft.ID) bool { return c.follows(id, l) }) {
+			newest = l
+		}
+	}
+	return newest
+}
+
+func (c *cluster) follows(id raft.ID, l Leadership) bool {
+	r := c.Reports.Of(id)
+	if r == nil {
+		return id == l.ID || c.isRunning(id)
+	}
+	return raft.ID(r.GetLeader()) == l.ID && r.GetTerm() == l.Term && r.GetStalledMs() == 0
+}
+
+func (c *cluster) isRunning(id raft.ID) bool {
+	if c.Reports.Of(id) != nil {
+		return true
+	}
+	if leader := c.Reports.leader(); leader != nil { // it exchanges heartbeats with every server
+		return hears(leader, id)
+	}
+	return slices.ContainsFunc(c.Reports, func(r *wire.StatusReply) bool {
+		// Followers send each other nothing, so an open connection is all that one knows of another.
+		leader := raft.ID(r.GetLeader())
+		return hears(r, leader) && isConnected(member(r, id))
+	})
+}
+
+// failure is for a server that has sent no report.
+func (c *cluster) failure(id raft.ID) Failure {
+	return c.Failures[member(c.Reports.Newest(), id).GetAddress()]
+}
+
+func (c *cluster) mayBeRunning(id raft.ID) bool { return c.isRunning(id) || c.failure(id) != Refused }
+
+// mayWorkUnseen reports whether there may be a leader that this machine cannot confirm.
+func (c *cluster) mayWorkUnseen() bool {
+	if len(c.Reports) == 0 {
+		for _, failure := range c.Failures {
+			if failure == NoResponse {
+				return true
+			}
+		}
+		return false
+	}
+	isSilent := func(id raft.ID) bool { return c.Reports.Of(id) == nil && c.failure(id) == NoResponse }
+	return c.isMajority(func(id raft.ID) bool {
+		leader := raft.ID(c.Reports.Of(id).GetLeader())
+		return isSilent(id) || (leader != 0 && isSilent(leader))
+	})
+}
+
+// commits reports whether the leader and a majority can store a new message. A leader that is short of space hands over
+// to a voter that is not.
+func (c *cluster) commits() bool {
+	if c.leader.ID == 0 || c.Reports.Of(c.leader.ID).GetDiverged() {
+		return false
+	}
+	storing := filter(c.voters, func(id raft.ID) bool {
+		r := c.Reports.Of(id)
+		hasWorkingStore := !r.GetFull() && r.GetProbeStalledMs() == 0 && r.GetMending() == ""
+		return c.follows(id, c.leader) && hasWorkingStore && !c.isCatchingUp(id)
+	})
+	return len(storing) >= c.quorum() && !c.allShort(storing)
+}
+
+// allShort reports whether each of these servers would reject messages as the leader.
+func (c *cluster) allShort(ids []raft.ID) bool {
+	return !slices.ContainsFunc(ids, func(id raft.ID) bool { return !c.Reports.Of(id).GetShortOfSpace() })
+}

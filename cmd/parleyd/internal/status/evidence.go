@@ -1,0 +1,83 @@
+package status
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"parley/cmd/parleyd/internal/health"
+	"parley/realnet"
+)
+
+// Besides the servers' reports, the verdict needs to know why the other servers sent none.
+
+// hungUp matches the errors of a connection that was accepted and then closed. gRPC keeps only an error's text.
+var hungUp = regexp.MustCompile(`EOF|connection reset|broken pipe|forcibly closed|server preface|tls:`)
+
+// noteFailures adds the results of asking these addresses to the evidence.
+func noteFailures(ctx context.Context, e *health.Evidence, addresses []string, errs []error) {
+	failures := make([]health.Failure, len(errs))
+	var asking sync.WaitGroup
+	for i, err := range errs {
+		if err != nil {
+			asking.Go(func() { failures[i] = failureAt(ctx, addresses[i], err) })
+		}
+	}
+	asking.Wait()
+	for i, address := range addresses {
+		if errs[i] != nil {
+			e.Failures[address] = failures[i]
+		}
+		if realnet.IsDNSFailing(ctx, address) {
+			e.DNSFailing = append(e.DNSFailing, address)
+		}
+	}
+}
+
+func failureAt(ctx context.Context, address string, err error) health.Failure {
+	switch text := err.Error(); {
+	case strings.Contains(text, "lookup "): // it may quote the name server's "connection refused"
+		return health.NoResponse
+	case strings.Contains(text, "refused") || errors.As(err, new(*realnet.TLSError)):
+		return health.Refused
+	case !hungUp.MatchString(text):
+		return health.NoResponse
+	}
+	switch realnet.AskDiskFailure(ctx, address) {
+	case realnet.DiskHasErrors:
+		return health.HasDiskErrors
+	case realnet.DiskIsFull:
+		return health.HasNoSpace
+	}
+	return health.Refused
+}
+
+// addReport replaces an earlier report of the same server.
+func addReport(e *health.Evidence, a Answer) {
+	for i, r := range e.Reports {
+		if r.GetId() == a.GetId() {
+			e.Reports[i] = a.StatusReply
+			return
+		}
+	}
+	e.Reports = append(e.Reports, a.StatusReply)
+}
+
+// hasHiddenServer reports whether the view relies on one server's word that another is running.
+func (v *View) hasHiddenServer() bool {
+	return slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.isDown() && m.runs })
+}
+
+// refresh asks the servers that have responded again. Their first reports may predate the failure of a server that
+// never responded.
+func refresh(ctx context.Context, e *health.Evidence, addresses []string, keys realnet.ClusterKeys) {
+	answers, _ := AskEach(ctx, addresses, map[string]bool{}, keys)
+	for _, a := range answers {
+		if string(a.GetCluster()) == string(e.Reports[0].GetCluster()) {
+			addReport(e, a)
+		}
+	}
+}

@@ -1,0 +1,201 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
+	"parley/core/raft"
+	"parley/realnet"
+)
+
+// This file puts a health.Verdict into words, and adds the next step for each cause.
+
+// verdictView is a health.Verdict in JSON.
+type verdictView struct {
+	State    health.State  `json:"state"`
+	Summary  string        `json:"summary"`
+	CanLose  int           `json:"can_lose"`
+	Spare    []string      `json:"spare_servers"`
+	Findings []findingView `json:"findings"`
+}
+
+type findingView struct {
+	Cause   health.Cause `json:"cause"`
+	Servers []string     `json:"servers"`
+	Text    string       `json:"text"`
+	Next    string       `json:"next,omitempty"`
+	// InProblems means that View.Wrong has its own sentence for this finding.
+	InProblems bool `json:"in_problems,omitempty"`
+}
+
+func (v *View) describeVerdict() verdictView {
+	view := verdictView{State: v.judged.State, Summary: v.summary(), CanLose: v.judged.CanLose,
+		Spare: namesOf(v.judged.Spare), Findings: []findingView{}}
+	for _, f := range v.judged.Findings {
+		view.Findings = append(view.Findings,
+			findingView{f.Cause, namesOf(f.Servers), cli.OneLine(f.Text), v.nextStep(f.Cause), v.isInProblems(f)})
+	}
+	return view
+}
+
+func namesOf(ids []raft.ID) []string {
+	names := []string{}
+	for _, id := range ids {
+		names = append(names, realnet.NodeName(id))
+	}
+	return names
+}
+
+func (v *View) summary() string {
+	margin := fmt.Sprintf(" and can lose %d servers", v.judged.CanLose)
+	switch {
+	case v.judged.CanLose == 1:
+		margin = " and can lose 1 server"
+	case v.judged.CanLose > 1:
+	case v.hasHiddenServer():
+		margin = ", but this machine cannot confirm that it has a spare server"
+	default:
+		margin = ", but has no spare server"
+	}
+	switch v.judged.State {
+	case health.Healthy:
+		return "Healthy: the cluster accepts messages" + margin
+	case health.Degraded:
+		return "Degraded: the cluster accepts messages" + margin
+	case health.Unavailable:
+		return "Unavailable: the cluster cannot accept messages"
+	}
+	return "Unknown: this machine reaches too few servers to tell whether the cluster accepts messages"
+}
+
+// isInProblems is false for the findings that do not affect the exit code.
+func (v *View) isInProblems(f health.Finding) bool {
+	switch f.Cause {
+	case health.CrashLoop, health.DNS, health.SlowDisk, health.FlappingLink, health.PacketLoss, health.SlowLink,
+		health.DiskErrors: // the problems only say that its server does not respond
+		return false
+	case health.CatchingUp, health.DiskStalled:
+		return slices.ContainsFunc(v.Members, func(m MemberView) bool {
+			return m.ID == realnet.NodeName(f.Servers[0]) && (m.Quarantine != "" || m.isStalled())
+		})
+	}
+	return true
+}
+
+func (v *View) hasCause(cause health.Cause) bool {
+	return slices.ContainsFunc(v.judged.Findings, func(f health.Finding) bool { return f.Cause == cause })
+}
+
+// findingsOf returns the texts of all findings with one cause, and the servers that those name.
+func (v *View) findingsOf(cause health.Cause) (texts string, servers []raft.ID) {
+	var list []string
+	for _, f := range v.judged.Findings {
+		if f.Cause == cause {
+			list = append(list, cli.OneLine(f.Text))
+			servers = append(servers, f.Servers...)
+		}
+	}
+	slices.Sort(servers)
+	return strings.Join(list, "; "), slices.Compact(servers)
+}
+
+func (v *View) nextStep(cause health.Cause) string {
+	_, ids := v.findingsOf(cause)
+	servers := cmp.Or(health.JoinIDs(ids), "the server")
+	disks := cli.Either(len(ids) > 1, "the disks of ", "the disk of ") + servers
+	switch cause {
+	case health.Diverged:
+		return "see \"Servers have different data\" in docs/operating/troubleshooting.md before you restart anything"
+	case health.DiskErrors, health.DiskStalled:
+		return "check " + disks + " (see dmesg). A server resumes automatically when its disk works again"
+	case health.DiskFull:
+		return cmp.Or(v.diskRemedy(), cli.FullDiskRemedy(false))
+	case health.SlowDisk:
+		return "check " + disks + " for faults and for other programs that write heavily"
+	case health.CrashLoop:
+		return "read the log of " + servers + ", and check for a lack of memory (see dmesg)"
+	case health.Down:
+		return "start the servers that are down. A server that has just started may still be checking its data"
+	case health.DNS:
+		return "check the name servers and the DNS records. Until DNS works again, don't change any server's IP address"
+	case health.Unreachable:
+		return "check the machine, the process and the network of " + servers
+	case health.Rejected:
+		return "read the logs of " + servers + ", and compare their versions and addresses"
+	case health.BrokenLink:
+		return "check the network to " + servers + ", and that no firewall is in the way"
+	case health.FlappingLink, health.PacketLoss, health.SlowLink:
+		return "check the network between " + servers + " for congestion and faults"
+	case health.Repairing:
+		return "keep the other servers running until the repair ends, and check " + disks
+	case health.CatchingUp:
+		return "keep the other servers running. If " + servers + " makes no progress, check its disk and network"
+	case health.Election:
+		return "try again in a few seconds. If there is still no leader, read the servers' logs"
+	}
+	return ""
+}
+
+// remedy is the next step for the most serious finding. Without a leader, it covers the stopped servers too.
+func (v *View) remedy() string {
+	if len(v.judged.Findings) == 0 {
+		return ""
+	}
+	cause := v.judged.Findings[0].Cause
+	if v.judged.State == health.Unknown {
+		return "check the status on another server, because the cluster may still be working. Then " +
+			v.nextStep(cause) + ". If the machines are permanently lost, see docs/operating/troubleshooting.md. " +
+			cli.MovedRemedy
+	}
+	steps := []string{v.nextStep(cause)}
+	if v.Leader == "" && cause != health.Down && v.hasCause(health.Down) {
+		steps = append(steps, "Start the servers that are down")
+	}
+	if v.Leader == "" && (v.hasCause(health.Down) || cause == health.Unreachable || cause == health.BrokenLink) {
+		steps = append(steps, cli.MovedRemedy)
+	}
+	if v.judged.MajorityStopped {
+		steps = append(steps, cli.MajorityRemedy)
+	}
+	return strings.Join(steps, ". ")
+}
+
+// remedyIfRunning is for a view without any report. It is empty unless starting the servers is known not to help.
+func (v *View) remedyIfRunning() string {
+	for _, cause := range []health.Cause{health.DiskErrors, health.DiskFull} {
+		if texts, _ := v.findingsOf(cause); texts != "" {
+			return texts + ": " + v.nextStep(cause)
+		}
+	}
+	return ""
+}
+
+func (v *View) remedyIfNobody() string {
+	remedy := cmp.Or(v.remedyIfRunning(), v.ifNobody, "parleyd dev starts three on this machine; --server names others")
+	if dns, _ := v.findingsOf(health.DNS); dns != "" {
+		return dns + ", so check the names and the name servers. Otherwise: " + remedy
+	}
+	return remedy
+}
+
+// printVerdict prints the first lines at a terminal.
+func (v *View) printVerdict(w io.Writer) {
+	fmt.Fprintf(w, "%s.\n", v.Verdict.Summary)
+	var causes []health.Cause
+	for _, f := range v.judged.Findings {
+		causes = append(causes, f.Cause)
+	}
+	for i, cause := range slices.Compact(causes) {
+		texts, _ := v.findingsOf(cause)
+		fmt.Fprintf(w, "%s %s\n", cli.Either(i == 0, "Cause:", "Also: "), texts)
+	}
+	if remedy := v.remedy(); remedy != "" && v.Size > 0 { // otherwise the error's hint follows immediately
+		fmt.Fprintln(w, "Next: ", v.dir.Complete(remedy))
+	}
+	fmt.Fprintln(w)
+}

@@ -1,0 +1,106 @@
+//go:build slow || nightly
+
+package status
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/health"
+	"parley/core/chat"
+	"parley/realnet/wire"
+)
+
+// The new findings start the output at a terminal and reach administrators. They change neither the exit code nor the
+// lines of a pipe, except that a server on which the cluster cannot rely is not counted as a spare.
+func TestFindingsKeepTheExitCode(t *testing.T) {
+	for topic, c := range map[string]struct {
+		change       func(leader, n3 *wire.StatusReply)
+		text, margin string
+	}{
+		"n3 slow disk":   {func(_, r *wire.StatusReply) { r.MedianSyncUs = 500_000 }, "the disk of n3 is slow", "1"},
+		"n3 crash loop":  {func(_, r *wire.StatusReply) { r.Crashes = 3 }, "n3 keeps crashing", "0"},
+		"n3 catching up": {func(r, _ *wire.StatusReply) { r.Members[2].Snapshot = true }, "n3 is catching up", "0"},
+		"n3 stalled":     {func(_, r *wire.StatusReply) { r.ProbeStalledMs = 25_000 }, "the disk of n3 has not", "0"},
+		"cluster dns":    {func(r, _ *wire.StatusReply) { r.Members[2].DnsFailing = true }, "DNS lookups", "1"},
+		"cluster flapping link": {func(r, _ *wire.StatusReply) { r.Members[2].Reconnects = 5 },
+			"the link between n1 and n3 has broken 5 times", "1"},
+		"cluster packet loss": {func(r, _ *wire.StatusReply) { r.Members[2].LossPercent = 20 },
+			"the link between n1 and n3 is losing", "1"},
+		"cluster slow link": {func(r, _ *wire.StatusReply) { r.Members[2].RoundTripMs = 700 },
+			"the link between n1 and n3 is slow", "1"},
+	} {
+		replies := mixedReplies(chat.NewestLevel, "nnn")
+		healthy, _ := printed(judgeReplies(replies), false)
+		c.change(replies[1], replies[3])
+		v := judgeReplies(replies)
+		screen, _ := printed(v, true)
+		lines := strings.Split(screen, "\n")
+		if !strings.HasPrefix(lines[0], "Degraded: ") || !strings.HasPrefix(lines[1], "Cause: "+c.text) ||
+			!strings.HasPrefix(lines[2], "Next: ") {
+			t.Errorf("%s at a terminal:\n%s", topic, screen)
+		}
+		pipe, _ := printed(v, false)
+		if pipe != strings.Replace(healthy, "can lose 1", "can lose "+c.margin, 1) || v.verdict() != nil {
+			t.Errorf("%s exits with %v, and a pipe gets:\n%s", topic, v.verdict(), pipe)
+		}
+		if l, _ := v.warningLook("n1"); len(l.Seen) != 1 || l.Seen[0].Topic != topic {
+			t.Errorf("%s: administrators get %v", topic, l.Seen)
+		}
+	}
+}
+
+// The warning that a server is down stays open until the server has caught up.
+func TestServerThatIsBehindResolvesNoWarning(t *testing.T) {
+	for _, isBehind := range []bool{true, false} {
+		replies := mixedReplies(chat.NewestLevel, "nnn")
+		replies[1].ToldWarnings = []string{"n3 down"}
+		replies[1].Members[2].Snapshot = isBehind
+		look, _ := judgeReplies(replies).warningLook("n1")
+		watch := chat.WarningWatch{After: 10 * time.Minute}
+		resolved := false
+		for ; look.Now < time.Hour; look.Now += watch.Interval() {
+			resolved = resolved || slices.Contains(watch.Look(look), chat.Warn{Topic: "n3 down"})
+		}
+		if resolved == isBehind {
+			t.Errorf("behind: %t, resolved: %t", isBehind, resolved)
+		}
+	}
+}
+
+// Without a leader, the hint suggests starting or recovering servers only if they are known not to be running.
+func TestHintWithoutLeaderFitsTheCause(t *testing.T) {
+	members := []*wire.MemberStatus{{Id: 1, Address: "a:1"}, {Id: 2, Address: "b:1"}, {Id: 3, Address: "c:1"}}
+	for failure, want := range map[health.Failure]string{
+		health.Refused:       "parleyd recover",
+		health.NoResponse:    "may still be working",
+		health.HasDiskErrors: "check the disks of n2 and n3",
+		health.HasNoSpace:    "--ballast 0",
+	} {
+		v := judge(health.Evidence{Reports: health.Reports{{Id: 1, Members: members}},
+			Failures: map[string]health.Failure{"b:1": failure, "c:1": failure}})
+		exit, _ := errors.AsType[*cli.Error](v.verdict())
+		startsOrRecovers := strings.Contains(exit.Hint, "that are down") || strings.Contains(exit.Hint, "recover")
+		if exit.Code != cli.ExitNoQuorum || !strings.Contains(exit.Hint, want) ||
+			startsOrRecovers != (failure == health.Refused) {
+			t.Errorf("failure %d: exit code %d, hint %q", failure, exit.Code, exit.Hint)
+		}
+	}
+}
+
+// A name server that refuses the connection is not a stopped server.
+func TestFailureOfLookupIsNoRefusal(t *testing.T) {
+	for text, want := range map[string]health.Failure{
+		"dial tcp: lookup n2.test on 127.0.0.1:53: read: connection refused": health.NoResponse,
+		"dial tcp 127.0.0.1:2056: connect: connection refused":               health.Refused,
+		"context deadline exceeded":                                          health.NoResponse,
+	} {
+		if got := failureAt(t.Context(), "", errors.New(text)); got != want {
+			t.Errorf("%s: got %d, want %d", text, got, want)
+		}
+	}
+}

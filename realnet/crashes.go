@@ -1,0 +1,43 @@
+package realnet
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// startsName is the file with the dates of the server's starts since its last clean exit. Every start but the first
+// followed a crash. The file only informs the status, so it is not synced and errors are ignored.
+const startsName = "starts.json"
+
+const (
+	crashCountsFor = 10 * time.Minute
+	mostStarts     = 100
+)
+
+// noteStart adds this start to the file.
+func (s *Server) noteStart() {
+	path := filepath.Join(s.cfg.Dir, startsName)
+	var dates []int64
+	if text, err := os.ReadFile(path); err != nil || json.Unmarshal(text, &dates) != nil {
+		dates = nil
+	}
+	dates = append(dates[max(0, len(dates)-mostStarts):], s.cfg.WallDate())
+	s.crashDates = slices.Clone(dates[1:])
+	text, _ := json.Marshal(dates) // cannot fail for this type
+	_ = os.WriteFile(path, text, 0o600)
+}
+
+func (s *Server) noteCleanExit() { _ = os.Remove(filepath.Join(s.cfg.Dir, startsName)) }
+
+func (s *Server) recentCrashes() (n uint32) {
+	now := s.cfg.WallDate()
+	for _, date := range s.crashDates {
+		if date <= now && date > now-crashCountsFor.Milliseconds() {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,35 @@
+package monitor
+
+import "github.com/prometheus/client_golang/prometheus"
+
+// Verdict is the health of the whole cluster as one server sees it, which parleyd status would print there.
+type Verdict struct {
+	Available bool
+	CanLose   int
+	Causes    map[string]bool // whether each possible cause of trouble is present
+}
+
+// verdictSource returns nil while there is no verdict.
+type verdictSource func() *Verdict
+
+// Describe names nothing, because the metrics are missing until the first verdict.
+func (verdictSource) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (source verdictSource) Collect(to chan<- prometheus.Metric) {
+	v := source()
+	if v == nil {
+		return
+	}
+	gauge := func(name, help string, value float64, labels prometheus.Labels) {
+		desc := prometheus.NewDesc("parley_"+name, help, nil, labels)
+		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value)
+	}
+	gauge("cluster_available", "1 if this server can confirm that the cluster accepts messages.", one(v.Available), nil)
+	gauge("cluster_can_lose", "How many voters can fail, counting only those that this server can confirm as healthy.",
+		float64(v.CanLose), nil)
+	for cause, isPresent := range v.Causes {
+		gauge("cluster_problem", "1 if parleyd status on this server reports a finding with this cause.", one(isPresent),
+			prometheus.Labels{"cause": cause})
+	}
+}
