@@ -102,6 +102,9 @@ type ServerConfig struct {
 
 	// Latencies counts how long sends, saves and deliveries take, for the metrics of parleyd. Other programs leave it nil.
 	Latencies *latency.Set
+
+	// BeforeListen is called when the store is open and the server is about to take its port. It may be nil.
+	BeforeListen func()
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before
@@ -217,6 +220,9 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	}
 	if err := s.recover(); err != nil {
 		return nil, err
+	}
+	if cfg.BeforeListen != nil {
+		cfg.BeforeListen()
 	}
 	if s.listener, err = listenAt(s.onHost(context.Background()), cfg.Listen); err != nil {
 		return nil, errors.Join(err, s.store.Close())

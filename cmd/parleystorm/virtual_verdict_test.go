@@ -181,7 +181,7 @@ func (c *machines) killDuringRound(v *server) (restart func() error, err error) 
 }
 
 func (k *verdictCheck) run() error {
-	// A single mismatch can be a coincidence, such as an election or the moment in which a server reopens its store.
+	// A single mismatch can be a coincidence, such as an election or the moment in which systemd restarts a server.
 	var v verdict
 	var mismatch error
 	for range 3 {
@@ -193,7 +193,7 @@ func (k *verdictCheck) run() error {
 			break
 		}
 		k.say("  checking again: %v", mismatch)
-		if err := k.pause(5 * time.Second); err != nil {
+		if err := k.pause(between(k.random, 3*time.Second, 9*time.Second)); err != nil {
 			return err
 		}
 	}

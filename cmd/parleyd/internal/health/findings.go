@@ -82,6 +82,12 @@ func (c *cluster) findings() (list []Finding) {
 		}
 	}
 	list = slices.Concat(list, c.dnsFindings(), c.linkFindings())
+	for _, id := range c.voters {
+		isExplained := slices.ContainsFunc(list, func(f Finding) bool { return slices.Contains(f.Servers, id) })
+		if c.leader.ID != 0 && !c.follows(id, c.leader) && !isExplained {
+			list = append(list, Finding{CatchingUp, []raft.ID{id}, id.String() + " is not following the leader yet"})
+		}
+	}
 	if c.leader.ID == 0 && len(c.Reports) > 0 && len(list) == 0 {
 		list = append(list, Finding{Cause: Election, Text: "the servers are electing a leader"})
 	}

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// HeardLatelyMs is less than parleyd status waits for a response, so a server that hung when it was asked was not
+	// heardLatelyMs is less than parleyd status waits for a response, so a server that hung when it was asked was not
 	// heard lately.
-	HeardLatelyMs = 1000
+	heardLatelyMs = 1000
 	// LinkWithinMs is how long servers that have just started may take to link.
 	LinkWithinMs = 5000
 
@@ -29,7 +29,12 @@ func isConnected(m *wire.MemberStatus) bool {
 // hears reports whether a server is connected to a peer and has just heard from that peer.
 func hears(r *wire.StatusReply, peer raft.ID) bool {
 	m := member(r, peer)
-	return isConnected(m) && m.GetHeardMs() >= 0 && m.GetHeardMs() < HeardLatelyMs
+	return isConnected(m) && WasHeardLately(m)
+}
+
+// WasHeardLately reports whether a peer has just sent something. It allows for retransmissions on a slow link.
+func WasHeardLately(m *wire.MemberStatus) bool {
+	return m.GetHeardMs() >= 0 && m.GetHeardMs() < heardLatelyMs+3*m.GetRoundTripMs()
 }
 
 // NamesAsTooOld reports whether a link's error is replica.OlderProgram for this server. Only its text crosses the wire.
@@ -67,7 +72,7 @@ func (c *cluster) linkFindings() (list []Finding) {
 			list = append(list, Finding{cause, endsOf(affected), first[cause] + likewise(affected[1:])})
 		}
 	}
-	return append(list, c.hiddenFindings(running)...)
+	return append(list, c.hiddenFindings(running, endsOf(slices.Concat(links[PacketLoss], links[SlowLink])))...)
 }
 
 func endsOf(links []link) (ids []raft.ID) {
@@ -118,10 +123,11 @@ func (c *cluster) checkLink(l link) (Cause, string) {
 	return "", ""
 }
 
-// hiddenFindings reports running servers that this machine cannot reach, unless DNS explains that.
-func (c *cluster) hiddenFindings(running []raft.ID) []Finding {
+// hiddenFindings reports running servers that this machine cannot reach, unless DNS or a slow link explains that.
+func (c *cluster) hiddenFindings(running, slow []raft.ID) []Finding {
 	hidden := filter(running, func(id raft.ID) bool {
-		return c.Reports.Of(id) == nil && !slices.Contains(c.DNSFailing, member(c.Reports.Newest(), id).GetAddress())
+		isUnresolved := slices.Contains(c.DNSFailing, member(c.Reports.Newest(), id).GetAddress())
+		return c.Reports.Of(id) == nil && !isUnresolved && !slices.Contains(slow, id)
 	})
 	if len(hidden) == 0 {
 		return nil

@@ -107,6 +107,12 @@ func TestJudge(t *testing.T) {
 		}, "degraded 1 [n1 n2 n3 n4 n5] broken-link[n1 n3] broken-link[n1]"},
 		{"snapshot", 3, func(e *Evidence) { e.at(1, 3).Snapshot = true }, "degraded 0 [n3] catching-up[n3]"},
 		{"far behind", 3, func(e *Evidence) { e.at(1, 3).BehindMs = 60_000 }, "degraded 0 [n3] catching-up[n3]"},
+		{"just restarted", 3, func(e *Evidence) { e.Reports.Of(3).Leader = 0 }, "degraded 0 [n3] catching-up[n3]"},
+		{"too slow to respond", 3, func(e *Evidence) {
+			e.hide(NoResponse, 3)
+			e.at(1, 3).RoundTripMs = 2500
+			e.at(1, 3).HeardMs = 3000
+		}, "degraded 0 [n3] slow-link[n1 n3]"},
 		{"a moment behind", 3, func(e *Evidence) { e.at(1, 3).BehindMs = 900 }, "healthy 1 [n1 n2 n3]"},
 		{"the majority needs a server that is behind", 3, func(e *Evidence) {
 			e.at(1, 3).Snapshot = true

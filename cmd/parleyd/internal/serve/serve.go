@@ -256,9 +256,12 @@ func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
 		go endWith(io.In, cancel) // ends with the process at the latest
 	}
 	var restarts replica.Restarts
+	releasePort := func() {}
+	defer func() { releasePort() }()
 	for tries := 1; ; tries++ {
 		begin := time.Now()
-		err := realnet.Judged(f.live(ctx, io, logger))
+		err := realnet.Judged(f.live(ctx, io, logger, releasePort))
+		releasePort()
 		if missing, ok := errors.AsType[*realnet.MissingAddressError](err); ok {
 			if remedy := f.memory.listenRemedy(); remedy != "" {
 				logger.Error(remedy)
@@ -275,7 +278,8 @@ func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
 			}
 			return f.exitFor(err)
 		}
-		if !f.awaitAgain(ctx, err, pause, logger) {
+		releasePort = f.reportDiskFailure(ctx, err)
+		if !realnet.AwaitAgain(ctx, f.data, err, pause, logger) {
 			return nil
 		}
 	}
@@ -290,9 +294,10 @@ func noDirectoryRemedy() string {
 }
 
 // live is one life of the server. When a disk does not answer, or something has run out, there is another.
-func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger) error {
+func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger, releasePort func()) error {
 	cfg := realnet.ServerConfig{Dir: f.data, Listen: f.listen, Insecure: f.insecure, Logger: logger, Ballast: int64(f.ballast), Limits: f.limits, Password: f.password}
 	on := host.From(ctx)
+	cfg.BeforeListen = releasePort
 	cfg.Network = on.Network
 	cfg.Disk = on.Disk
 	cfg.WallDate = on.Date

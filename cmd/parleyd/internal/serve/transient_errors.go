@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"net"
 	"syscall"
-	"time"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/replica"
@@ -37,13 +35,15 @@ func (f *serveFlags) exitFor(err error) error {
 	return explained
 }
 
-// awaitAgain is realnet.AwaitAgain, and meanwhile lets parleyd status learn that the server is waiting for its disk.
-func (f *serveFlags) awaitAgain(ctx context.Context, err error, pause time.Duration, logger *slog.Logger) bool {
-	if home, unreadable := realnet.LoadHome(f.data); unreadable == nil {
-		listen := cmp.Or(f.listen, home.ListenFor(home.Address(home.ID)))
-		defer background(ctx, func(ctx context.Context) { realnet.ReportDiskFailure(ctx, listen, err) })()
+// reportDiskFailure lets parleyd status learn that the server is waiting for its disk, until stop is called. That
+// includes the next attempt to open the store, which can take long on a failing disk.
+func (f *serveFlags) reportDiskFailure(ctx context.Context, err error) (stop func()) {
+	home, unreadable := realnet.LoadHome(f.data)
+	if unreadable != nil {
+		return func() {}
 	}
-	return realnet.AwaitAgain(ctx, f.data, err, pause, logger)
+	listen := cmp.Or(f.listen, home.ListenFor(home.Address(home.ID)))
+	return background(ctx, func(ctx context.Context) { realnet.ReportDiskFailure(ctx, listen, err) })
 }
 
 // errNoRoute says that no server of a token can be routed to, or that their names do not resolve.

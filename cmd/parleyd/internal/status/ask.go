@@ -89,7 +89,7 @@ func worthWaiting(latest map[string]membersTold, open []string) bool {
 		}
 		answered = true
 		for _, m := range r.GetMembers() {
-			if slices.Contains(open, m.GetAddress()) && m.GetLinked() && m.GetHeardMs() < health.HeardLatelyMs {
+			if slices.Contains(open, m.GetAddress()) && m.GetLinked() && health.WasHeardLately(m) {
 				return true
 			}
 		}
