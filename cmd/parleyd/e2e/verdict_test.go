@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parleyd/internal/health"
 	"parley/cmd/parleyd/internal/status"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -43,7 +42,7 @@ func TestStatusReportsCrashLoop(t *testing.T) {
 	}
 	s.leader()
 	v := status.Ask(t.Context(), s.Addresses)
-	if f := v.Verdict.Findings; len(f) == 0 || f[0].Cause != health.CrashLoop || v.Health != "ok" {
+	if f := v.Verdict.Findings; len(f) == 0 || f[0].Cause != "crash-loop" || v.Health != "ok" {
 		t.Errorf("%s: %+v", v.Health, v.Verdict)
 	}
 }
