@@ -77,6 +77,7 @@ var causesByFault = map[string]string{
 	"disk-slow": slowDiskCauses, "disk-pause": slowDiskCauses, "disk-stall": slowDiskCauses + " disk-stalled",
 	"disk-full": fullDiskCauses, "disk-failing": "disk-errors crash-loop catching-up",
 
+	"files-stall": "", "files-failing": "", // attachments are among the other problems
 	"stuck-reader": "", "stuck-upload": "", "sleep": "", "unanswered-envelopes": "",
 }
 
