@@ -134,6 +134,7 @@ func (f *flakyLinks) beginRound(r *round, k kind) {
 		machines = append(machines, f.c.byServer[v])
 	}
 	f.c.say("  with resets of single connections between servers")
+	f.c.injected.permit("flapping-link broken-link")
 	ctx, stop := context.WithCancel(f.c.ctx)
 	f.stop = stop
 	f.working.Go(func() {

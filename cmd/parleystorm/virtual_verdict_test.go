@@ -71,7 +71,7 @@ var causesByFault = map[string]string{
 	"new-address": cutCauses,
 
 	"freeze": cutCauses + " slow-disk", "isolate": cutCauses, "cut-peers": cutCauses, "cut-link": cutCauses,
-	"cut-outgoing": cutCauses, "cut-incoming": cutCauses,
+	"cut-outgoing": cutCauses, "cut-incoming": cutCauses, connectionsFault: cutCauses,
 	"slow-link": slowLinkCauses + " " + cutCauses, // its delays exceed the operating envelope
 
 	"disk-slow": slowDiskCauses, "disk-pause": slowDiskCauses, "disk-stall": slowDiskCauses + " disk-stalled",
