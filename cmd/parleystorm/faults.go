@@ -113,7 +113,7 @@ type round struct {
 	brief  bool   // it ends on time, whether people have made progress or not
 	client string // whose machine it hits; "": it hits servers
 
-	victim, partner *server // set when the round begins; they differ
+	victim, partner *server // set when the round begins; they differ unless there is a single server
 	keepsMajority   bool    // likewise
 	noEffect        bool
 }
@@ -125,7 +125,7 @@ func (r *round) leavesMajority(members int) bool {
 	switch {
 	case r.fault.mild:
 		return true
-	case r.fault.outage || r.all:
+	case r.fault.outage || r.all || members == 1:
 		return false
 	}
 	return !r.secondFault || (members == 5 && r.fault.name != removeFault)
@@ -181,6 +181,9 @@ func (s *storm) play(r round) error {
 	random := rand.New(rand.NewPCG(r.pick, 0))
 	choose := func(but *server) *server {
 		list := slices.DeleteFunc(s.members(), func(v *server) bool { return v == but })
+		if len(list) == 0 {
+			return but
+		}
 		return list[random.IntN(len(list))]
 	}
 	switch {

@@ -39,7 +39,7 @@ func initOpen(first *server) []string {
 		"--max-queue", "1000000"}
 }
 
-// found makes a cluster of three. begin gives the command that makes the first server.
+// found makes a cluster of three, or a single server. begin gives the command that makes the first server.
 func (s *storm) found(begin func(first *server) []string) error {
 	first, err := s.newServer()
 	if err != nil {
@@ -52,7 +52,7 @@ func (s *storm) found(begin func(first *server) []string) error {
 	if err := s.start(first); err != nil {
 		return err
 	}
-	if _, err := s.leader(); err != nil {
+	if _, err := s.leader(); err != nil || s.single {
 		return err
 	}
 	for range 2 {

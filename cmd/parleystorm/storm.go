@@ -38,6 +38,7 @@ type storm struct {
 	backBy time.Time
 	// noRetries requires operator commands to succeed at the first attempt.
 	noRetries bool
+	single    bool // found creates one server instead of three
 
 	servers  []*server // all that there ever were, by id
 	team     *team

@@ -25,6 +25,7 @@ type kind struct {
 	planned  bool          // an operator causes it, so answers must come within plannedWithin
 	slows    bool          // a majority that needs its victim responds late
 	off      string        // the open fault that it shows. Only -faults turns it on
+	named    bool          // -faults names it
 }
 
 // target is what a kind of fault hits.
@@ -65,6 +66,7 @@ var ownKinds = []kind{
 	{fault: fault{name: "unanswered-envelopes", mild: true}, ownBegin: (*machines).leaveEnvelopes},
 	{fault: fault{name: connectionsFault, mild: true}, ownBegin: (*machines).breakConnections}, // in every plan
 	{fault: fault{name: degradedFault}}, // a separate run instead of a round: see drawPlans
+	{fault: fault{name: singleServer}},  // a size of cluster instead of a round: see isSingle
 }
 
 // allKinds lists the faults of the storm on processes, and then those of virtual time.

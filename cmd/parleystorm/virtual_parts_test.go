@@ -33,11 +33,17 @@ func TestPlan(t *testing.T) {
 		if describe(p) != describe(drawPlan(seed, kinds)) || describe(p) == describe(drawPlan(seed+1, kinds)) {
 			t.Fatalf("seed %d does not choose the plan", seed)
 		}
-		servers := 3
+		founders := 3
+		if p.single {
+			founders = 1
+			drawn[singleServer] = true
+		}
+		servers := founders
 		for _, r := range p.rounds {
 			servers += map[string]int{addFault: 2, removeFault: -2}[r.kind.name]
 			tooLong := r.kind.longest != 0 && r.lasts > r.kind.longest
-			if tooLong || servers < 3 || servers > 5 {
+			lacksPeer := p.single && (r.secondFault || slices.Contains(needsPeers, r.kind.name))
+			if tooLong || lacksPeer || servers < founders || servers > founders+2 {
 				t.Errorf("seed %d has the plan\n%s", seed, describe(p))
 			}
 			drawn[r.kind.name] = true

@@ -18,6 +18,7 @@ type plan struct {
 	purgeAfter time.Duration // a short one keeps the log short, so that servers need snapshots
 	logsInputs bool          // servers run with --diary
 	ballast    int64         // bytes; 0: 1 MiB
+	single     bool          // the cluster starts with one server instead of three
 	rounds     []plannedRound
 
 	// A test may have a script in place of the team and the rounds.
@@ -48,6 +49,13 @@ const (
 
 func isDegraded(k kind) bool { return k.name == degradedFault }
 
+func findKind(kinds []kind, name string) (k kind, found bool) {
+	if i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == name }); i >= 0 {
+		return kinds[i], true
+	}
+	return kind{}, false
+}
+
 // drawPlans returns a seed's runs: one with rounds of faults and one with a degraded majority, if kinds selects them.
 func drawPlans(seed uint64, kinds []kind) (plans []plan) {
 	if slices.ContainsFunc(kinds, func(k kind) bool { return !isDegraded(k) }) {
@@ -67,7 +75,11 @@ func drawPlan(seed uint64, kinds []kind) plan {
 		syncTime:   between(random, 100*time.Microsecond, 10*time.Millisecond),
 		purgeAfter: between(random, 2*time.Second, 30*time.Second).Round(time.Second),
 		logsInputs: random.IntN(10) == 0,
+		single:     isSingle(seed, kinds),
 	}
+	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k kind) bool {
+		return k.name == singleServer || (p.single && slices.Contains(needsPeers, k.name))
+	})
 	isRemove := func(k kind) bool { return k.name == removeFault }
 	drawn := slices.DeleteFunc(slices.Clone(kinds), isRemove) // it follows add
 	drawn = slices.DeleteFunc(drawn, isDegraded)
@@ -95,6 +107,9 @@ func drawPlan(seed uint64, kinds []kind) plan {
 		p.rounds[i].drawOverlap(kinds)
 	}
 	p.addConnectionsRound(seed, kinds)
+	if p.single {
+		p.fitToSingle(random, kinds)
+	}
 	return p
 }
 
@@ -170,6 +185,9 @@ func chooseKinds(list string) ([]kind, error) {
 		if !slices.Contains(known, name) {
 			return nil, fmt.Errorf("-faults has %q, want some of %s", name, strings.Join(known, ","))
 		}
+	}
+	for i := range all {
+		all[i].named = slices.Contains(wanted, all[i].name)
 	}
 	withDefaults = withDefaults || len(wanted) == 0
 	if !withDefaults && slices.Contains(wanted, addFault) != slices.Contains(wanted, removeFault) {

@@ -64,6 +64,10 @@ func (c *machines) run() error {
 	c.patience = backWithin
 	c.poll = 250 * time.Millisecond
 	c.noRetries = true
+	if c.plan.single {
+		c.single = true
+		c.happened[singleServer]++
+	}
 	if err := c.found(initOpen); err != nil {
 		return err
 	}
@@ -205,7 +209,7 @@ func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
 	}
 	// The aftershock is like a second kill, because the round's victims may still be recovering.
 	within := time.Duration(0)
-	if !p.secondFault && (p.kind.target != theCluster || p.kind.mild) {
+	if len(members) > 1 && !p.secondFault && (p.kind.target != theCluster || p.kind.mild) {
 		p.secondFault = true
 		within = p.answerWithin(len(members))
 	}

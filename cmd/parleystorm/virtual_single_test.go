@@ -1,0 +1,36 @@
+//go:build linux && (slow || nightly)
+
+package main
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// Some seeds run a single server. In a larger cluster, repair from a peer hides whatever one server loses.
+
+// singleServer selects those runs in -faults.
+const singleServer = "single-server"
+
+// needsPeers lists the faults that a single server cannot survive, or that cannot affect it.
+var needsPeers = strings.Fields("cut-peers cut-link damage replace-dead restart-all rollout condemn rot")
+
+// isSingle chooses one seed in seven, or every seed if -faults names singleServer.
+func isSingle(seed uint64, kinds []kind) bool {
+	k, selected := findKind(kinds, singleServer)
+	return selected && (k.named || seed%7 == 2)
+}
+
+// fitToSingle removes the second faults, which need another server. It also adds a power cut if the plan has none,
+// because only a single server reveals every missing sync.
+func (p *plan) fitToSingle(random *rand.Rand, kinds []kind) {
+	power, selected := findKind(kinds, "power")
+	if selected && !slices.ContainsFunc(p.rounds, func(r plannedRound) bool { return r.kind.name == power.name }) {
+		p.rounds = append(p.rounds, drawRound(random, power))
+	}
+	for i := range p.rounds {
+		p.rounds[i].secondFault = false
+		p.rounds[i].overlap = nil
+	}
+}
