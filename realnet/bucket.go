@@ -119,6 +119,7 @@ func problemOf(err error) string {
 }
 
 func (s *Server) tryBucket(ctx context.Context, url string, write bool) error {
+	ctx = s.onHost(ctx)
 	b, err := s.openBucket(url)
 	if err != nil {
 		return err

@@ -147,6 +147,7 @@ func (f *files) start(job replica.FileJob) {
 func (f *files) do(ctx context.Context, job *replica.FileJob) (listed []replica.FoundFile, err error) {
 	var bucket Bucket
 	if job.Bucket != "" {
+		ctx = f.server.onHost(ctx)
 		if bucket, err = f.server.openBucket(job.Bucket); err != nil {
 			return nil, err
 		}

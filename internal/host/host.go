@@ -22,6 +22,10 @@ type Host struct {
 	Disk    disk.Disk    // of a server's store, attachments and small files
 	Date    func() int64 // Unix milliseconds
 
+	// RunSelf runs this program as a child process, and returns its combined output and its exit code. The end of ctx
+	// interrupts the child.
+	RunSelf func(ctx context.Context, args []string) (output []byte, code int)
+
 	// SharesProcess says that other machines run in this process. A server then starts no trace, which
 	// would record them all.
 	SharesProcess bool
@@ -32,7 +36,7 @@ type Network interface {
 	// Lookup returns the addresses of a name.
 	Lookup(ctx context.Context, name string) ([]netip.Addr, error)
 
-	// Dial connects to "tcp" at IP:PORT, or to "unix" at a path. Unless ackWithin is 0, the attempt or the connection
+	// Dial connects to "tcp" at HOST:PORT, or to "unix" at a path. Unless ackWithin is 0, the attempt or the connection
 	// ends when the other machine has acknowledged nothing for that long.
 	Dial(ctx context.Context, network, address string, ackWithin time.Duration) (net.Conn, error)
 

@@ -252,7 +252,7 @@ var rooms = []room{
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
-	{name: "cmd/internal/bucket", ours: "cmd/internal/litter cmd/internal/place internal/textfile",
+	{name: "cmd/internal/bucket", ours: "cmd/internal/litter cmd/internal/place internal/host internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview core/chat", modules: "github.com/spf13"},
 	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
@@ -325,7 +325,7 @@ var rooms = []room{
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") + "internal/adminsocket " +
-		"internal/durable cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/litter cmd/internal/place " +
+		"internal/durable internal/host cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/litter cmd/internal/place " +
 		"cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
 		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest")},

@@ -7,16 +7,19 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"time"
+
+	"parley/internal/host"
 )
 
 // newTransport speaks HTTP/1.1, where a connection carries one request. So a connection that stands still
 // is a request that hangs.
 func (b *Bucket) newTransport() http.RoundTripper {
 	return listingCheck{deletionCheck{b, &http.Transport{
-		Proxy: http.ProxyFromEnvironment,
+		Proxy: proxyFor,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			c, err := (&net.Dialer{Timeout: b.patience}).DialContext(ctx, network, address)
+			c, err := b.dial(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}
@@ -26,6 +29,24 @@ func (b *Bucket) newTransport() http.RoundTripper {
 		IdleConnTimeout:     b.patience / 2,
 		DisableCompression:  true,
 	}}}
+}
+
+// proxyFor applies the environment's proxy only on the operating system's network, which the environment describes.
+func proxyFor(r *http.Request) (*url.URL, error) {
+	if host.From(r.Context()).Network != nil {
+		return nil, nil
+	}
+	return http.ProxyFromEnvironment(r)
+}
+
+// dial connects from the host of ctx.
+func (b *Bucket) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, b.patience)
+	defer cancel()
+	if n := host.From(ctx).Network; n != nil {
+		return n.Dial(ctx, network, address, 0)
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
 // deletionCheck notes whether a deletion leaves a marker. The library does not pass that on.

@@ -18,6 +18,7 @@ import (
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/host"
 	"parley/realnet"
 )
 
@@ -324,23 +325,36 @@ func (s *scheduler) confirm(ctx context.Context, name string) error {
 // runCreate runs backup create as a process of its own. So its memory is not the server's, and a write that hangs
 // cannot keep the server from ending.
 func (s *scheduler) runCreate(ctx context.Context, file string) error {
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	args := []string{"backup", "create", "--data=" + s.data, "--scheduled"}
 	if s.recipients != nil {
 		args = append(args, "--recipient="+s.recipients.String())
 	}
-	cmd := exec.CommandContext(ctx, self, append(args, "--", file)...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it removes its files
-	cmd.WaitDelay = time.Second
-	said, err := cmd.CombinedOutput()
-	if err == nil {
+	run := host.From(ctx).RunSelf
+	if run == nil {
+		run = runSelf
+	}
+	said, code := run(ctx, append(args, "--", file))
+	if code == 0 {
 		return nil
 	}
 	why, _, _ := strings.Cut(strings.TrimPrefix(string(said), "parleyd: "), "\n")
-	return &cli.Error{Code: cmd.ProcessState.ExitCode(), Err: errors.New(cmp.Or(why, err.Error()))}
+	return &cli.Error{Code: code, Err: errors.New(why)}
+}
+
+// runSelf is the operating system's host.Host.RunSelf. If the child fails without output, the output is the error.
+func runSelf(ctx context.Context, args []string) (output []byte, code int) {
+	self, err := os.Executable()
+	if err != nil {
+		return []byte(err.Error()), -1
+	}
+	cmd := exec.CommandContext(ctx, self, args...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it removes its files
+	cmd.WaitDelay = time.Second
+	output, err = cmd.CombinedOutput()
+	if err == nil {
+		return output, 0
+	}
+	return []byte(cmp.Or(string(output), err.Error())), cmp.Or(cmd.ProcessState.ExitCode(), -1)
 }
 
 // expect warns if work on so many bytes takes too long. Call done when it has ended.

@@ -21,6 +21,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/host"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/sqlite"
@@ -341,7 +342,7 @@ func (r *recovery) askOthers(ctx context.Context, home *realnet.Home, end raft.I
 	}
 	c, err := realnet.NewClient(realnet.ClientConfig{
 		Servers: slices.Sorted(maps.Keys(keys.Servers)), Keys: realnet.NewKeyring(keys, nil), Insecure: true,
-		Agent: "parleyd recover",
+		Agent: "parleyd recover", Network: host.From(ctx).Network,
 	})
 	if err != nil {
 		return nil, err
