@@ -210,11 +210,16 @@ func (s *storm) play(r round) error {
 	if !r.noEffect {
 		s.happened[r.fault.name]++
 	}
+	s.tellClients()
+	return s.awaitAllProgress("after " + what)
+}
+
+// tellClients gives new devices and webhook senders the present members.
+func (s *storm) tellClients() {
 	if keys, err := realnet.ReadKeys(s.members()[0].dir); err == nil { // else the last ones still name some member
 		s.team.keys.Store(&keys)
 	}
 	s.tellSenders()
-	return s.awaitAllProgress("after " + what)
 }
 
 // awaitAllProgress is awaitProgress that also waits for an upload and a webhook post.

@@ -23,7 +23,7 @@ func (s *storm) members() []*server {
 
 // newServer chooses a directory and addresses. Servers join one at a time, so their ids count up.
 func (s *storm) newServer() (*server, error) {
-	v := &server{id: raft.ID(len(s.servers) + 1)}
+	v := &server{id: raft.ID(len(s.servers) + 1), number: len(s.servers) + 1}
 	v.dir = filepath.Join(s.dir, v.String())
 	if err := s.place(v); err != nil {
 		return nil, err
@@ -103,8 +103,13 @@ func (s *storm) join(member, old *server) error {
 	); err != nil {
 		return err
 	}
+	home, err := realnet.LoadHome(v.dir)
+	if err != nil {
+		return err
+	}
+	v.id = home.ID
 	if s.team != nil {
-		s.tellSenders()
+		s.tellClients()
 	}
 	return s.start(v)
 }

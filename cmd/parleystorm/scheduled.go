@@ -62,6 +62,13 @@ type agenda struct {
 	notices     map[string][]chat.Message      // by reader
 	overdue     map[string]string              // by writer: what it still waits for at the end
 	wrongClocks bool                           // most clocks were ahead at some time, so an item may have come early
+	restores    []restoration
+}
+
+// restoration is a restore or a recovery, after which the cluster holds back the items that it has inherited.
+type restoration struct {
+	fork                    uint64 // the last position that was kept
+	confirmFrom, confirmEnd int64  // when parleyd confirm-restore ran, in Unix milliseconds
 }
 
 // item is a scheduled message or a reminder. Only its writer changes it.
@@ -278,6 +285,34 @@ func (a *agenda) excuseClocks() {
 	a.wrongClocks = true
 }
 
+func (a *agenda) noteRestore(r restoration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.restores = append(a.restores, r)
+}
+
+// checkHolding requires that an item is held if a restored cluster has inherited it and it was due before the restore
+// was confirmed, and that no other item is held.
+func (a *agenda) checkHolding(it *item, messages map[uint64]delivery) error {
+	mayBeHeld := false
+	for _, r := range a.restores {
+		v := it.newest()
+		mayBeHeld = mayBeHeld || (v.timedAt <= r.fork && (v.due <= r.confirmEnd || a.wrongClocks))
+		for at := range messages {
+			v := it.versionAt(at)
+			isInherited := v.at <= r.fork && at > r.fork
+			if isInherited && v.due < r.confirmFrom && !slices.Contains(it.sentNow, at) {
+				return fmt.Errorf("is sent at position %d, although it was due before the restore of position %d was confirmed",
+					at, r.fork)
+			}
+		}
+	}
+	if it.listed.State == chat.Held && !mayBeHeld {
+		return errors.New("is held, although no restored cluster has inherited it when it was due")
+	}
+	return nil
+}
+
 // check compares all items with the messages. Everybody must have read everything.
 // sent counts the messages that the servers have sent at their time, and not those that a writer has sent at once.
 func (a *agenda) check() (sent, failed int, err error) {
@@ -288,7 +323,7 @@ func (a *agenda) check() (sent, failed int, err error) {
 		for _, v := range it.versions {
 			maps.Copy(messages, a.seen[v.text])
 		}
-		if err := it.check(messages, a.wrongClocks); err != nil {
+		if err := errors.Join(a.checkHolding(it, messages), it.check(messages, a.wrongClocks)); err != nil {
 			return 0, 0, fmt.Errorf("scheduled item %d %w", it.id, err)
 		}
 		for at := range messages {
@@ -327,7 +362,7 @@ func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
 		used[v.timedAt] = at
 	}
 	v := it.newest()
-	isKept := it.listed.State == chat.Pending || it.listed.State == chat.Failed
+	isKept := slices.Contains([]chat.ScheduledState{chat.Pending, chat.Failed, chat.Held}, it.listed.State)
 	switch wasSent := used[v.timedAt] != 0; {
 	case it.ended != 0 && it.listed.ID != 0, wasSent && isKept:
 		return fmt.Errorf("is over, and its writer's list has %+v", it.listed)

@@ -88,3 +88,32 @@ func TestRosterCheck(t *testing.T) {
 		}
 	}
 }
+
+// A restore keeps the log up to position 20 and is confirmed at 6000. Only inherited items that were due by then are held.
+func TestHoldingAfterRestore(t *testing.T) {
+	a := agenda{restores: []restoration{{fork: 20, confirmFrom: 6000, confirmEnd: 6010}}}
+	for _, c := range []struct {
+		madeAt uint64
+		due    int64
+		sentAt uint64 // 0: it is held
+		want   string
+	}{
+		{10, 5000, 0, "<nil>"},
+		{10, 5000, 15, "<nil>"},
+		{10, 7000, 30, "<nil>"},
+		{25, 5000, 30, "<nil>"},
+		{10, 5000, 30, "is sent at position 30"},
+		{10, 7000, 0, "is held"},
+		{25, 5000, 0, "is held"},
+	} {
+		it := item{versions: []version{{c.madeAt, c.madeAt, "a", c.due}}}
+		messages := map[uint64]delivery{c.sentAt: {}}
+		if c.sentAt == 0 {
+			it.listed.State = chat.Held
+			clear(messages)
+		}
+		if got := fmt.Sprint(a.checkHolding(&it, messages)); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}

@@ -52,7 +52,8 @@ type platform interface {
 
 // server is one member of the cluster, present or former.
 type server struct {
-	id         raft.ID
+	number     int     // counts the run's servers from 1, and names the directory and the machine
+	id         raft.ID // equals number until a restored cluster gives out the old ids again
 	dir        string
 	listen     string // where it listens
 	advertised string // where the others reach it
@@ -64,7 +65,7 @@ type server struct {
 }
 
 func (v *server) String() string  { return realnet.NodeName(v.id) }
-func (v *server) party() party    { return party(v.id) }
+func (v *server) party() party    { return party(v.number) }
 func (v *server) logPath() string { return v.dir + ".log" }
 
 // wasRemoved says that a server has ended, with this code and these last words, because the storm has removed it.

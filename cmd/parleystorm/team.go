@@ -59,6 +59,7 @@ type team struct {
 	someDiskFull atomic.Bool // likewise, for any disk
 	pace         atomic.Pointer[pace]
 	promise      promise
+	gate         gate
 	writers      atomic.Int64 // people who may still give commands
 	pages        atomic.Int64 // of history, and files, read since the people were told to finish
 	compared     atomic.Int64 // activities that were not empty, by checkActivity
@@ -458,11 +459,13 @@ func (p *person) drain(feed *client.Feed) {
 
 // start makes a request that is repeated until the cluster decides it, and returns what waits for that.
 func (p *person) start(r client.Request) (wait func() replica.Reply) {
+	leave := p.passGate(r.Command)
 	begin := time.Now()
 	outcome := make(chan client.Outcome, 1)
 	answered := p.expectAnswer(p.name, cmp.Or[any](r.Command, r.Query))
 	r.Done = func(o client.Outcome) {
 		answered()
+		leave()
 		outcome <- o
 	}
 	p.via().Start(r)

@@ -83,7 +83,10 @@ func (a *archivist) join(c *machines) error {
 	return nil
 }
 
-func (a *archivist) beginRound(r *round, _ kind) {
+func (a *archivist) beginRound(r *round, k kind) {
+	if _, isDisaster := findKind(disasters, k.name); isDisaster {
+		return // the copy could be of the history that is lost
+	}
 	job := copyJob{copyFormat: oneOf(a.random, copyFormats...),
 		on:    a.c.byServer[oneOf(a.random, r.victim, oneOf(a.random, a.c.members()...))],
 		after: oneOf(a.random, 0, between(a.random, time.Millisecond, r.lasts+time.Second), r.lasts)}
@@ -148,7 +151,7 @@ func (a *archivist) take(ctx context.Context, job copyJob) error {
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "FILE", path)
 	}
-	epoch, acknowledged := c.ledger.acknowledged()
+	acknowledged := c.ledger.acknowledged()
 	var stdout, stderr strings.Builder
 	code := parleydtest.Run(ctx, args, strings.NewReader(""), &stdout, &stderr)
 	content, unread := os.ReadFile(path)
@@ -169,7 +172,6 @@ func (a *archivist) take(ctx context.Context, job copyJob) error {
 		return fmt.Errorf("read %s: %w", name, err)
 	}
 	s.name = name
-	s.epoch = epoch
 	if code != exitcode.OK {
 		s.files = nil
 	}
@@ -181,7 +183,7 @@ func (a *archivist) take(ctx context.Context, job copyJob) error {
 func (a *audit) keepSnapshot(s *snapshot, acknowledged uint64) error {
 	a.ledger.mu.Lock()
 	defer a.ledger.mu.Unlock()
-	if s.position < acknowledged && s.epoch == a.ledger.epoch {
+	if s.position < acknowledged {
 		return fmt.Errorf("%s ends at position %d, but position %d was acknowledged before it began",
 			s.name, s.position, acknowledged)
 	}
@@ -269,22 +271,17 @@ func readExport(content []byte, stdout string) (*snapshot, error) {
 
 // checkCopies is for a cluster whose clients have all left.
 func (c *machines) checkCopies() error {
-	compared := 0
 	for _, s := range c.snapshots {
-		if s.epoch != c.ledger.epoch { // a restore has left commands undecided
-			continue
-		}
 		if err := c.ledger.compare(s, c.team.filesWith(named)); err != nil {
 			return checkError{copiesAgree, err}
 		}
-		compared++
 	}
 	found, err := c.checkIndexes()
 	if err != nil {
 		return checkError{copiesAgree, err}
 	}
 	c.figure("copies", "%d backups and exports match %d messages; searches found all %d expected hits",
-		compared, len(c.ledger.entries), found)
+		len(c.snapshots), len(c.ledger.entries), found)
 	return nil
 }
 

@@ -65,7 +65,9 @@ func (m *machine) loadDisk() (err error) {
 	})
 	mirror.Adopt(attachmentsName)
 	m.mirror.Store(mirror)
-	m.cluster.mirrored.Store(m, true)
+	if !m.isTrial {
+		m.cluster.mirrored.Store(m, true)
+	}
 	return nil
 }
 
@@ -101,7 +103,7 @@ const betweenGlitches = 3 * time.Second
 func (m *machine) glitches(name string) bool {
 	m.glitching.Lock()
 	defer m.glitching.Unlock()
-	if !m.cluster.hasGlitches.Load() || m.hasDiskTrouble() || time.Since(m.lastGlitch) < betweenGlitches {
+	if m.isTrial || !m.cluster.hasGlitches.Load() || m.hasDiskTrouble() || time.Since(m.lastGlitch) < betweenGlitches {
 		return false
 	}
 	if m.glitchDice == nil {
@@ -145,8 +147,8 @@ func troubleFiles(stalls bool) func(*machines, *round) (func() error, error) {
 	}
 }
 
-// checkStored requires that a majority of the voters would keep an acknowledged file through a power cut right now. A
-// real power cut rarely shows such a loss, because one surviving copy repairs the others.
+// checkStored requires that a majority of the voters would keep an acknowledged file through a power cut right now,
+// unless the bucket has it. A real power cut rarely shows such a loss, because one surviving copy repairs the others.
 func (c *machines) checkStored(f *sharedFile) {
 	content := contentOf(f.seed, f.Size)
 	name := copyName(f)
@@ -159,7 +161,7 @@ func (c *machines) checkStored(f *sharedFile) {
 			keepers = append(keepers, m.server.String())
 		}
 	}
-	if len(keepers) > len(dirs)/2 {
+	if len(keepers) > len(dirs)/2 || (c.s3 != nil && c.bucketLacks([]*sharedFile{f}) == nil) {
 		return
 	}
 	voters := len(dirs)

@@ -69,12 +69,12 @@ var ownKinds = []kind{
 	{fault: fault{name: singleServer}},  // a size of cluster instead of a round: see isSingle
 }
 
-// allKinds lists the faults of the storm on processes, and then those of virtual time.
+// allKinds lists the faults of the storm on processes, then those of virtual time, and then the operator's procedures.
 func allKinds() (list []kind) {
 	for _, f := range faults {
 		list = append(list, kind{fault: f, planned: f.name == "stop"})
 	}
-	return append(list, ownKinds...)
+	return slices.Concat(list, ownKinds, allProcedures())
 }
 
 func (k kind) beginOn(c *machines, r *round) (end func() error, err error) {

@@ -24,9 +24,8 @@ type ledger struct {
 	history
 }
 
-// history is what was acknowledged in one epoch. A restore starts a new one.
+// history is what was acknowledged. It continues across a restore, which loses none of it: see disaster.
 type history struct {
-	epoch   uint64
 	highest uint64 // the highest position of an acknowledged command
 	entries map[place]*entry
 
@@ -57,6 +56,8 @@ func (l *ledger) observe(name string, o *client.Observation) {
 	defer l.mu.Unlock()
 	if l.pending == nil {
 		l.pending = map[uint64]chat.Command{}
+		l.history = history{entries: map[place]*entry{}, expiring: map[chat.ConversationID]bool{},
+			deletedRooms: map[chat.ConversationID]uint64{}, erasedUsers: map[string]uint64{}}
 	}
 	switch o.Kind {
 	case client.Called:
@@ -64,7 +65,7 @@ func (l *ledger) observe(name string, o *client.Observation) {
 	case client.Answered:
 		command := l.pending[o.Op]
 		isApplied := command != nil && o.Reply.Class == session.Applied && o.Reply.Code == ""
-		if isApplied && l.enter(o.Reply.Pos.Epoch) {
+		if isApplied {
 			l.apply(name, command, &o.Reply)
 		}
 		delete(l.pending, o.Op)
@@ -73,21 +74,10 @@ func (l *ledger) observe(name string, o *client.Observation) {
 	case client.Pushed: // a webhook's response doesn't say where its message is
 		m := o.Push.Message
 		isPost := m != nil && m.Program && m.Edited == 0 && strings.HasPrefix(m.Body, "post")
-		if isPost && l.enter(o.Push.Pos.Epoch) {
+		if isPost {
 			l.entryAt(place{m.Conversation, m.Seq}).texts[m.Index] = gist(m.Body)
 		}
 	}
-}
-
-// enter reports whether an epoch is the newest, and starts its history if necessary.
-func (h *history) enter(epoch uint64) bool {
-	if epoch > h.epoch || h.entries == nil {
-		expiring := map[chat.ConversationID]bool{}
-		maps.Copy(expiring, h.expiring) // a restore may keep those rooms
-		*h = history{epoch: epoch, entries: map[place]*entry{}, expiring: expiring,
-			deletedRooms: map[chat.ConversationID]uint64{}, erasedUsers: map[string]uint64{}}
-	}
-	return epoch == h.epoch
 }
 
 func (h *history) apply(name string, command chat.Command, r *replica.Reply) {
@@ -125,10 +115,10 @@ func (h *history) entryAt(at place) *entry {
 }
 
 // acknowledged returns the position that a copy must reach if it is started now.
-func (l *ledger) acknowledged() (epoch, position uint64) {
+func (l *ledger) acknowledged() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.epoch, l.highest
+	return l.highest
 }
 
 // gist returns the unique part of a text. It omits the lines that name files and a leading mention, which an export
@@ -170,11 +160,11 @@ func (h *history) places() []place {
 
 // snapshot is the content of a backup or an export.
 type snapshot struct {
-	name            string
-	epoch, position uint64
-	texts           map[string]int      // how many messages have each gist
-	files           map[string][32]byte // the SHA-256 of each attachment, by name; nil: the command reported gaps
-	keepsErased     bool                // it may contain erased messages that the server has yet to sweep
+	name        string
+	position    uint64
+	texts       map[string]int      // how many messages have each gist
+	files       map[string][32]byte // the SHA-256 of each attachment, by name; nil: the command reported gaps
+	keepsErased bool                // it may contain erased messages that the server has yet to sweep
 }
 
 // compare requires each message once, with the text that it had at the snapshot's position, and no earlier or later

@@ -27,6 +27,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
 	"parley/cmd/parleyd/parleydtest"
 	"parley/cmd/parleystorm/internal/virtual"
 	"parley/internal/host"
@@ -49,6 +51,7 @@ type machines struct {
 	net      *virtual.Network
 	watchdog *virtual.Watchdog
 	certFile string // the page's certificate and its key
+	nextCert []byte // what replaces that file at a renewal
 	trusted  *x509.CertPool
 	accepted atomic.Int64
 	outbox   io.Closer // nil: nobody has one yet
@@ -57,6 +60,12 @@ type machines struct {
 
 	slowestReturn time.Duration // from a fault's end to a clean status
 	injected      injected
+	faultsEnded   time.Time // zero until the last round is over
+
+	s3            *s3mem.Backend // nil: the plan needs no bucket
+	identityFlags []string       // the secret keys of all backups
+	outsiders     int            // names that were given out
+	formerMembers int            // of all clusters that were replaced
 
 	onPlaced func(*machine) // if set, prepares each new server's machine
 	byServer map[*server]*machine
@@ -85,8 +94,11 @@ func newMachines(s *storm, p plan, unit virtual.Unit) (*machines, error) {
 	return c, c.makeCertificate()
 }
 
-// inspect demands TLS of everybody but the operator, who asks the port for monitoring.
+// inspect demands TLS of everybody but the operator, who asks the port for monitoring, and S3.
 func (c *machines) inspect(to *virtual.Machine, first []byte) {
+	if to.Name == s3Name {
+		return
+	}
 	if first[0] == tlsHandshake {
 		c.accepted.Add(1)
 	} else if !bytes.Contains(first, []byte("\r\nHost: "+to.Name+metricsPort)) {
@@ -96,11 +108,20 @@ func (c *machines) inspect(to *virtual.Machine, first []byte) {
 
 func (c *machines) connections() int64 { return c.accepted.Load() }
 
-// makeCertificate makes one for the shared name and for the servers' own.
-func (c *machines) makeCertificate() error {
+// makeCertificate installs the first certificate, and prepares its renewal.
+func (c *machines) makeCertificate() (err error) {
+	c.trusted = x509.NewCertPool()
+	c.certFile = filepath.Join(c.dir, "page.pem")
+	first, firstErr := c.issueCertificate()
+	c.nextCert, err = c.issueCertificate()
+	return errors.Join(firstErr, err, os.WriteFile(c.certFile, first, 0o600))
+}
+
+// issueCertificate returns a trusted certificate for the shared name and for the servers' own, with its key.
+func (c *machines) issueCertificate() ([]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	const year = 365 * 24 * time.Hour
 	cert := &x509.Certificate{DNSNames: []string{domain, "*." + domain}, NotBefore: time.Now().Add(-year),
@@ -108,11 +129,9 @@ func (c *machines) makeCertificate() error {
 	certDER, certErr := x509.CreateCertificate(rand.Reader, cert, cert, key.Public(), key)
 	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER})
-	c.trusted = x509.NewCertPool()
 	c.trusted.AppendCertsFromPEM(text)
 	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})...)
-	c.certFile = filepath.Join(c.dir, "page.pem")
-	return errors.Join(certErr, keyErr, os.WriteFile(c.certFile, text, 0o600))
+	return text, errors.Join(certErr, keyErr)
 }
 
 // device returns the machine of a person, a page, a bot or the operator. The first call makes it.
@@ -160,8 +179,11 @@ func (c *machines) serveFlags(m *machine) []string {
 	if c.plan.logsInputs {
 		flags = append(flags, "--diary", m.server.dir+".inputs")
 	}
-	return append(flags, "--data", m.server.dir, "--purge-after", c.plan.purgeAfter.String(),
-		"--metrics", m.Name+metricsPort,
+	flags = append(flags, "--data", m.server.dir, "--purge-after", c.plan.purgeAfter.String())
+	if m.isTrial {
+		return append(flags, "--web", "off")
+	}
+	return append(slices.Concat(flags, c.backupFlags(), m.extraFlags), "--metrics", m.Name+metricsPort,
 		"--web", m.Name+webPort, "--web-cert", c.certFile, "--web-url", "https://"+domain, "--web-name", m.Name)
 }
 
@@ -267,7 +289,7 @@ var diskComplaint = regexp.MustCompile(`the disk is full|has run out of room|can
 func (c *machines) excuses(v *server, logged []byte) bool {
 	m := c.byServer[v]
 	stalled := m.hasStalled.Load() && bytes.Contains(logged, []byte("the disk has stalled"))
-	return stalled || (m.diskWasBad.Load() && diskComplaint.Match(logged))
+	return stalled || c.excusesBackup(logged) || (m.diskWasBad.Load() && diskComplaint.Match(logged))
 }
 
 // close ends all servers, and leaves their stores in their directories.

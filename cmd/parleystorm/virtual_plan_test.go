@@ -19,6 +19,7 @@ type plan struct {
 	logsInputs bool          // servers run with --diary
 	ballast    int64         // bytes; 0: 1 MiB
 	single     bool          // the cluster starts with one server instead of three
+	backups    *backupPlan   // nil: none are scheduled
 	rounds     []plannedRound
 
 	// A test may have a script in place of the team and the rounds.
@@ -84,6 +85,7 @@ func drawPlan(seed uint64, kinds []kind) plan {
 	drawn := slices.DeleteFunc(slices.Clone(kinds), isRemove) // it follows add
 	drawn = slices.DeleteFunc(drawn, isDegraded)
 	drawn = slices.DeleteFunc(drawn, breaksConnections)
+	drawn = slices.DeleteFunc(drawn, isProcedure)
 	random.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
 	drawn = drawn[:min(len(drawn), 2+random.IntN(mostKinds-1))]
 	for range random.IntN(3) * min(len(drawn), 1) {
@@ -107,6 +109,7 @@ func drawPlan(seed uint64, kinds []kind) plan {
 		p.rounds[i].drawOverlap(kinds)
 	}
 	p.addConnectionsRound(seed, kinds)
+	p.addProcedures(seed, kinds)
 	if p.single {
 		p.fitToSingle(random, kinds)
 	}

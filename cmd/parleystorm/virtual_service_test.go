@@ -35,6 +35,11 @@ type machine struct {
 	server  *server
 	shell   *virtual.Process // of the operator's commands
 
+	// These change only while the server is stopped.
+	extraFlags []string // of serve
+	isTrial    bool     // it runs a separate cluster, which serves no web app
+	superseded bool     // it belongs to a cluster that a restore has replaced
+
 	disk       *platter.Platter // nil until the first start
 	trouble    atomic.Pointer[diskTrouble]
 	syncing    chan struct{} // whoever waits here is woken in the middle of a sync
@@ -94,7 +99,7 @@ func (m *machine) start() error {
 		return nil
 	}
 	if m.disk == nil {
-		if err := m.loadDisk(); err != nil {
+		if err := errors.Join(m.cluster.installCredentials(m.server), m.loadDisk()); err != nil {
 			return notRunError{err}
 		}
 	}
@@ -145,8 +150,8 @@ func (m *machine) live(service context.Context) (code int, err error) {
 	date := func() int64 { return time.Now().UnixMilli() + m.clockSkew.Load() }
 	mirror := m.mirror.Load()
 	mirror.Adopt(smallFiles...)
-	ctx := host.With(service,
-		host.Host{Network: l.sockets, Disk: mirror.Process(m.storeDir()), Date: date, SharesProcess: true})
+	ctx := host.With(service, host.Host{Network: l.sockets, Disk: mirror.Process(m.storeDir()), Date: date,
+		RunSelf: runSelf, SharesProcess: true})
 	ctx, l.terminate = context.WithCancel(parleydtest.OnOpened(ctx, l.server.Store))
 	l.dead, l.die = context.WithCancel(context.Background())
 	m.life.Store(l)
@@ -224,7 +229,7 @@ func (m *machine) checkExits() error {
 	for ; len(m.exits) > 0; m.exits = m.exits[1:] {
 		switch e := m.exits[0]; {
 		case e.stopped && e.code == exitcode.OK:
-		case m.server.wasRemoved(e.code, e.lastWords):
+		case m.server.wasRemoved(e.code, e.lastWords), m.wasSuperseded(e):
 		case m.mayNeedPerson(e), m.leavesDiskToUnit(e):
 		case !e.stopped && !m.cluster.unit.Restarts(e.code):
 			const text = "%v has ended with %d, after which the unit leaves it down:\n%s"

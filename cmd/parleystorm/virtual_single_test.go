@@ -4,7 +4,6 @@ package main
 
 import (
 	"math/rand/v2"
-	"slices"
 	"strings"
 )
 
@@ -13,8 +12,10 @@ import (
 // singleServer selects those runs in -faults.
 const singleServer = "single-server"
 
-// needsPeers lists the faults that a single server cannot survive, or that cannot affect it.
-var needsPeers = strings.Fields("cut-peers cut-link damage replace-dead restart-all rollout condemn rot")
+// needsPeers lists the faults that a single server cannot survive, that cannot affect it, or that would leave an offline
+// client without a working address.
+var needsPeers = strings.Fields(`cut-peers cut-link damage replace-dead replace-running restart-all rollout condemn rot
+	new-port`)
 
 // isSingle chooses one seed in seven, or every seed if -faults names singleServer.
 func isSingle(seed uint64, kinds []kind) bool {
@@ -26,7 +27,7 @@ func isSingle(seed uint64, kinds []kind) bool {
 // because only a single server reveals every missing sync.
 func (p *plan) fitToSingle(random *rand.Rand, kinds []kind) {
 	power, selected := findKind(kinds, "power")
-	if selected && !slices.ContainsFunc(p.rounds, func(r plannedRound) bool { return r.kind.name == power.name }) {
+	if selected && !p.has(power.name) {
 		p.rounds = append(p.rounds, drawRound(random, power))
 	}
 	for i := range p.rounds {

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -68,7 +69,7 @@ func (c *machines) run() error {
 		c.single = true
 		c.happened[singleServer]++
 	}
-	if err := c.found(initOpen); err != nil {
+	if err := inOrder(c.startS3, func() error { return c.found(initOpen) }, c.scheduleBackups); err != nil {
 		return err
 	}
 	before, err := c.calmHoldings()
@@ -83,10 +84,8 @@ func (c *machines) run() error {
 	c.figure("bounds", "the slowest promised answer took %v, and the slowest return after a fault %v",
 		c.team.promise.slowestAnswer().Round(time.Millisecond), c.slowestReturn.Round(time.Second))
 	c.figure("glitches", "%d single file operations failed", c.glitches.Load())
-	if err := c.checkCopies(); err != nil {
-		return err
-	}
-	if err := c.checkLeaks(before); err != nil {
+	c.allowForRestores(before)
+	if err := inOrder(c.checkCopies, func() error { return c.checkLeaks(before) }, c.checkLastBackups); err != nil {
 		return err
 	}
 	return c.compareStores()
@@ -114,6 +113,12 @@ func total(byName map[string]int) string {
 func (c *machines) equip(name string, cfg *client.Config) error {
 	cfg.Network = c.device(name).Process
 	cfg.Record = c.ledger.observer(name, cfg.Record)
+	cfg.FollowRestore = c.plan.hasDisaster()
+	if c.plan.has(restoreProcedure) {
+		// The new cluster has new keys, which a client accepts only after a restart. Outsiders restart instead.
+		cfg.Keys = nil
+		cfg.TLS = &tls.Config{InsecureSkipVerify: true}
+	}
 	if name != names[0] {
 		return nil
 	}
@@ -141,6 +146,7 @@ func (c *machines) followPlan() error {
 			return err
 		}
 	}
+	c.faultsEnded = time.Now()
 	for _, clients := range others {
 		if err := clients.finish(); err != nil {
 			return err

@@ -79,6 +79,11 @@ var causesByFault = map[string]string{
 
 	"files-stall": "", "files-failing": "", // attachments are among the other problems
 	"stuck-reader": "", "stuck-upload": "", "sleep": "", "unanswered-envelopes": "",
+
+	"recover": stoppedCauses, restoreProcedure: stoppedCauses, inPlaceProcedure: stoppedCauses,
+	"rollback": stoppedCauses, "retrieve": stoppedCauses, "new-port": stoppedCauses + " " + cutCauses,
+	backupsProcedure: "", moveFilesProcedure: "", "administer": "", "test-restore": "", "migrate": "",
+	"rebuild-search": "", "new-certificate": "",
 }
 
 // lingering lists the causes that status still reports for a while after their fault has ended.

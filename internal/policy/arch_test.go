@@ -374,7 +374,7 @@ var rooms = []room{
 		"realnet/recording realnet/trust realnet/wire",
 		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/virtual internal/disk/platter " +
 			"realnet/backup google.golang.org/grpc " +
-			"cmd/parleystorm/internal/socketbot"},
+			"cmd/parleystorm/internal/socketbot filippo.io/age github.com/johannesboyne/gofakes3"},
 	{name: "cmd/parleystorm/internal/page", ours: "core/chat core/replica core/session internal/pagerules realnet/client realnet/wire",
 		modules: websocket + " google.golang.org/protobuf"},
 	{name: "cmd/parleystorm/internal/virtual", tests: "golang.org/x/net/nettest"},

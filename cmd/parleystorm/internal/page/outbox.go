@@ -159,8 +159,8 @@ func (p *Page) takeNumber(s *socket, reply *replica.Reply) {
 	}
 }
 
-// takeAnswer takes the reply to any attempt of a command. Only this page numbers the device's commands, and nobody
-// restores the cluster. So the rules for a number that was lost or used twice must never apply.
+// takeAnswer takes the reply to any attempt of a command. Only this page numbers the device's commands, and no
+// restore loses one. So the rules for a number that was lost or used twice must never apply.
 func (p *Page) takeAnswer(r *request, reply *replica.Reply) {
 	misnumbered := slices.Contains([]session.Code{session.SeqGap, session.SeqReused, session.Window},
 		session.Code(reply.Code))

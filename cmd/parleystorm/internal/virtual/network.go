@@ -136,6 +136,13 @@ func (n *Network) Alias(name string, m *Machine) {
 	n.names[name] = append(n.names[name], m)
 }
 
+// Unalias undoes Alias.
+func (n *Network) Unalias(name string, m *Machine) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.names[name] = slices.DeleteFunc(n.names[name], func(other *Machine) bool { return other == m })
+}
+
 // Machine has a name and one IP address.
 type Machine struct {
 	Name string

@@ -1,0 +1,47 @@
+package page
+
+import (
+	"net/http"
+	"net/url"
+
+	"parley/internal/pagerules"
+)
+
+// ReloadAfterRestore does what the web app does when it finds a restored cluster: it reloads under the shared name and
+// keeps its outbox. Call it before that cluster starts. The cluster must contain everything that the page has seen.
+func (p *Page) ReloadAfterRestore(epoch uint64) {
+	p.post(p.ctx, func() {
+		p.epoch = epoch
+		p.anchor.Check = 0 // a restore starts a new hash chain
+		p.forgetSealedCookies()
+		for _, cancel := range p.search {
+			cancel()
+		}
+		p.search = nil
+		if p.inquiry != nil {
+			p.inquiry.close()
+			p.inquiry = nil
+		}
+		p.followRules([]string{p.cfg.URL}, 0)
+		if p.socket != nil {
+			p.dropSocket()
+		}
+		p.step(pagerules.Connect{})
+	})
+}
+
+// forgetSealedCookies removes the cookies for the servers' own names, which the restored cluster cannot unseal.
+func (p *Page) forgetSealedCookies() {
+	if p.endCookies != nil {
+		p.endCookies()
+	}
+	for _, address := range p.servers {
+		host, err := url.Parse(address)
+		if err != nil || address == p.cfg.URL {
+			continue
+		}
+		for _, cookie := range p.browser.Jar.Cookies(host) {
+			p.browser.Jar.SetCookies(host, []*http.Cookie{{Name: cookie.Name, Path: "/", MaxAge: -1}})
+		}
+	}
+}
