@@ -247,7 +247,7 @@ var rooms = []room{
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupcrypt", ours: "internal/textfile", modules: "filippo.io/age"},
-	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat realnet/backup realnet/progress", tests: "filippo.io/age"},
+	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat internal/disk realnet/backup realnet/progress", tests: "filippo.io/age"},
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},

@@ -15,6 +15,7 @@ import (
 	"parley/cmd/internal/backupcrypt"
 	"parley/cmd/internal/place"
 	"parley/core/chat"
+	"parley/internal/disk"
 )
 
 // Encrypted backups share encrypted copies of their files. Such a copy is named by the file's id and a hash that
@@ -160,7 +161,7 @@ type encryptedSource struct {
 	folder string
 	keys   backupcrypt.Identities
 
-	mu     sync.Mutex
+	mu     disk.Mutex      // is held during a listing
 	listed map[string]bool // the subfolders that names covers
 	names  map[chat.FileID][]string
 
