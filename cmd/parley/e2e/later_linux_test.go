@@ -53,7 +53,7 @@ func TestLaterAtATerminal(t *testing.T) {
 	w.see("Message bob")
 	w.line("/remind me to leave on friday at 4:30")
 	w.see(`Do you mean "on friday at 4:30pm"?`)
-	w.press("y")
+	w.press("y", "Enter")
 	w.see("16:30 (UTC)")
 	w.line("/later move " + daily + " every day 9:15")
 	w.see("every day at 09:15 (Asia/Tokyo)")
