@@ -92,6 +92,7 @@ var everyCall = map[string]struct {
 	"list_factors":     {query: replica.ListFactors{}},
 	"set_choice":       {command: chat.SetChoice{Key: "star:1", Value: "1"}},
 	"list_choices":     {query: replica.ListChoices{}},
+	"change_sidebar":   {command: chat.ChangeSidebar{Op: chat.CollapseSection, Section: chat.RoomsSection}},
 	"schedule":         {command: chat.Schedule{Kind: chat.Reminder, Due: 1, Body: "x"}},
 	"change_scheduled": {command: chat.ChangeScheduled{ID: 1, Parts: chat.ScheduledText, Body: "x"}},
 	"manage_scheduled": {command: chat.ManageScheduled{ID: 1, Op: chat.CancelScheduled}},

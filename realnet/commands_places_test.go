@@ -45,7 +45,7 @@ func wantPlaces(t *testing.T) {
 		{ofClients, "sim/internal/workload sim/internal/world", "chat.%s{", ``},
 		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe
-			CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled
+			CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar
 			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors`},
 		{ofClients, "cmd/parley cmd/internal/departure cmd/internal/overview realnet/trust", "chat.%s{",
 			`Void LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},

@@ -186,6 +186,7 @@ func (s *erasureScene) write(kinds []string) {
 	s.do(s.ada, chat.ChangeRoom{Op: chat.SetTopic, Room: chat.Where{Name: "#deleted"},
 		Topic: inRows("a deleted room's topic")})
 	s.do(s.eve, chat.SetProfile{Parts: chat.ProfileStatus, Status: inRows("an erased account's status")})
+	s.do(s.eve, chat.ChangeSidebar{Op: chat.CreateSection, Name: inRows("an erased account's sidebar section")})
 	s.uploadMarked(s.eve, inRows("an erased account's upload: name"), "an erased account's upload", true)
 	later(s.eve, chat.DeleteAccount{Erase: true})
 }

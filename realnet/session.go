@@ -242,7 +242,7 @@ func (s *Server) policy() *wire.Policy {
 		TeamName: s.texts.Load().teamName, EditAlways: set.EditAlways,
 		FactorRequired: set.RequireFactor, Passkeys: s.hasPasskeys.Load(),
 		ProviderPage: s.provider.page(), ProviderName: s.provider.current().Name, ProviderRequired: set.RequireProvider,
-		EmojiVersion: s.emojiVersion.bytes(),
+		EmojiVersion: s.emojiVersion.bytes(), CallUrl: s.texts.Load().callURL,
 	}
 }
 

@@ -22,7 +22,7 @@ func (s *Server) noteSettings() {
 	s.hasPasskeys.Store(s.machine.Chat().HasPasskeys())
 	s.emojiVersion.follow(s.machine.Chat().Emoji().Version(), s.now())
 	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(),
-		s.machine.Chat().BackupRecipient()}); now != *s.texts.Load() {
+		s.machine.Chat().BackupRecipient(), s.machine.Chat().CallURL()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}
 	s.provider.use(s.machine.Chat().Provider())
@@ -31,8 +31,8 @@ func (s *Server) noteSettings() {
 // BackupRecipient is chat.State.BackupRecipient, as far as this server has applied the log.
 func (s *Server) BackupRecipient() string { return s.texts.Load().backupRecipient }
 
-// textSettings are the settings contact, team-name and backup-recipient.
-type textSettings struct{ contact, teamName, backupRecipient string }
+// textSettings are the settings contact, team-name, backup-recipient and call-url.
+type textSettings struct{ contact, teamName, backupRecipient, callURL string }
 
 // Settings are the cluster's, as far as this server has applied the log.
 func (s *Server) Settings() chat.Settings { return *s.settings.Load() }
@@ -56,13 +56,14 @@ type liveSettings struct {
 	requireProvider, requireFactor, hasPasskeys bool
 
 	emojiVersion uint64
+	callURL      string
 }
 
 func (s *Server) liveSettings() liveSettings {
 	set := s.settings.Load()
 	return liveSettings{s.largestFile(), s.texts.Load().teamName, set.EditAlways,
 		s.provider.current().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(),
-		s.emojiVersion.told.Load()}
+		s.emojiVersion.told.Load(), s.texts.Load().callURL}
 }
 
 // noteLiveSettings tells sessions when these change.

@@ -115,6 +115,7 @@ var wantedRefusals = map[string][]chat.Code{
 	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
 	"SetRoomOption": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed},
 	"SetChoice":     {chat.BadChoice},
+	"ChangeSidebar": {chat.NoSuchSection, chat.NotAllowed, chat.BadText, chat.NoSuchRoom},
 	"AddEmoji":      {chat.NotAllowed, chat.BadEmojiName, chat.NoSuchFile},
 	"RemoveEmoji":   {chat.NoSuchEmoji},
 	"React": {chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NoSuchMessage, chat.Blocked, chat.BadEmoji,

@@ -64,6 +64,9 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 		w.must(dev("lea"), ChangeUserGroup{Op: CreateUserGroup, Name: "finance", People: "lea,bob"})
 		w.must(dev("lea"), ChangeUserGroup{Op: SetUserGroupManagers, Name: "finance", People: "lea"})
 	}
+	if level >= Safeguards {
+		w.createSection("lea", "Job search", 7)
+	}
 	w.upload("lea", "unsent.png", 1)
 	w.must(dev("bob"), ReportMessage{In: w.board, Seq: hers})
 	w.must(dev("bob"), Send{To: "#board", Body: "@lea why?", ReplyTo: hers, Placement: InThread})
@@ -190,6 +193,8 @@ var fates = []struct {
 	{"++++ +++ ---- --", "notify_level", "account", nil},
 	{"++++ +++ ---- --", "quiet_days", "account", nil},
 	{"++++ +++ ---- --", "choice", "account", nil},
+	{"++++ +++ ---- --", "sidebar_section", "account", nil},
+	{"++++ +++ ---- --", "sidebar_conversation", "account", nil},
 	{"++++ +++ ---- --", "scheduled", "account", nil},
 	{"+++- --- ---- --", "subscription", "account", nil},
 	{"+++- --- ---- --", "alert", "account", nil},
@@ -215,7 +220,7 @@ var impersonalTables = strings.Fields(`
 	stretch limit_value team_setting contact team_name provider domain certificate bucket backup_recipient web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
-	message_layout scheduled_restore mentioned message_layout_key mentioned_key
+	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url
 	import_calendar import_continued import_update import_note imported_message restored_room`)
 
 func (w *world) stores(t *row.Table, column string, v row.Value) bool {

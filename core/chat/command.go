@@ -29,6 +29,7 @@ var commands = []Command{
 	Warn{},
 	ChangeUserGroup{},
 	React{}, Pin{}, Follow{}, MarkThread{}, SetProfile{}, ConfigureRoom{}, SetRoomOption{}, SetChoice{},
+	ChangeSidebar{},
 	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},
 	SignIn{}, Prove{}, LinkProvider{}, Unlink{}, ApproveDevice{}, CreateSinglePassword{},
 	AddFactor{}, RemoveFactor{}, ResetFactors{},

@@ -36,13 +36,13 @@
 // feature that it controls.
 //
 //	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go
-//	sizes.go daily.go backup_recipient.go
+//	sizes.go daily.go backup_recipient.go call_url.go
 //
 // Accounts cover names, devices, leases, profiles and blocking. They may use feeds, and they use rooms for #general and
 // to determine what a guest can see. Deleting an account reaches all other features through their tables.
 //
 //	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go guest.go blocking.go
-//	choice.go delete.go
+//	choice.go sidebar.go delete.go
 //
 // Authentication covers credentials other than passwords, SSO, 2FA and session expiry. It may use accounts, invites and
 // warnings. Every command that signs a device in must pass the check in way.go.

@@ -68,6 +68,7 @@ func examples() []Command {
 		SetNotify{Parts: NotifyPause | NotifyText, Settings: NotifySettings{PausedUntil: 300, QuietFrom: 1320, QuietTo: 420, Zone: "America/Lima", OffsetMin: -300, HideText: true}},
 		SetNotifyLevel{In: Where{"#ops", 300}, Level: NotifyNothing},
 		SetChoice{Key: "star:300", Value: "1"},
+		ChangeSidebar{Op: CreateSection, Section: 12, Name: "Späße", Before: RoomsSection, Conversation: 300},
 		Schedule{ScheduledMessage, 300, Repeat{}, "#ops", 12, "hi", 3, InThread, FileIDsOf(40), Where{}, 0},
 		Schedule{Kind: Reminder, Due: 300, Repeat: Repeat{Zone: "Europe/Berlin", Minute: 540, Days: WorkDays},
 			About: Where{"#ops", 300}, AboutSeq: 3},

@@ -47,6 +47,7 @@ func (g *generator) answers() []any {
 		people, _ := s.People(a.uid, "", 999)
 		hooks, _ := s.Hooks(a.uid, Where{})
 		scheduled, _ := s.ScheduledOf(a.uid, 0, 999)
+		all = append(all, s.Sections(a.uid))
 		all = append(all, scheduled, s.Schedules().Totals(), s.Schedules().FirstDue(), s.Schedules().Untold())
 		all = append(all, own, rooms, people, hooks, s.Alerts(a.uid), s.Erasures(a.uid, 0), s.Badge(a.uid), s.rooms.tallies[a.uid])
 	}

@@ -16,6 +16,7 @@ type textSetting struct {
 	level         uint8
 	table         *row.Table // has one row, unless the value is empty
 	value         func(*State) *string
+	checkForm     func(string) error // nil if any line of text is valid
 }
 
 var (
@@ -42,7 +43,7 @@ func (s *State) TeamName() string { return s.teamName }
 
 // textSettingNamed gives nil if there is none.
 func textSettingNamed(name string) *textSetting {
-	for _, t := range [...]*textSetting{contactSetting, teamNameSetting} {
+	for _, t := range [...]*textSetting{contactSetting, teamNameSetting, callURLSetting} {
 		if t.name == name {
 			return t
 		}
@@ -60,6 +61,9 @@ func (t *textSetting) check(text string) error {
 	}
 	if len(text) > t.maxBytes || !utf8.ValidString(text) || strings.ContainsFunc(text, controls) {
 		return fmt.Errorf("%s cannot be %.40q, want one line of at most %d bytes", t.name, text, t.maxBytes)
+	}
+	if t.checkForm != nil {
+		return t.checkForm(text)
 	}
 	return nil
 }

@@ -49,6 +49,9 @@ type Sizes struct {
 	UserGroups       int `json:"user_groups,omitempty"`
 	UserGroupMembers int `json:"user_group_members,omitempty"`
 	CustomEmoji      int `json:"custom_emoji,omitempty"`
+
+	Sections             int `json:"sections,omitempty"`              // custom sections in one sidebar
+	SectionConversations int `json:"section_conversations,omitempty"` // in all of those together
 }
 
 // sizeField ties a field of Sizes to its default.
@@ -94,6 +97,8 @@ func (z *Sizes) fields() []sizeField {
 		{"user_groups", &z.UserGroups, maxUserGroups},
 		{"user_group_members", &z.UserGroupMembers, MaxUserGroupMembers},
 		{"custom_emoji", &z.CustomEmoji, MaxCustomEmoji},
+		{"sections", &z.Sections, maxSections},
+		{"section_conversations", &z.SectionConversations, maxSectionConversations},
 	}
 }
 

@@ -40,6 +40,7 @@ type State struct {
 	contact         string // see Contact
 	teamName        string // see TeamName
 	backupRecipient string // see BackupRecipient
+	callURL         string // see CallURL
 
 	resets []*resetLink  // by account
 	ended  []endedDevice // by key, and so by time
@@ -58,6 +59,9 @@ type State struct {
 	agendas agendas // see Schedules
 
 	userGroups userGroups
+
+	sections      rowSet[storedSection]
+	sectionPlaces rowSet[sectionPlace]
 
 	programs programs
 	bots     rowSet[botRecord]

@@ -41,6 +41,7 @@ var tables = []*table{
 	userGroupState, mentionedState,
 	layoutKeys.state(), groupMentionKeys.state(),
 	intervalState,
+	sectionState, sectionPlaceState, callURLState,
 }
 
 // Tables lists the row kinds of the chat.

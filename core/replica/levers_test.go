@@ -311,6 +311,16 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			}
 			return r
 		}},
+		{"E_NO_SUCH_SECTION", true, nil, func(a *alone) replica.Reply {
+			return a.do(newest(a), chat.ChangeSidebar{Op: chat.DeleteSection})
+		}},
+		{"E_SIDEBAR_FULL", true, nil, func(a *alone) (r replica.Reply) {
+			ada := newest(a)
+			for range 51 {
+				r = a.do(ada, chat.ChangeSidebar{Op: chat.CreateSection, Name: "Work"})
+			}
+			return r
+		}},
 		{"E_BAD_SUBSCRIPTION", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Subscribe{}) }},
 		{"E_PUSH_HOST", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), subscription("https://push.test/a")) }},
 		{"E_PUSH_OFF", true, nil, func(a *alone) replica.Reply {

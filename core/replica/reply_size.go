@@ -48,7 +48,7 @@ func (r *Reply) lines() int {
 	case r.Factors != nil:
 		return len(r.Factors.List)
 	case r.Choices != nil:
-		return len(r.Choices.List)
+		return len(r.Choices.List) + len(r.Choices.Sections)
 	case r.Emoji != nil:
 		return len(r.Emoji.List)
 	case r.UserGroups != nil: // a group is as long as its people make it

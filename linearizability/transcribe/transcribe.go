@@ -50,6 +50,8 @@ func Command(cmd chat.Command) lin.Event {
 		return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomAutoJoin, lin.RoomNoAutoJoin)})
 	case chat.SetChoice:
 		return other("set-choice")
+	case chat.ChangeSidebar:
+		return other("change-sidebar")
 	case chat.React:
 		return in(c.In, lin.Event{Kind: either(c.Remove, lin.RoomUnreact, lin.RoomReact), Seq: c.Seq, Body: c.Emoji})
 	case chat.Pin:

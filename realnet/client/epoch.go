@@ -44,7 +44,7 @@ func boundToHistory(cmd chat.Command) bool {
 	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,
 		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook,
 		chat.TakeHook, chat.Offboard,
-		chat.SetHookOption,
+		chat.SetHookOption, chat.ChangeSidebar,
 		chat.RemoveFactor, chat.ChangeScheduled, chat.ManageScheduled:
 		return true
 	}

@@ -248,6 +248,7 @@ func appendPolicyJSON(b []byte, m *wire.Policy) []byte {
 	b = append(appendText(append(b, `"contact":`...), m.GetContact()), ',')
 	b = append(appendText(append(b, `"teamName":`...), m.GetTeamName()), ',')
 	b = append(strconv.AppendBool(append(b, `"editAlways":`...), m.GetEditAlways()), ',')
+	b = append(appendText(append(b, `"callUrl":`...), m.GetCallUrl()), ',')
 	b = append(strconv.AppendBool(append(b, `"factorRequired":`...), m.GetFactorRequired()), ',')
 	b = append(strconv.AppendBool(append(b, `"passkeys":`...), m.GetPasskeys()), ',')
 	b = append(appendText(append(b, `"providerPage":`...), m.GetProviderPage()), ',')
@@ -526,6 +527,11 @@ func appendChoiceListJSON(b []byte, m *wire.ChoiceList) []byte {
 	b = append(b, `"list":[`...)
 	for _, v := range m.GetList() {
 		b = append(appendChoiceJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"sections":[`...)
+	for _, v := range m.GetSections() {
+		b = append(appendSectionJSON(b, v), ',')
 	}
 	b = append(closeJSON(b, ']'), ',')
 	return closeJSON(b, '}')
@@ -886,6 +892,19 @@ func appendChoiceJSON(b []byte, m *wire.Choice) []byte {
 	b = append(b, '{')
 	b = append(appendText(append(b, `"key":`...), m.GetKey()), ',')
 	b = append(appendText(append(b, `"value":`...), m.GetValue()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendSectionJSON(b []byte, m *wire.Section) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(strconv.AppendBool(append(b, `"collapsed":`...), m.GetCollapsed()), ',')
+	b = append(b, `"conversations":[`...)
+	for _, v := range m.GetConversations() {
+		b = append(strconv.AppendUint(b, v, 10), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
 	return closeJSON(b, '}')
 }
 

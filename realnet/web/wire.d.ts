@@ -103,6 +103,7 @@ declare namespace Sent {
     setRoomOption: SetRoomOption;
     setChoice: SetChoice;
     listChoices: ListChoices;
+    changeSidebar: ChangeSidebar;
     dropFile: DropFile;
     setPhoto: SetPhoto;
     addEmoji: AddEmoji;
@@ -502,6 +503,24 @@ declare namespace Sent {
 
   type ListChoices = Record<string, never>;
 
+  type ChangeSidebar = {
+    op?: SidebarOp;
+    section?: number | `${bigint}`;
+    name?: string;
+    before?: number | `${bigint}`;
+    conversation?: number | `${bigint}`;
+  };
+
+  type SidebarOp =
+    | 'SIDEBAR_OP_UNSPECIFIED'
+    | 'SIDEBAR_OP_CREATE'
+    | 'SIDEBAR_OP_RENAME'
+    | 'SIDEBAR_OP_MOVE'
+    | 'SIDEBAR_OP_COLLAPSE'
+    | 'SIDEBAR_OP_EXPAND'
+    | 'SIDEBAR_OP_DELETE'
+    | 'SIDEBAR_OP_MOVE_CONVERSATION';
+
   type DropFile = {
     file?: number | `${bigint}`;
   };
@@ -856,6 +875,7 @@ declare namespace Received {
     contact: string;
     teamName: string;
     editAlways: boolean;
+    callUrl: string;
     factorRequired: boolean;
     passkeys: boolean;
     providerPage: string;
@@ -1272,11 +1292,19 @@ declare namespace Received {
 
   type ChoiceList = {
     list: Array<Choice>;
+    sections: Array<Section>;
   };
 
   type Choice = {
     key: string;
     value: string;
+  };
+
+  type Section = {
+    id: number;
+    name: string;
+    collapsed: boolean;
+    conversations: Array<number>;
   };
 
   type FactorList = {

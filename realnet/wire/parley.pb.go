@@ -459,6 +459,70 @@ func (UserGroupOp) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{6}
 }
 
+type SidebarOp int32
+
+const (
+	SidebarOp_SIDEBAR_OP_UNSPECIFIED       SidebarOp = 0
+	SidebarOp_SIDEBAR_OP_CREATE            SidebarOp = 1
+	SidebarOp_SIDEBAR_OP_RENAME            SidebarOp = 2
+	SidebarOp_SIDEBAR_OP_MOVE              SidebarOp = 3
+	SidebarOp_SIDEBAR_OP_COLLAPSE          SidebarOp = 4
+	SidebarOp_SIDEBAR_OP_EXPAND            SidebarOp = 5
+	SidebarOp_SIDEBAR_OP_DELETE            SidebarOp = 6
+	SidebarOp_SIDEBAR_OP_MOVE_CONVERSATION SidebarOp = 7
+)
+
+// Enum value maps for SidebarOp.
+var (
+	SidebarOp_name = map[int32]string{
+		0: "SIDEBAR_OP_UNSPECIFIED",
+		1: "SIDEBAR_OP_CREATE",
+		2: "SIDEBAR_OP_RENAME",
+		3: "SIDEBAR_OP_MOVE",
+		4: "SIDEBAR_OP_COLLAPSE",
+		5: "SIDEBAR_OP_EXPAND",
+		6: "SIDEBAR_OP_DELETE",
+		7: "SIDEBAR_OP_MOVE_CONVERSATION",
+	}
+	SidebarOp_value = map[string]int32{
+		"SIDEBAR_OP_UNSPECIFIED":       0,
+		"SIDEBAR_OP_CREATE":            1,
+		"SIDEBAR_OP_RENAME":            2,
+		"SIDEBAR_OP_MOVE":              3,
+		"SIDEBAR_OP_COLLAPSE":          4,
+		"SIDEBAR_OP_EXPAND":            5,
+		"SIDEBAR_OP_DELETE":            6,
+		"SIDEBAR_OP_MOVE_CONVERSATION": 7,
+	}
+)
+
+func (x SidebarOp) Enum() *SidebarOp {
+	p := new(SidebarOp)
+	*p = x
+	return p
+}
+
+func (x SidebarOp) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SidebarOp) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[7].Descriptor()
+}
+
+func (SidebarOp) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[7]
+}
+
+func (x SidebarOp) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SidebarOp.Descriptor instead.
+func (SidebarOp) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{7}
+}
+
 type ListKind int32
 
 const (
@@ -498,11 +562,11 @@ func (x ListKind) String() string {
 }
 
 func (ListKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[7].Descriptor()
+	return file_parley_proto_enumTypes[8].Descriptor()
 }
 
 func (ListKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[7]
+	return &file_parley_proto_enumTypes[8]
 }
 
 func (x ListKind) Number() protoreflect.EnumNumber {
@@ -511,7 +575,7 @@ func (x ListKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ListKind.Descriptor instead.
 func (ListKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{7}
+	return file_parley_proto_rawDescGZIP(), []int{8}
 }
 
 type Class int32
@@ -550,11 +614,11 @@ func (x Class) String() string {
 }
 
 func (Class) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[8].Descriptor()
+	return file_parley_proto_enumTypes[9].Descriptor()
 }
 
 func (Class) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[8]
+	return &file_parley_proto_enumTypes[9]
 }
 
 func (x Class) Number() protoreflect.EnumNumber {
@@ -563,7 +627,7 @@ func (x Class) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Class.Descriptor instead.
 func (Class) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{8}
+	return file_parley_proto_rawDescGZIP(), []int{9}
 }
 
 // Mention says whether a message mentions its reader. It came with feature level 10.
@@ -600,11 +664,11 @@ func (x Mention) String() string {
 }
 
 func (Mention) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[9].Descriptor()
+	return file_parley_proto_enumTypes[10].Descriptor()
 }
 
 func (Mention) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[9]
+	return &file_parley_proto_enumTypes[10]
 }
 
 func (x Mention) Number() protoreflect.EnumNumber {
@@ -613,7 +677,7 @@ func (x Mention) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Mention.Descriptor instead.
 func (Mention) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{9}
+	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
 type EventKind int32
@@ -673,11 +737,11 @@ func (x EventKind) String() string {
 }
 
 func (EventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[10].Descriptor()
+	return file_parley_proto_enumTypes[11].Descriptor()
 }
 
 func (EventKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[10]
+	return &file_parley_proto_enumTypes[11]
 }
 
 func (x EventKind) Number() protoreflect.EnumNumber {
@@ -686,7 +750,7 @@ func (x EventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EventKind.Descriptor instead.
 func (EventKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{10}
+	return file_parley_proto_rawDescGZIP(), []int{11}
 }
 
 type Why int32
@@ -740,11 +804,11 @@ func (x Why) String() string {
 }
 
 func (Why) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[11].Descriptor()
+	return file_parley_proto_enumTypes[12].Descriptor()
 }
 
 func (Why) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[11]
+	return &file_parley_proto_enumTypes[12]
 }
 
 func (x Why) Number() protoreflect.EnumNumber {
@@ -753,7 +817,7 @@ func (x Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Why.Descriptor instead.
 func (Why) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{11}
+	return file_parley_proto_rawDescGZIP(), []int{12}
 }
 
 type Role int32
@@ -792,11 +856,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[12].Descriptor()
+	return file_parley_proto_enumTypes[13].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[12]
+	return &file_parley_proto_enumTypes[13]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -805,7 +869,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{12}
+	return file_parley_proto_rawDescGZIP(), []int{13}
 }
 
 // Scheduled messages, reminders and the ends of statuses, field by field as in core/chat/scheduled.go. Dates are Unix milliseconds.
@@ -845,11 +909,11 @@ func (x ScheduledKind) String() string {
 }
 
 func (ScheduledKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[13].Descriptor()
+	return file_parley_proto_enumTypes[14].Descriptor()
 }
 
 func (ScheduledKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[13]
+	return &file_parley_proto_enumTypes[14]
 }
 
 func (x ScheduledKind) Number() protoreflect.EnumNumber {
@@ -858,7 +922,7 @@ func (x ScheduledKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ScheduledKind.Descriptor instead.
 func (ScheduledKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{13}
+	return file_parley_proto_rawDescGZIP(), []int{14}
 }
 
 type ScheduledState int32
@@ -903,11 +967,11 @@ func (x ScheduledState) String() string {
 }
 
 func (ScheduledState) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[14].Descriptor()
+	return file_parley_proto_enumTypes[15].Descriptor()
 }
 
 func (ScheduledState) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[14]
+	return &file_parley_proto_enumTypes[15]
 }
 
 func (x ScheduledState) Number() protoreflect.EnumNumber {
@@ -916,7 +980,7 @@ func (x ScheduledState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ScheduledState.Descriptor instead.
 func (ScheduledState) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{14}
+	return file_parley_proto_rawDescGZIP(), []int{15}
 }
 
 type ScheduledOp int32
@@ -958,11 +1022,11 @@ func (x ScheduledOp) String() string {
 }
 
 func (ScheduledOp) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[15].Descriptor()
+	return file_parley_proto_enumTypes[16].Descriptor()
 }
 
 func (ScheduledOp) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[15]
+	return &file_parley_proto_enumTypes[16]
 }
 
 func (x ScheduledOp) Number() protoreflect.EnumNumber {
@@ -971,7 +1035,7 @@ func (x ScheduledOp) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ScheduledOp.Descriptor instead.
 func (ScheduledOp) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{15}
+	return file_parley_proto_rawDescGZIP(), []int{16}
 }
 
 type NotifyLevel int32
@@ -1010,11 +1074,11 @@ func (x NotifyLevel) String() string {
 }
 
 func (NotifyLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[16].Descriptor()
+	return file_parley_proto_enumTypes[17].Descriptor()
 }
 
 func (NotifyLevel) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[16]
+	return &file_parley_proto_enumTypes[17]
 }
 
 func (x NotifyLevel) Number() protoreflect.EnumNumber {
@@ -1023,7 +1087,7 @@ func (x NotifyLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotifyLevel.Descriptor instead.
 func (NotifyLevel) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{16}
+	return file_parley_proto_rawDescGZIP(), []int{17}
 }
 
 type PreviewKind int32
@@ -1062,11 +1126,11 @@ func (x PreviewKind) String() string {
 }
 
 func (PreviewKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[17].Descriptor()
+	return file_parley_proto_enumTypes[18].Descriptor()
 }
 
 func (PreviewKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[17]
+	return &file_parley_proto_enumTypes[18]
 }
 
 func (x PreviewKind) Number() protoreflect.EnumNumber {
@@ -1075,7 +1139,7 @@ func (x PreviewKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PreviewKind.Descriptor instead.
 func (PreviewKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{17}
+	return file_parley_proto_rawDescGZIP(), []int{18}
 }
 
 type TunnelFrame struct {
@@ -4413,6 +4477,7 @@ type Call struct {
 	//	*Call_SetRoomOption
 	//	*Call_SetChoice
 	//	*Call_ListChoices
+	//	*Call_ChangeSidebar
 	//	*Call_DropFile
 	//	*Call_SetPhoto
 	//	*Call_AddEmoji
@@ -5140,6 +5205,15 @@ func (x *Call) GetListChoices() *ListChoices {
 	return nil
 }
 
+func (x *Call) GetChangeSidebar() *ChangeSidebar {
+	if x != nil {
+		if x, ok := x.What.(*Call_ChangeSidebar); ok {
+			return x.ChangeSidebar
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetDropFile() *DropFile {
 	if x != nil {
 		if x, ok := x.What.(*Call_DropFile); ok {
@@ -5744,6 +5818,10 @@ type Call_ListChoices struct {
 	ListChoices *ListChoices `protobuf:"bytes,372,opt,name=list_choices,json=listChoices,proto3,oneof"`
 }
 
+type Call_ChangeSidebar struct {
+	ChangeSidebar *ChangeSidebar `protobuf:"bytes,373,opt,name=change_sidebar,json=changeSidebar,proto3,oneof"`
+}
+
 type Call_DropFile struct {
 	DropFile *DropFile `protobuf:"bytes,230,opt,name=drop_file,json=dropFile,proto3,oneof"`
 }
@@ -6023,6 +6101,8 @@ func (*Call_SetRoomOption) isCall_What() {}
 func (*Call_SetChoice) isCall_What() {}
 
 func (*Call_ListChoices) isCall_What() {}
+
+func (*Call_ChangeSidebar) isCall_What() {}
 
 func (*Call_DropFile) isCall_What() {}
 
@@ -10613,7 +10693,8 @@ func (*ListChoices) Descriptor() ([]byte, []int) {
 
 type ChoiceList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	List          []*Choice              `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`
+	List          []*Choice              `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`         // the oldest key first
+	Sections      []*Section             `protobuf:"bytes,2,rep,name=sections,proto3" json:"sections,omitempty"` // the sidebar from top to bottom; empty: the three built-in sections in their default state
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10651,6 +10732,13 @@ func (*ChoiceList) Descriptor() ([]byte, []int) {
 func (x *ChoiceList) GetList() []*Choice {
 	if x != nil {
 		return x.List
+	}
+	return nil
+}
+
+func (x *ChoiceList) GetSections() []*Section {
+	if x != nil {
+		return x.Sections
 	}
 	return nil
 }
@@ -10707,6 +10795,152 @@ func (x *Choice) GetValue() string {
 	return ""
 }
 
+// Section is a heading in the sidebar. The built-in sections are 1 (starred), 2 (rooms) and 3 (direct messages).
+type Section struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Collapsed     bool                   `protobuf:"varint,3,opt,name=collapsed,proto3" json:"collapsed,omitempty"`
+	Conversations []uint64               `protobuf:"varint,4,rep,packed,name=conversations,proto3" json:"conversations,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Section) Reset() {
+	*x = Section{}
+	mi := &file_parley_proto_msgTypes[117]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Section) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Section) ProtoMessage() {}
+
+func (x *Section) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[117]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Section.ProtoReflect.Descriptor instead.
+func (*Section) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{117}
+}
+
+func (x *Section) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Section) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Section) GetCollapsed() bool {
+	if x != nil {
+		return x.Collapsed
+	}
+	return false
+}
+
+func (x *Section) GetConversations() []uint64 {
+	if x != nil {
+		return x.Conversations
+	}
+	return nil
+}
+
+// ChangeSidebar needs feature level 11. See chat.ChangeSidebar.
+type ChangeSidebar struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Op            SidebarOp              `protobuf:"varint,1,opt,name=op,proto3,enum=parley.v1.SidebarOp" json:"op,omitempty"`
+	Section       uint64                 `protobuf:"varint,2,opt,name=section,proto3" json:"section,omitempty"`
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Before        uint64                 `protobuf:"varint,4,opt,name=before,proto3" json:"before,omitempty"`
+	Conversation  uint64                 `protobuf:"varint,5,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeSidebar) Reset() {
+	*x = ChangeSidebar{}
+	mi := &file_parley_proto_msgTypes[118]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeSidebar) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeSidebar) ProtoMessage() {}
+
+func (x *ChangeSidebar) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[118]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeSidebar.ProtoReflect.Descriptor instead.
+func (*ChangeSidebar) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{118}
+}
+
+func (x *ChangeSidebar) GetOp() SidebarOp {
+	if x != nil {
+		return x.Op
+	}
+	return SidebarOp_SIDEBAR_OP_UNSPECIFIED
+}
+
+func (x *ChangeSidebar) GetSection() uint64 {
+	if x != nil {
+		return x.Section
+	}
+	return 0
+}
+
+func (x *ChangeSidebar) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ChangeSidebar) GetBefore() uint64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *ChangeSidebar) GetConversation() uint64 {
+	if x != nil {
+		return x.Conversation
+	}
+	return 0
+}
+
 // ListMessages is answered with Found.
 type ListMessages struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10720,7 +10954,7 @@ type ListMessages struct {
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10732,7 +10966,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10745,7 +10979,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -10787,7 +11021,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10799,7 +11033,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10812,7 +11046,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -10846,7 +11080,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10858,7 +11092,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10871,7 +11105,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *People) GetList() []*Person {
@@ -10908,7 +11142,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10920,7 +11154,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10933,7 +11167,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -11030,7 +11264,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11042,7 +11276,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11055,7 +11289,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -11084,7 +11318,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11096,7 +11330,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11109,7 +11343,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -11159,7 +11393,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11171,7 +11405,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11184,7 +11418,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -11269,7 +11503,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11281,7 +11515,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11294,7 +11528,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -11336,7 +11570,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11348,7 +11582,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11361,7 +11595,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -11407,7 +11641,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11419,7 +11653,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11432,7 +11666,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -11539,7 +11773,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11551,7 +11785,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11564,7 +11798,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -11604,7 +11838,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11616,7 +11850,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11629,7 +11863,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -11654,7 +11888,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11666,7 +11900,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11679,7 +11913,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -11748,7 +11982,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11760,7 +11994,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11773,7 +12007,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -11885,7 +12119,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11897,7 +12131,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11910,7 +12144,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -11939,7 +12173,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11951,7 +12185,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11964,7 +12198,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Member) GetId() uint64 {
@@ -12000,6 +12234,7 @@ type Policy struct {
 	Contact            string                 `protobuf:"bytes,140,opt,name=contact,proto3" json:"contact,omitempty"`                                            // whom to ask for a reset link, as an administrator wrote it; may be empty
 	TeamName           string                 `protobuf:"bytes,141,opt,name=team_name,json=teamName,proto3" json:"team_name,omitempty"`                          // may be empty
 	EditAlways         bool                   `protobuf:"varint,142,opt,name=edit_always,json=editAlways,proto3" json:"edit_always,omitempty"`                   // authors may edit at any age
+	CallUrl            string                 `protobuf:"bytes,143,opt,name=call_url,json=callUrl,proto3" json:"call_url,omitempty"`                             // the pattern for meeting links, in which {id} stands for a random name; empty: calls are off
 	FactorRequired     bool                   `protobuf:"varint,170,opt,name=factor_required,json=factorRequired,proto3" json:"factor_required,omitempty"`       // the setting second-factor
 	Passkeys           bool                   `protobuf:"varint,171,opt,name=passkeys,proto3" json:"passkeys,omitempty"`                                         // some account has one
 	ProviderPage       string                 `protobuf:"bytes,190,opt,name=provider_page,json=providerPage,proto3" json:"provider_page,omitempty"`              // the origin at which company sign-in works; empty: it is off
@@ -12013,7 +12248,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12025,7 +12260,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12038,7 +12273,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -12102,6 +12337,13 @@ func (x *Policy) GetEditAlways() bool {
 		return x.EditAlways
 	}
 	return false
+}
+
+func (x *Policy) GetCallUrl() string {
+	if x != nil {
+		return x.CallUrl
+	}
+	return ""
 }
 
 func (x *Policy) GetFactorRequired() bool {
@@ -12200,7 +12442,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12212,7 +12454,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12225,7 +12467,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -12521,7 +12763,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12533,7 +12775,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12546,7 +12788,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Result) GetCode() string {
@@ -12686,7 +12928,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12698,7 +12940,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12711,7 +12953,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Page) GetNames() []string {
@@ -12749,7 +12991,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12761,7 +13003,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12774,7 +13016,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -12882,7 +13124,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12894,7 +13136,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12907,7 +13149,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -13030,7 +13272,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13042,7 +13284,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13055,7 +13297,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -13215,7 +13457,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13227,7 +13469,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13240,7 +13482,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -13315,7 +13557,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13327,7 +13569,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13340,7 +13582,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -13420,7 +13662,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13432,7 +13674,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13445,7 +13687,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -13597,7 +13839,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13609,7 +13851,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13622,7 +13864,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -13684,7 +13926,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13696,7 +13938,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13709,7 +13951,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -13805,7 +14047,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13817,7 +14059,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13830,7 +14072,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -14336,7 +14578,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14348,7 +14590,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14361,7 +14603,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -14415,7 +14657,7 @@ type OldName struct {
 
 func (x *OldName) Reset() {
 	*x = OldName{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14427,7 +14669,7 @@ func (x *OldName) String() string {
 func (*OldName) ProtoMessage() {}
 
 func (x *OldName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14440,7 +14682,7 @@ func (x *OldName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldName.ProtoReflect.Descriptor instead.
 func (*OldName) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *OldName) GetName() string {
@@ -14493,7 +14735,7 @@ type RevokeDomainRequest struct {
 
 func (x *RevokeDomainRequest) Reset() {
 	*x = RevokeDomainRequest{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14505,7 +14747,7 @@ func (x *RevokeDomainRequest) String() string {
 func (*RevokeDomainRequest) ProtoMessage() {}
 
 func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14518,7 +14760,7 @@ func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 type RevokeDomainReply struct {
@@ -14532,7 +14774,7 @@ type RevokeDomainReply struct {
 
 func (x *RevokeDomainReply) Reset() {
 	*x = RevokeDomainReply{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14544,7 +14786,7 @@ func (x *RevokeDomainReply) String() string {
 func (*RevokeDomainReply) ProtoMessage() {}
 
 func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14557,7 +14799,7 @@ func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
 func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *RevokeDomainReply) GetDone() []string {
@@ -14594,7 +14836,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14606,7 +14848,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14619,7 +14861,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -14673,7 +14915,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14685,7 +14927,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14698,7 +14940,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -14761,7 +15003,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14773,7 +15015,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14786,7 +15028,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -14832,7 +15074,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14844,7 +15086,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14857,7 +15099,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -15013,7 +15255,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15025,7 +15267,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15038,7 +15280,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -15077,7 +15319,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15089,7 +15331,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15102,7 +15344,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 type UpgradeRequest struct {
@@ -15113,7 +15355,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15125,7 +15367,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15138,7 +15380,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 type UpgradeReply struct {
@@ -15150,7 +15392,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15162,7 +15404,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15175,7 +15417,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -15196,7 +15438,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15208,7 +15450,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15221,7 +15463,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -15251,7 +15493,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15263,7 +15505,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15276,7 +15518,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -15322,7 +15564,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15334,7 +15576,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15347,7 +15589,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *File) GetKey() string {
@@ -15413,7 +15655,7 @@ type Repeat struct {
 
 func (x *Repeat) Reset() {
 	*x = Repeat{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15425,7 +15667,7 @@ func (x *Repeat) String() string {
 func (*Repeat) ProtoMessage() {}
 
 func (x *Repeat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15438,7 +15680,7 @@ func (x *Repeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repeat.ProtoReflect.Descriptor instead.
 func (*Repeat) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *Repeat) GetZone() string {
@@ -15503,7 +15745,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15515,7 +15757,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15528,7 +15770,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *Schedule) GetKind() ScheduledKind {
@@ -15622,7 +15864,7 @@ type ChangeScheduled struct {
 
 func (x *ChangeScheduled) Reset() {
 	*x = ChangeScheduled{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15634,7 +15876,7 @@ func (x *ChangeScheduled) String() string {
 func (*ChangeScheduled) ProtoMessage() {}
 
 func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15647,7 +15889,7 @@ func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeScheduled.ProtoReflect.Descriptor instead.
 func (*ChangeScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ChangeScheduled) GetId() uint64 {
@@ -15703,7 +15945,7 @@ type ManageScheduled struct {
 
 func (x *ManageScheduled) Reset() {
 	*x = ManageScheduled{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15715,7 +15957,7 @@ func (x *ManageScheduled) String() string {
 func (*ManageScheduled) ProtoMessage() {}
 
 func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15728,7 +15970,7 @@ func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageScheduled.ProtoReflect.Descriptor instead.
 func (*ManageScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ManageScheduled) GetId() uint64 {
@@ -15762,7 +16004,7 @@ type HoldScheduled struct {
 
 func (x *HoldScheduled) Reset() {
 	*x = HoldScheduled{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15774,7 +16016,7 @@ func (x *HoldScheduled) String() string {
 func (*HoldScheduled) ProtoMessage() {}
 
 func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15787,7 +16029,7 @@ func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldScheduled.ProtoReflect.Descriptor instead.
 func (*HoldScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *HoldScheduled) GetName() string {
@@ -15807,7 +16049,7 @@ type ListScheduled struct {
 
 func (x *ListScheduled) Reset() {
 	*x = ListScheduled{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15819,7 +16061,7 @@ func (x *ListScheduled) String() string {
 func (*ListScheduled) ProtoMessage() {}
 
 func (x *ListScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15832,7 +16074,7 @@ func (x *ListScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduled.ProtoReflect.Descriptor instead.
 func (*ListScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *ListScheduled) GetAfter() uint64 {
@@ -15859,7 +16101,7 @@ type ScheduledList struct {
 
 func (x *ScheduledList) Reset() {
 	*x = ScheduledList{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15871,7 +16113,7 @@ func (x *ScheduledList) String() string {
 func (*ScheduledList) ProtoMessage() {}
 
 func (x *ScheduledList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15884,7 +16126,7 @@ func (x *ScheduledList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
 func (*ScheduledList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ScheduledList) GetList() []*Scheduled {
@@ -15928,7 +16170,7 @@ type Scheduled struct {
 
 func (x *Scheduled) Reset() {
 	*x = Scheduled{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15940,7 +16182,7 @@ func (x *Scheduled) String() string {
 func (*Scheduled) ProtoMessage() {}
 
 func (x *Scheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15953,7 +16195,7 @@ func (x *Scheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
 func (*Scheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *Scheduled) GetId() uint64 {
@@ -16103,7 +16345,7 @@ type ScheduledStatus struct {
 
 func (x *ScheduledStatus) Reset() {
 	*x = ScheduledStatus{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16115,7 +16357,7 @@ func (x *ScheduledStatus) String() string {
 func (*ScheduledStatus) ProtoMessage() {}
 
 func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16128,7 +16370,7 @@ func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
 func (*ScheduledStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ScheduledStatus) GetWaiting() int64 {
@@ -16181,7 +16423,7 @@ type LogSurvey struct {
 
 func (x *LogSurvey) Reset() {
 	*x = LogSurvey{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16193,7 +16435,7 @@ func (x *LogSurvey) String() string {
 func (*LogSurvey) ProtoMessage() {}
 
 func (x *LogSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16206,7 +16448,7 @@ func (x *LogSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogSurvey.ProtoReflect.Descriptor instead.
 func (*LogSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *LogSurvey) GetId() uint64 {
@@ -16264,7 +16506,7 @@ type HistoryCheck struct {
 
 func (x *HistoryCheck) Reset() {
 	*x = HistoryCheck{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16276,7 +16518,7 @@ func (x *HistoryCheck) String() string {
 func (*HistoryCheck) ProtoMessage() {}
 
 func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16289,7 +16531,7 @@ func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCheck.ProtoReflect.Descriptor instead.
 func (*HistoryCheck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *HistoryCheck) GetEntry() uint64 {
@@ -16332,7 +16574,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16344,7 +16586,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16357,7 +16599,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -16392,7 +16634,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16404,7 +16646,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16417,7 +16659,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -16443,7 +16685,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16455,7 +16697,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16468,7 +16710,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -16489,7 +16731,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16501,7 +16743,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16514,7 +16756,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -16549,7 +16791,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16561,7 +16803,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16574,7 +16816,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -16610,7 +16852,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16622,7 +16864,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16635,7 +16877,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -16675,7 +16917,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16687,7 +16929,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16700,7 +16942,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -16719,7 +16961,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16731,7 +16973,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16744,7 +16986,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -16768,7 +17010,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16780,7 +17022,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16793,7 +17035,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -16849,7 +17091,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16861,7 +17103,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16874,7 +17116,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -16909,7 +17151,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16921,7 +17163,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16934,7 +17176,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -16963,7 +17205,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16975,7 +17217,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16988,7 +17230,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -17031,7 +17273,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17043,7 +17285,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17056,7 +17298,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -17090,7 +17332,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17102,7 +17344,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17115,7 +17357,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -17141,7 +17383,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17153,7 +17395,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17166,7 +17408,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -17195,7 +17437,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17207,7 +17449,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17220,7 +17462,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -17303,7 +17545,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17315,7 +17557,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17328,7 +17570,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -17376,7 +17618,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17388,7 +17630,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17401,7 +17643,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -17562,7 +17804,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17574,7 +17816,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17587,7 +17829,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -17615,7 +17857,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17627,7 +17869,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17640,7 +17882,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -17673,7 +17915,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17685,7 +17927,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17698,7 +17940,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -17717,7 +17959,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17729,7 +17971,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17742,7 +17984,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -17763,7 +18005,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17775,7 +18017,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17788,7 +18030,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -17822,7 +18064,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17834,7 +18076,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17847,7 +18089,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -17873,7 +18115,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17885,7 +18127,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17898,7 +18140,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -17916,7 +18158,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17928,7 +18170,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17941,7 +18183,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 type OutsideReply struct {
@@ -17961,7 +18203,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17973,7 +18215,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17986,7 +18228,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -18068,7 +18310,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18080,7 +18322,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18093,7 +18335,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -18162,7 +18404,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18174,7 +18416,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18187,7 +18429,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -18270,7 +18512,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18282,7 +18524,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18295,7 +18537,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -18369,7 +18611,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18381,7 +18623,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18394,7 +18636,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -18456,7 +18698,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18468,7 +18710,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18481,7 +18723,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -18508,7 +18750,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18520,7 +18762,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18533,7 +18775,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -18559,7 +18801,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18571,7 +18813,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18584,7 +18826,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -18601,7 +18843,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18613,7 +18855,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18626,7 +18868,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -18672,7 +18914,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18684,7 +18926,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18697,7 +18939,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 type ShowNotify struct {
@@ -18708,7 +18950,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18720,7 +18962,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18733,7 +18975,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -18745,7 +18987,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18757,7 +18999,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18770,7 +19012,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 type NotifyState struct {
@@ -18788,7 +19030,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18800,7 +19042,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18813,7 +19055,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -18875,7 +19117,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18887,7 +19129,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18900,7 +19142,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -18929,7 +19171,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18941,7 +19183,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18954,7 +19196,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -19001,7 +19243,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19013,7 +19255,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19026,7 +19268,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -19088,7 +19330,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19100,7 +19342,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19113,7 +19355,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -19141,7 +19383,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19153,7 +19395,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19166,7 +19408,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -19200,7 +19442,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19212,7 +19454,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19225,7 +19467,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -19252,7 +19494,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19264,7 +19506,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19277,7 +19519,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -19304,7 +19546,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19316,7 +19558,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19329,7 +19571,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 type EraseUser struct {
@@ -19342,7 +19584,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19354,7 +19596,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19367,7 +19609,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *EraseUser) GetName() string {
@@ -19395,7 +19637,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19407,7 +19649,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19420,7 +19662,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -19453,7 +19695,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19465,7 +19707,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19478,7 +19720,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -19501,7 +19743,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19513,7 +19755,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19526,7 +19768,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -19574,7 +19816,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19586,7 +19828,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19599,7 +19841,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -19630,7 +19872,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19642,7 +19884,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19655,7 +19897,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -19719,7 +19961,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19731,7 +19973,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19744,7 +19986,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -19833,7 +20075,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19845,7 +20087,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19858,7 +20100,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -19879,7 +20121,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19891,7 +20133,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19904,7 +20146,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -19941,7 +20183,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19953,7 +20195,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19966,7 +20208,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -20014,7 +20256,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20026,7 +20268,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20039,7 +20281,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -20066,7 +20308,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20078,7 +20320,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20091,7 +20333,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -20121,7 +20363,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20133,7 +20375,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20146,7 +20388,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -20206,7 +20448,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20218,7 +20460,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20231,7 +20473,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -20330,7 +20572,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20342,7 +20584,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20355,7 +20597,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -20388,7 +20630,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20400,7 +20642,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20413,7 +20655,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -20432,7 +20674,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20444,7 +20686,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20457,7 +20699,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -20476,7 +20718,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20488,7 +20730,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20501,7 +20743,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -20529,7 +20771,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20541,7 +20783,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20554,7 +20796,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -20639,7 +20881,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20651,7 +20893,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20664,7 +20906,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -20699,7 +20941,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20711,7 +20953,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20724,7 +20966,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -20757,7 +20999,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20769,7 +21011,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20782,7 +21024,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *Offboard) GetName() string {
@@ -20844,7 +21086,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20856,7 +21098,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20869,7 +21111,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -20914,7 +21156,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20926,7 +21168,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20939,7 +21181,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -21086,7 +21328,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21098,7 +21340,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21111,7 +21353,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *CreateBot) GetName() string {
@@ -21138,7 +21380,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21150,7 +21392,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21163,7 +21405,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -21191,7 +21433,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21203,7 +21445,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21216,7 +21458,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -21252,7 +21494,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21264,7 +21506,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21277,7 +21519,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -21322,7 +21564,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21334,7 +21576,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21347,7 +21589,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -21396,7 +21638,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21408,7 +21650,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21421,7 +21663,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -21446,7 +21688,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21458,7 +21700,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21471,7 +21713,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 type ImportSiteReply struct {
@@ -21483,7 +21725,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21495,7 +21737,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21508,7 +21750,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -21528,7 +21770,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21540,7 +21782,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21553,7 +21795,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -21579,7 +21821,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21591,7 +21833,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21604,7 +21846,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -21623,7 +21865,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21635,7 +21877,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21648,7 +21890,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -21671,7 +21913,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21683,7 +21925,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21696,7 +21938,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -21986,7 +22228,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xa70\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xeb0\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -22074,7 +22316,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x0fset_room_option\x18\xf2\x02 \x01(\v2\x18.parley.v1.SetRoomOptionH\x00R\rsetRoomOption\x126\n" +
 	"\n" +
 	"set_choice\x18\xf3\x02 \x01(\v2\x14.parley.v1.SetChoiceH\x00R\tsetChoice\x12<\n" +
-	"\flist_choices\x18\xf4\x02 \x01(\v2\x16.parley.v1.ListChoicesH\x00R\vlistChoices\x123\n" +
+	"\flist_choices\x18\xf4\x02 \x01(\v2\x16.parley.v1.ListChoicesH\x00R\vlistChoices\x12B\n" +
+	"\x0echange_sidebar\x18\xf5\x02 \x01(\v2\x18.parley.v1.ChangeSidebarH\x00R\rchangeSidebar\x123\n" +
 	"\tdrop_file\x18\xe6\x01 \x01(\v2\x13.parley.v1.DropFileH\x00R\bdropFile\x123\n" +
 	"\tset_photo\x18\xe7\x01 \x01(\v2\x13.parley.v1.SetPhotoH\x00R\bsetPhoto\x123\n" +
 	"\tadd_emoji\x18\xb6\a \x01(\v2\x13.parley.v1.AddEmojiH\x00R\baddEmoji\x12<\n" +
@@ -22449,13 +22692,25 @@ const file_parley_proto_rawDesc = "" +
 	"\tSetChoice\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"\r\n" +
-	"\vListChoices\"3\n" +
+	"\vListChoices\"c\n" +
 	"\n" +
 	"ChoiceList\x12%\n" +
-	"\x04list\x18\x01 \x03(\v2\x11.parley.v1.ChoiceR\x04list\"0\n" +
+	"\x04list\x18\x01 \x03(\v2\x11.parley.v1.ChoiceR\x04list\x12.\n" +
+	"\bsections\x18\x02 \x03(\v2\x12.parley.v1.SectionR\bsections\"0\n" +
 	"\x06Choice\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x87\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"q\n" +
+	"\aSection\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
+	"\tcollapsed\x18\x03 \x01(\bR\tcollapsed\x12$\n" +
+	"\rconversations\x18\x04 \x03(\x04R\rconversations\"\x9f\x01\n" +
+	"\rChangeSidebar\x12$\n" +
+	"\x02op\x18\x01 \x01(\x0e2\x14.parley.v1.SidebarOpR\x02op\x12\x18\n" +
+	"\asection\x18\x02 \x01(\x04R\asection\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
+	"\x06before\x18\x04 \x01(\x04R\x06before\x12\"\n" +
+	"\fconversation\x18\x05 \x01(\x04R\fconversation\"\x87\x01\n" +
 	"\fListMessages\x12'\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x13.parley.v1.ListKindR\x04kind\x12 \n" +
 	"\x02in\x18\x02 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x16\n" +
@@ -22563,7 +22818,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"\xb6\x04\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\"\xd2\x04\n" +
 	"\x06Policy\x12\x1b\n" +
 	"\topen_auth\x18\x01 \x01(\bR\bopenAuth\x12\x1f\n" +
 	"\vmulti_login\x18\x02 \x01(\bR\n" +
@@ -22576,7 +22831,8 @@ const file_parley_proto_rawDesc = "" +
 	"\acontact\x18\x8c\x01 \x01(\tR\acontact\x12\x1c\n" +
 	"\tteam_name\x18\x8d\x01 \x01(\tR\bteamName\x12 \n" +
 	"\vedit_always\x18\x8e\x01 \x01(\bR\n" +
-	"editAlways\x12(\n" +
+	"editAlways\x12\x1a\n" +
+	"\bcall_url\x18\x8f\x01 \x01(\tR\acallUrl\x12(\n" +
 	"\x0ffactor_required\x18\xaa\x01 \x01(\bR\x0efactorRequired\x12\x1b\n" +
 	"\bpasskeys\x18\xab\x01 \x01(\bR\bpasskeys\x12$\n" +
 	"\rprovider_page\x18\xbe\x01 \x01(\tR\fproviderPage\x12$\n" +
@@ -23481,7 +23737,16 @@ const file_parley_proto_rawDesc = "" +
 	"\x16USER_GROUP_OP_MANAGERS\x10\x05\x12\x15\n" +
 	"\x11USER_GROUP_OP_ADD\x10\x06\x12\x18\n" +
 	"\x14USER_GROUP_OP_REMOVE\x10\a\x12\x19\n" +
-	"\x15USER_GROUP_OP_MEMBERS\x10\b*\x86\x01\n" +
+	"\x15USER_GROUP_OP_MEMBERS\x10\b*\xd3\x01\n" +
+	"\tSidebarOp\x12\x1a\n" +
+	"\x16SIDEBAR_OP_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11SIDEBAR_OP_CREATE\x10\x01\x12\x15\n" +
+	"\x11SIDEBAR_OP_RENAME\x10\x02\x12\x13\n" +
+	"\x0fSIDEBAR_OP_MOVE\x10\x03\x12\x17\n" +
+	"\x13SIDEBAR_OP_COLLAPSE\x10\x04\x12\x15\n" +
+	"\x11SIDEBAR_OP_EXPAND\x10\x05\x12\x15\n" +
+	"\x11SIDEBAR_OP_DELETE\x10\x06\x12 \n" +
+	"\x1cSIDEBAR_OP_MOVE_CONVERSATION\x10\a*\x86\x01\n" +
 	"\bListKind\x12\x19\n" +
 	"\x15LIST_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12LIST_KIND_MENTIONS\x10\x01\x12\x1e\n" +
@@ -23610,8 +23875,8 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 18)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 255)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 19)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 257)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -23620,643 +23885,649 @@ var file_parley_proto_goTypes = []any{
 	(ConfigureOp)(0),             // 4: parley.v1.ConfigureOp
 	(RoomOption)(0),              // 5: parley.v1.RoomOption
 	(UserGroupOp)(0),             // 6: parley.v1.UserGroupOp
-	(ListKind)(0),                // 7: parley.v1.ListKind
-	(Class)(0),                   // 8: parley.v1.Class
-	(Mention)(0),                 // 9: parley.v1.Mention
-	(EventKind)(0),               // 10: parley.v1.EventKind
-	(Why)(0),                     // 11: parley.v1.Why
-	(Role)(0),                    // 12: parley.v1.Role
-	(ScheduledKind)(0),           // 13: parley.v1.ScheduledKind
-	(ScheduledState)(0),          // 14: parley.v1.ScheduledState
-	(ScheduledOp)(0),             // 15: parley.v1.ScheduledOp
-	(NotifyLevel)(0),             // 16: parley.v1.NotifyLevel
-	(PreviewKind)(0),             // 17: parley.v1.PreviewKind
-	(*TunnelFrame)(nil),          // 18: parley.v1.TunnelFrame
-	(*MeetRequest)(nil),          // 19: parley.v1.MeetRequest
-	(*MeetReply)(nil),            // 20: parley.v1.MeetReply
-	(*PeerFrame)(nil),            // 21: parley.v1.PeerFrame
-	(*PageNote)(nil),             // 22: parley.v1.PageNote
-	(*PeerChallenge)(nil),        // 23: parley.v1.PeerChallenge
-	(*PeerHello)(nil),            // 24: parley.v1.PeerHello
-	(*Roster)(nil),               // 25: parley.v1.Roster
-	(*JoinRequest)(nil),          // 26: parley.v1.JoinRequest
-	(*JoinReply)(nil),            // 27: parley.v1.JoinReply
-	(*ChangeRequest)(nil),        // 28: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),         // 29: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),              // 30: parley.v1.PeerKey
-	(*PeerSeen)(nil),             // 31: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),          // 32: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),          // 33: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),      // 34: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),      // 35: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),        // 36: parley.v1.SettingsReply
-	(*Setting)(nil),              // 37: parley.v1.Setting
-	(*AccountsRequest)(nil),      // 38: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),        // 39: parley.v1.AccountsReply
-	(*Account)(nil),              // 40: parley.v1.Account
-	(*Missing)(nil),              // 41: parley.v1.Missing
-	(*Entries)(nil),              // 42: parley.v1.Entries
-	(*Digests)(nil),              // 43: parley.v1.Digests
-	(*VoterDigest)(nil),          // 44: parley.v1.VoterDigest
-	(*Refill)(nil),               // 45: parley.v1.Refill
-	(*RaftMessage)(nil),          // 46: parley.v1.RaftMessage
-	(*RaftMark)(nil),             // 47: parley.v1.RaftMark
-	(*Presence)(nil),             // 48: parley.v1.Presence
-	(*HeardItem)(nil),            // 49: parley.v1.HeardItem
-	(*Mark)(nil),                 // 50: parley.v1.Mark
-	(*Chunk)(nil),                // 51: parley.v1.Chunk
-	(*ChunkAck)(nil),             // 52: parley.v1.ChunkAck
-	(*ClientFrame)(nil),          // 53: parley.v1.ClientFrame
-	(*Beats)(nil),                // 54: parley.v1.Beats
-	(*Beat)(nil),                 // 55: parley.v1.Beat
-	(*Screen)(nil),               // 56: parley.v1.Screen
-	(*ClientHello)(nil),          // 57: parley.v1.ClientHello
-	(*Call)(nil),                 // 58: parley.v1.Call
-	(*SignIn)(nil),               // 59: parley.v1.SignIn
-	(*FreshProof)(nil),           // 60: parley.v1.FreshProof
-	(*LinkProvider)(nil),         // 61: parley.v1.LinkProvider
-	(*Unlink)(nil),               // 62: parley.v1.Unlink
-	(*ApproveDevice)(nil),        // 63: parley.v1.ApproveDevice
-	(*CreateSinglePassword)(nil), // 64: parley.v1.CreateSinglePassword
-	(*AddFactor)(nil),            // 65: parley.v1.AddFactor
-	(*RemoveFactor)(nil),         // 66: parley.v1.RemoveFactor
-	(*ResetFactors)(nil),         // 67: parley.v1.ResetFactors
-	(*ListFactors)(nil),          // 68: parley.v1.ListFactors
-	(*FactorList)(nil),           // 69: parley.v1.FactorList
-	(*Factor)(nil),               // 70: parley.v1.Factor
-	(*Signup)(nil),               // 71: parley.v1.Signup
-	(*Login)(nil),                // 72: parley.v1.Login
-	(*Logout)(nil),               // 73: parley.v1.Logout
-	(*Passwd)(nil),               // 74: parley.v1.Passwd
-	(*DeleteAccount)(nil),        // 75: parley.v1.DeleteAccount
-	(*Send)(nil),                 // 76: parley.v1.Send
-	(*Void)(nil),                 // 77: parley.v1.Void
-	(*List)(nil),                 // 78: parley.v1.List
-	(*History)(nil),              // 79: parley.v1.History
-	(*Whoami)(nil),               // 80: parley.v1.Whoami
-	(*Set)(nil),                  // 81: parley.v1.Set
-	(*Search)(nil),               // 82: parley.v1.Search
-	(*Found)(nil),                // 83: parley.v1.Found
-	(*Hit)(nil),                  // 84: parley.v1.Hit
-	(*Block)(nil),                // 85: parley.v1.Block
-	(*Unblock)(nil),              // 86: parley.v1.Unblock
-	(*ListBlocked)(nil),          // 87: parley.v1.ListBlocked
-	(*CreateInvite)(nil),         // 88: parley.v1.CreateInvite
-	(*SetRole)(nil),              // 89: parley.v1.SetRole
-	(*Suspend)(nil),              // 90: parley.v1.Suspend
-	(*Resume)(nil),               // 91: parley.v1.Resume
-	(*ResetPassword)(nil),        // 92: parley.v1.ResetPassword
-	(*CleanRooms)(nil),           // 93: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),           // 94: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),         // 95: parley.v1.RevokeInvite
-	(*ListInvites)(nil),          // 96: parley.v1.ListInvites
-	(*InviteList)(nil),           // 97: parley.v1.InviteList
-	(*OpenInvite)(nil),           // 98: parley.v1.OpenInvite
-	(*ListDevices)(nil),          // 99: parley.v1.ListDevices
-	(*DeviceList)(nil),           // 100: parley.v1.DeviceList
-	(*Device)(nil),               // 101: parley.v1.Device
-	(*EndDevices)(nil),           // 102: parley.v1.EndDevices
-	(*CreateReset)(nil),          // 103: parley.v1.CreateReset
-	(*UseReset)(nil),             // 104: parley.v1.UseReset
-	(*ListAllRooms)(nil),         // 105: parley.v1.ListAllRooms
-	(*RoomList)(nil),             // 106: parley.v1.RoomList
-	(*RoomOverview)(nil),         // 107: parley.v1.RoomOverview
-	(*Where)(nil),                // 108: parley.v1.Where
-	(*ChangeRoom)(nil),           // 109: parley.v1.ChangeRoom
-	(*Edit)(nil),                 // 110: parley.v1.Edit
-	(*Unsend)(nil),               // 111: parley.v1.Unsend
-	(*MarkRead)(nil),             // 112: parley.v1.MarkRead
-	(*ListConversations)(nil),    // 113: parley.v1.ListConversations
-	(*ListRooms)(nil),            // 114: parley.v1.ListRooms
-	(*ListMembers)(nil),          // 115: parley.v1.ListMembers
-	(*Summary)(nil),              // 116: parley.v1.Summary
-	(*RoomMember)(nil),           // 117: parley.v1.RoomMember
-	(*Listing)(nil),              // 118: parley.v1.Listing
-	(*React)(nil),                // 119: parley.v1.React
-	(*Pin)(nil),                  // 120: parley.v1.Pin
-	(*Follow)(nil),               // 121: parley.v1.Follow
-	(*MarkThread)(nil),           // 122: parley.v1.MarkThread
-	(*SetProfile)(nil),           // 123: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),        // 124: parley.v1.ConfigureRoom
-	(*ChangeUserGroup)(nil),      // 125: parley.v1.ChangeUserGroup
-	(*ListUserGroups)(nil),       // 126: parley.v1.ListUserGroups
-	(*UserGroupList)(nil),        // 127: parley.v1.UserGroupList
-	(*UserGroup)(nil),            // 128: parley.v1.UserGroup
-	(*UserGroupMember)(nil),      // 129: parley.v1.UserGroupMember
-	(*SetRoomOption)(nil),        // 130: parley.v1.SetRoomOption
-	(*SetChoice)(nil),            // 131: parley.v1.SetChoice
-	(*ListChoices)(nil),          // 132: parley.v1.ListChoices
-	(*ChoiceList)(nil),           // 133: parley.v1.ChoiceList
-	(*Choice)(nil),               // 134: parley.v1.Choice
-	(*ListMessages)(nil),         // 135: parley.v1.ListMessages
-	(*ListPeople)(nil),           // 136: parley.v1.ListPeople
-	(*People)(nil),               // 137: parley.v1.People
-	(*Person)(nil),               // 138: parley.v1.Person
-	(*Typing)(nil),               // 139: parley.v1.Typing
-	(*Typist)(nil),               // 140: parley.v1.Typist
-	(*Activity)(nil),             // 141: parley.v1.Activity
-	(*Reaction)(nil),             // 142: parley.v1.Reaction
-	(*ActivityChange)(nil),       // 143: parley.v1.ActivityChange
-	(*Attach)(nil),               // 144: parley.v1.Attach
-	(*Ack)(nil),                  // 145: parley.v1.Ack
-	(*Detach)(nil),               // 146: parley.v1.Detach
-	(*ServerFrame)(nil),          // 147: parley.v1.ServerFrame
-	(*ServerHello)(nil),          // 148: parley.v1.ServerHello
-	(*Ancestor)(nil),             // 149: parley.v1.Ancestor
-	(*Member)(nil),               // 150: parley.v1.Member
-	(*Policy)(nil),               // 151: parley.v1.Policy
-	(*Reply)(nil),                // 152: parley.v1.Reply
-	(*Result)(nil),               // 153: parley.v1.Result
-	(*Page)(nil),                 // 154: parley.v1.Page
-	(*Thread)(nil),               // 155: parley.v1.Thread
-	(*Identity)(nil),             // 156: parley.v1.Identity
-	(*Message)(nil),              // 157: parley.v1.Message
-	(*Event)(nil),                // 158: parley.v1.Event
-	(*Attached)(nil),             // 159: parley.v1.Attached
-	(*Push)(nil),                 // 160: parley.v1.Push
-	(*Closing)(nil),              // 161: parley.v1.Closing
-	(*StatusRequest)(nil),        // 162: parley.v1.StatusRequest
-	(*StatusReply)(nil),          // 163: parley.v1.StatusReply
-	(*DomainStatus)(nil),         // 164: parley.v1.DomainStatus
-	(*OldName)(nil),              // 165: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),  // 166: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),    // 167: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),            // 168: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),    // 169: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),       // 170: parley.v1.RollbackReport
-	(*MemberStatus)(nil),         // 171: parley.v1.MemberStatus
-	(*BackupStatus)(nil),         // 172: parley.v1.BackupStatus
-	(*BackupRequest)(nil),        // 173: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 174: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 175: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 176: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 177: parley.v1.BackupHead
-	(*File)(nil),                 // 178: parley.v1.File
-	(*Repeat)(nil),               // 179: parley.v1.Repeat
-	(*Schedule)(nil),             // 180: parley.v1.Schedule
-	(*ChangeScheduled)(nil),      // 181: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),      // 182: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),        // 183: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),        // 184: parley.v1.ListScheduled
-	(*ScheduledList)(nil),        // 185: parley.v1.ScheduledList
-	(*Scheduled)(nil),            // 186: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),      // 187: parley.v1.ScheduledStatus
-	(*LogSurvey)(nil),            // 188: parley.v1.LogSurvey
-	(*HistoryCheck)(nil),         // 189: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),         // 190: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 191: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 192: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 193: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 194: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 195: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 196: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 197: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 198: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 199: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 200: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 201: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 202: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 203: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 204: parley.v1.FilePart
-	(*FileReport)(nil),           // 205: parley.v1.FileReport
-	(*FileCount)(nil),            // 206: parley.v1.FileCount
-	(*FileStatus)(nil),           // 207: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 208: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 209: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 210: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 211: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 212: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 213: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 214: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 215: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 216: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 217: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 218: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 219: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 220: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 221: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 222: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 223: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 224: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 225: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 226: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 227: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 228: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 229: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 230: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 231: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 232: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 233: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 234: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 235: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 236: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 237: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 238: parley.v1.SetRetention
-	(*ListErased)(nil),           // 239: parley.v1.ListErased
-	(*ErasedList)(nil),           // 240: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 241: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 242: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 243: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 244: parley.v1.ListReports
-	(*ReportList)(nil),           // 245: parley.v1.ReportList
-	(*Report)(nil),               // 246: parley.v1.Report
-	(*ListActions)(nil),          // 247: parley.v1.ListActions
-	(*ActionList)(nil),           // 248: parley.v1.ActionList
-	(*Action)(nil),               // 249: parley.v1.Action
-	(*ErasureStatus)(nil),        // 250: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 251: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 252: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 253: parley.v1.ListHooks
-	(*HookList)(nil),             // 254: parley.v1.HookList
-	(*Hook)(nil),                 // 255: parley.v1.Hook
-	(*SetHookOption)(nil),        // 256: parley.v1.SetHookOption
-	(*TakeHook)(nil),             // 257: parley.v1.TakeHook
-	(*Offboard)(nil),             // 258: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 259: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 260: parley.v1.Belongings
-	(*CreateBot)(nil),            // 261: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 262: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 263: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 264: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 265: parley.v1.GivenUp
-	(*Relay)(nil),                // 266: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 267: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 268: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 269: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 270: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 271: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 272: parley.v1.PostCounts
+	(SidebarOp)(0),               // 7: parley.v1.SidebarOp
+	(ListKind)(0),                // 8: parley.v1.ListKind
+	(Class)(0),                   // 9: parley.v1.Class
+	(Mention)(0),                 // 10: parley.v1.Mention
+	(EventKind)(0),               // 11: parley.v1.EventKind
+	(Why)(0),                     // 12: parley.v1.Why
+	(Role)(0),                    // 13: parley.v1.Role
+	(ScheduledKind)(0),           // 14: parley.v1.ScheduledKind
+	(ScheduledState)(0),          // 15: parley.v1.ScheduledState
+	(ScheduledOp)(0),             // 16: parley.v1.ScheduledOp
+	(NotifyLevel)(0),             // 17: parley.v1.NotifyLevel
+	(PreviewKind)(0),             // 18: parley.v1.PreviewKind
+	(*TunnelFrame)(nil),          // 19: parley.v1.TunnelFrame
+	(*MeetRequest)(nil),          // 20: parley.v1.MeetRequest
+	(*MeetReply)(nil),            // 21: parley.v1.MeetReply
+	(*PeerFrame)(nil),            // 22: parley.v1.PeerFrame
+	(*PageNote)(nil),             // 23: parley.v1.PageNote
+	(*PeerChallenge)(nil),        // 24: parley.v1.PeerChallenge
+	(*PeerHello)(nil),            // 25: parley.v1.PeerHello
+	(*Roster)(nil),               // 26: parley.v1.Roster
+	(*JoinRequest)(nil),          // 27: parley.v1.JoinRequest
+	(*JoinReply)(nil),            // 28: parley.v1.JoinReply
+	(*ChangeRequest)(nil),        // 29: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),         // 30: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),              // 31: parley.v1.PeerKey
+	(*PeerSeen)(nil),             // 32: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),          // 33: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),          // 34: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),      // 35: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),      // 36: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),        // 37: parley.v1.SettingsReply
+	(*Setting)(nil),              // 38: parley.v1.Setting
+	(*AccountsRequest)(nil),      // 39: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),        // 40: parley.v1.AccountsReply
+	(*Account)(nil),              // 41: parley.v1.Account
+	(*Missing)(nil),              // 42: parley.v1.Missing
+	(*Entries)(nil),              // 43: parley.v1.Entries
+	(*Digests)(nil),              // 44: parley.v1.Digests
+	(*VoterDigest)(nil),          // 45: parley.v1.VoterDigest
+	(*Refill)(nil),               // 46: parley.v1.Refill
+	(*RaftMessage)(nil),          // 47: parley.v1.RaftMessage
+	(*RaftMark)(nil),             // 48: parley.v1.RaftMark
+	(*Presence)(nil),             // 49: parley.v1.Presence
+	(*HeardItem)(nil),            // 50: parley.v1.HeardItem
+	(*Mark)(nil),                 // 51: parley.v1.Mark
+	(*Chunk)(nil),                // 52: parley.v1.Chunk
+	(*ChunkAck)(nil),             // 53: parley.v1.ChunkAck
+	(*ClientFrame)(nil),          // 54: parley.v1.ClientFrame
+	(*Beats)(nil),                // 55: parley.v1.Beats
+	(*Beat)(nil),                 // 56: parley.v1.Beat
+	(*Screen)(nil),               // 57: parley.v1.Screen
+	(*ClientHello)(nil),          // 58: parley.v1.ClientHello
+	(*Call)(nil),                 // 59: parley.v1.Call
+	(*SignIn)(nil),               // 60: parley.v1.SignIn
+	(*FreshProof)(nil),           // 61: parley.v1.FreshProof
+	(*LinkProvider)(nil),         // 62: parley.v1.LinkProvider
+	(*Unlink)(nil),               // 63: parley.v1.Unlink
+	(*ApproveDevice)(nil),        // 64: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil), // 65: parley.v1.CreateSinglePassword
+	(*AddFactor)(nil),            // 66: parley.v1.AddFactor
+	(*RemoveFactor)(nil),         // 67: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),         // 68: parley.v1.ResetFactors
+	(*ListFactors)(nil),          // 69: parley.v1.ListFactors
+	(*FactorList)(nil),           // 70: parley.v1.FactorList
+	(*Factor)(nil),               // 71: parley.v1.Factor
+	(*Signup)(nil),               // 72: parley.v1.Signup
+	(*Login)(nil),                // 73: parley.v1.Login
+	(*Logout)(nil),               // 74: parley.v1.Logout
+	(*Passwd)(nil),               // 75: parley.v1.Passwd
+	(*DeleteAccount)(nil),        // 76: parley.v1.DeleteAccount
+	(*Send)(nil),                 // 77: parley.v1.Send
+	(*Void)(nil),                 // 78: parley.v1.Void
+	(*List)(nil),                 // 79: parley.v1.List
+	(*History)(nil),              // 80: parley.v1.History
+	(*Whoami)(nil),               // 81: parley.v1.Whoami
+	(*Set)(nil),                  // 82: parley.v1.Set
+	(*Search)(nil),               // 83: parley.v1.Search
+	(*Found)(nil),                // 84: parley.v1.Found
+	(*Hit)(nil),                  // 85: parley.v1.Hit
+	(*Block)(nil),                // 86: parley.v1.Block
+	(*Unblock)(nil),              // 87: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 88: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 89: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 90: parley.v1.SetRole
+	(*Suspend)(nil),              // 91: parley.v1.Suspend
+	(*Resume)(nil),               // 92: parley.v1.Resume
+	(*ResetPassword)(nil),        // 93: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 94: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 95: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 96: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 97: parley.v1.ListInvites
+	(*InviteList)(nil),           // 98: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 99: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 100: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 101: parley.v1.DeviceList
+	(*Device)(nil),               // 102: parley.v1.Device
+	(*EndDevices)(nil),           // 103: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 104: parley.v1.CreateReset
+	(*UseReset)(nil),             // 105: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 106: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 107: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 108: parley.v1.RoomOverview
+	(*Where)(nil),                // 109: parley.v1.Where
+	(*ChangeRoom)(nil),           // 110: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 111: parley.v1.Edit
+	(*Unsend)(nil),               // 112: parley.v1.Unsend
+	(*MarkRead)(nil),             // 113: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 114: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 115: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 116: parley.v1.ListMembers
+	(*Summary)(nil),              // 117: parley.v1.Summary
+	(*RoomMember)(nil),           // 118: parley.v1.RoomMember
+	(*Listing)(nil),              // 119: parley.v1.Listing
+	(*React)(nil),                // 120: parley.v1.React
+	(*Pin)(nil),                  // 121: parley.v1.Pin
+	(*Follow)(nil),               // 122: parley.v1.Follow
+	(*MarkThread)(nil),           // 123: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 124: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 125: parley.v1.ConfigureRoom
+	(*ChangeUserGroup)(nil),      // 126: parley.v1.ChangeUserGroup
+	(*ListUserGroups)(nil),       // 127: parley.v1.ListUserGroups
+	(*UserGroupList)(nil),        // 128: parley.v1.UserGroupList
+	(*UserGroup)(nil),            // 129: parley.v1.UserGroup
+	(*UserGroupMember)(nil),      // 130: parley.v1.UserGroupMember
+	(*SetRoomOption)(nil),        // 131: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 132: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 133: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 134: parley.v1.ChoiceList
+	(*Choice)(nil),               // 135: parley.v1.Choice
+	(*Section)(nil),              // 136: parley.v1.Section
+	(*ChangeSidebar)(nil),        // 137: parley.v1.ChangeSidebar
+	(*ListMessages)(nil),         // 138: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 139: parley.v1.ListPeople
+	(*People)(nil),               // 140: parley.v1.People
+	(*Person)(nil),               // 141: parley.v1.Person
+	(*Typing)(nil),               // 142: parley.v1.Typing
+	(*Typist)(nil),               // 143: parley.v1.Typist
+	(*Activity)(nil),             // 144: parley.v1.Activity
+	(*Reaction)(nil),             // 145: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 146: parley.v1.ActivityChange
+	(*Attach)(nil),               // 147: parley.v1.Attach
+	(*Ack)(nil),                  // 148: parley.v1.Ack
+	(*Detach)(nil),               // 149: parley.v1.Detach
+	(*ServerFrame)(nil),          // 150: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 151: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 152: parley.v1.Ancestor
+	(*Member)(nil),               // 153: parley.v1.Member
+	(*Policy)(nil),               // 154: parley.v1.Policy
+	(*Reply)(nil),                // 155: parley.v1.Reply
+	(*Result)(nil),               // 156: parley.v1.Result
+	(*Page)(nil),                 // 157: parley.v1.Page
+	(*Thread)(nil),               // 158: parley.v1.Thread
+	(*Identity)(nil),             // 159: parley.v1.Identity
+	(*Message)(nil),              // 160: parley.v1.Message
+	(*Event)(nil),                // 161: parley.v1.Event
+	(*Attached)(nil),             // 162: parley.v1.Attached
+	(*Push)(nil),                 // 163: parley.v1.Push
+	(*Closing)(nil),              // 164: parley.v1.Closing
+	(*StatusRequest)(nil),        // 165: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 166: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 167: parley.v1.DomainStatus
+	(*OldName)(nil),              // 168: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 169: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 170: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 171: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 172: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 173: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 174: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 175: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 176: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 177: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 178: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 179: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 180: parley.v1.BackupHead
+	(*File)(nil),                 // 181: parley.v1.File
+	(*Repeat)(nil),               // 182: parley.v1.Repeat
+	(*Schedule)(nil),             // 183: parley.v1.Schedule
+	(*ChangeScheduled)(nil),      // 184: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),      // 185: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),        // 186: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),        // 187: parley.v1.ListScheduled
+	(*ScheduledList)(nil),        // 188: parley.v1.ScheduledList
+	(*Scheduled)(nil),            // 189: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),      // 190: parley.v1.ScheduledStatus
+	(*LogSurvey)(nil),            // 191: parley.v1.LogSurvey
+	(*HistoryCheck)(nil),         // 192: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),         // 193: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 194: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 195: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 196: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 197: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 198: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 199: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 200: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 201: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 202: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 203: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 204: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 205: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 206: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 207: parley.v1.FilePart
+	(*FileReport)(nil),           // 208: parley.v1.FileReport
+	(*FileCount)(nil),            // 209: parley.v1.FileCount
+	(*FileStatus)(nil),           // 210: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 211: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 212: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 213: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 214: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 215: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 216: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 217: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 218: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 219: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 220: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 221: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 222: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 223: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 224: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 225: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 226: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 227: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 228: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 229: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 230: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 231: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 232: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 233: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 234: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 235: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 236: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 237: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 238: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 239: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 240: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 241: parley.v1.SetRetention
+	(*ListErased)(nil),           // 242: parley.v1.ListErased
+	(*ErasedList)(nil),           // 243: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 244: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 245: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 246: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 247: parley.v1.ListReports
+	(*ReportList)(nil),           // 248: parley.v1.ReportList
+	(*Report)(nil),               // 249: parley.v1.Report
+	(*ListActions)(nil),          // 250: parley.v1.ListActions
+	(*ActionList)(nil),           // 251: parley.v1.ActionList
+	(*Action)(nil),               // 252: parley.v1.Action
+	(*ErasureStatus)(nil),        // 253: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 254: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 255: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 256: parley.v1.ListHooks
+	(*HookList)(nil),             // 257: parley.v1.HookList
+	(*Hook)(nil),                 // 258: parley.v1.Hook
+	(*SetHookOption)(nil),        // 259: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 260: parley.v1.TakeHook
+	(*Offboard)(nil),             // 261: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 262: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 263: parley.v1.Belongings
+	(*CreateBot)(nil),            // 264: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 265: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 266: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 267: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 268: parley.v1.GivenUp
+	(*Relay)(nil),                // 269: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 270: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 271: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 272: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 273: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 274: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 275: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
-	23,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	24,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	32,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	33,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	22,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	31,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	30,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	25,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	25,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
-	8,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	31,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	30,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	25,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	46,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	48,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	51,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	52,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	43,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	45,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	41,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	42,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	34,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	28,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	29,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	140, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	205, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	266, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	190, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	188, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	189, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
-	37,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	40,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	264, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	265, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
-	44,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	24,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	25,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	33,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	34,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	23,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	32,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	31,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	26,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	26,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	9,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
+	32,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	31,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	26,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	47,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	49,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	52,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	53,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	44,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	46,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	42,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	43,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	35,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	29,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	30,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	143, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	208, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	269, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	193, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	191, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	192, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	38,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	41,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	267, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	268, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	45,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	49,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	50,  // 37: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	47,  // 38: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	47,  // 39: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	57,  // 40: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	58,  // 41: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	144, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	145, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	146, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	56,  // 45: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	54,  // 46: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	50,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	51,  // 37: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	48,  // 38: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	48,  // 39: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	58,  // 40: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	59,  // 41: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	147, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	148, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	149, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	57,  // 45: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	55,  // 46: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
 	1,   // 47: parley.v1.Call.way:type_name -> parley.v1.Way
-	71,  // 48: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	72,  // 49: parley.v1.Call.login:type_name -> parley.v1.Login
-	73,  // 50: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	74,  // 51: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	75,  // 52: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	76,  // 53: parley.v1.Call.send:type_name -> parley.v1.Send
-	77,  // 54: parley.v1.Call.void:type_name -> parley.v1.Void
-	85,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
-	86,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	88,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	89,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	90,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	91,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	92,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	109, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	110, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	111, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	112, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	113, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	114, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	115, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	93,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	94,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	78,  // 71: parley.v1.Call.list:type_name -> parley.v1.List
-	79,  // 72: parley.v1.Call.history:type_name -> parley.v1.History
-	80,  // 73: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	87,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	81,  // 75: parley.v1.Call.set:type_name -> parley.v1.Set
-	82,  // 76: parley.v1.Call.search:type_name -> parley.v1.Search
-	95,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	96,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	99,  // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	102, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	103, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	104, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	59,  // 83: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	60,  // 84: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	61,  // 85: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	62,  // 86: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	63,  // 87: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	64,  // 88: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	65,  // 89: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	66,  // 90: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	67,  // 91: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	68,  // 92: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	38,  // 93: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	105, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	35,  // 95: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	119, // 96: parley.v1.Call.react:type_name -> parley.v1.React
-	120, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	121, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	122, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	123, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	124, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	135, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	136, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	139, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	130, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	131, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	132, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	196, // 108: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	197, // 109: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	191, // 110: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	192, // 111: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	193, // 112: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	221, // 113: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	222, // 114: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	223, // 115: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	224, // 116: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	225, // 117: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	226, // 118: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	227, // 119: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	232, // 120: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	233, // 121: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	234, // 122: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	235, // 123: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	237, // 124: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	238, // 125: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	239, // 126: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	242, // 127: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	244, // 128: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	247, // 129: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	236, // 130: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	251, // 131: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	252, // 132: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	253, // 133: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	261, // 134: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	262, // 135: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	263, // 136: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	256, // 137: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	258, // 138: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	257, // 139: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	259, // 140: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	180, // 141: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	181, // 142: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	182, // 143: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	184, // 144: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	183, // 145: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	125, // 146: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	126, // 147: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	70,  // 148: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 149: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	84,  // 150: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	157, // 151: parley.v1.Hit.message:type_name -> parley.v1.Message
-	98,  // 152: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	101, // 153: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	107, // 154: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 155: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	108, // 156: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	108, // 157: parley.v1.Edit.in:type_name -> parley.v1.Where
-	108, // 158: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	108, // 159: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	108, // 160: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	108, // 161: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	116, // 162: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	117, // 163: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	108, // 164: parley.v1.React.in:type_name -> parley.v1.Where
-	108, // 165: parley.v1.Pin.in:type_name -> parley.v1.Where
-	108, // 166: parley.v1.Follow.in:type_name -> parley.v1.Where
-	108, // 167: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 168: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	108, // 169: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	6,   // 170: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	128, // 171: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	129, // 172: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	129, // 173: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	108, // 174: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 175: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	134, // 176: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	7,   // 177: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	108, // 178: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	138, // 179: parley.v1.People.list:type_name -> parley.v1.Person
-	108, // 180: parley.v1.Typing.in:type_name -> parley.v1.Where
-	142, // 181: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	141, // 182: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	50,  // 183: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	148, // 184: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	159, // 185: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	160, // 186: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	152, // 187: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	161, // 188: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	55,  // 189: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	150, // 190: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	151, // 191: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	149, // 192: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	8,   // 193: parley.v1.Reply.class:type_name -> parley.v1.Class
-	153, // 194: parley.v1.Reply.result:type_name -> parley.v1.Result
-	154, // 195: parley.v1.Reply.page:type_name -> parley.v1.Page
-	155, // 196: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	156, // 197: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	83,  // 198: parley.v1.Reply.found:type_name -> parley.v1.Found
-	118, // 199: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	97,  // 200: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	100, // 201: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	39,  // 202: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	106, // 203: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	36,  // 204: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	133, // 205: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	69,  // 206: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	137, // 207: parley.v1.Reply.people:type_name -> parley.v1.People
-	228, // 208: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	240, // 209: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	243, // 210: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	245, // 211: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	248, // 212: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	254, // 213: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	260, // 214: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	185, // 215: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	127, // 216: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	194, // 217: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	157, // 218: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 219: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	141, // 220: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	178, // 221: parley.v1.Message.files:type_name -> parley.v1.File
-	9,   // 222: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	10,  // 223: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	158, // 224: parley.v1.Push.event:type_name -> parley.v1.Event
-	157, // 225: parley.v1.Push.message:type_name -> parley.v1.Message
-	116, // 226: parley.v1.Push.read:type_name -> parley.v1.Summary
-	143, // 227: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	140, // 228: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	11,  // 229: parley.v1.Closing.why:type_name -> parley.v1.Why
-	12,  // 230: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	171, // 231: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	151, // 232: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	172, // 233: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	170, // 234: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	164, // 235: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	169, // 236: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	207, // 237: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	230, // 238: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	187, // 239: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	250, // 240: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	272, // 241: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	168, // 242: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	165, // 243: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	177, // 244: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	47,  // 245: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	13,  // 246: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	179, // 247: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 248: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	108, // 249: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	179, // 250: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	15,  // 251: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	186, // 252: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	13,  // 253: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	14,  // 254: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	179, // 255: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 256: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	178, // 257: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	108, // 258: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	47,  // 259: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	47,  // 260: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	195, // 261: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	178, // 262: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	198, // 263: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	152, // 264: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	178, // 265: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	152, // 266: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	178, // 267: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	206, // 268: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	206, // 269: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	206, // 270: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	206, // 271: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	206, // 272: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	206, // 273: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	206, // 274: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	209, // 275: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	178, // 276: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	219, // 277: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	219, // 278: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	220, // 279: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	108, // 280: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	16,  // 281: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	220, // 282: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	229, // 283: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	16,  // 284: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	231, // 285: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	108, // 286: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	108, // 287: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	108, // 288: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	241, // 289: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	17,  // 290: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	206, // 291: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	246, // 292: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	84,  // 293: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	249, // 294: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	108, // 295: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	108, // 296: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	255, // 297: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	107, // 298: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	255, // 299: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	98,  // 300: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	101, // 301: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	21,  // 302: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	26,  // 303: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	203, // 304: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	18,  // 305: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	19,  // 306: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	53,  // 307: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	162, // 308: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	199, // 309: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	201, // 310: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	173, // 311: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	35,  // 312: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	38,  // 313: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	96,  // 314: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	99,  // 315: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	259, // 316: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	105, // 317: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	174, // 318: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	34,  // 319: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	28,  // 320: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	210, // 321: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	211, // 322: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	213, // 323: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	215, // 324: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	166, // 325: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	217, // 326: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	242, // 327: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	267, // 328: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	271, // 329: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	269, // 330: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	199, // 331: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	201, // 332: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	21,  // 333: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	27,  // 334: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	204, // 335: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	18,  // 336: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	20,  // 337: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	147, // 338: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	163, // 339: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	200, // 340: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	202, // 341: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	176, // 342: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	36,  // 343: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	39,  // 344: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	97,  // 345: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	152, // 346: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	152, // 347: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	106, // 348: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	175, // 349: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	152, // 350: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	25,  // 351: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	208, // 352: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	212, // 353: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	214, // 354: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	216, // 355: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	167, // 356: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	218, // 357: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	152, // 358: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	268, // 359: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	152, // 360: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	270, // 361: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	200, // 362: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	202, // 363: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	333, // [333:364] is the sub-list for method output_type
-	302, // [302:333] is the sub-list for method input_type
-	302, // [302:302] is the sub-list for extension type_name
-	302, // [302:302] is the sub-list for extension extendee
-	0,   // [0:302] is the sub-list for field type_name
+	72,  // 48: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	73,  // 49: parley.v1.Call.login:type_name -> parley.v1.Login
+	74,  // 50: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	75,  // 51: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	76,  // 52: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	77,  // 53: parley.v1.Call.send:type_name -> parley.v1.Send
+	78,  // 54: parley.v1.Call.void:type_name -> parley.v1.Void
+	86,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
+	87,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	89,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	90,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	91,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	92,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	93,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	110, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	111, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	112, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	113, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	114, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	115, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	116, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	94,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	95,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	79,  // 71: parley.v1.Call.list:type_name -> parley.v1.List
+	80,  // 72: parley.v1.Call.history:type_name -> parley.v1.History
+	81,  // 73: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	88,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	82,  // 75: parley.v1.Call.set:type_name -> parley.v1.Set
+	83,  // 76: parley.v1.Call.search:type_name -> parley.v1.Search
+	96,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	97,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	100, // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	103, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	104, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	105, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	60,  // 83: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	61,  // 84: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	62,  // 85: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	63,  // 86: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	64,  // 87: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	65,  // 88: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	66,  // 89: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	67,  // 90: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	68,  // 91: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	69,  // 92: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	39,  // 93: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	106, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	36,  // 95: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	120, // 96: parley.v1.Call.react:type_name -> parley.v1.React
+	121, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	122, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	123, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	124, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	125, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	138, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	139, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	142, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	131, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	132, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	133, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	137, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
+	199, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	200, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	194, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	195, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	196, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	224, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	225, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	226, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	227, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	228, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	229, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	230, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	235, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	236, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	237, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	238, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	240, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	241, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	242, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	245, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	247, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	250, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	239, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	254, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	255, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	256, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	264, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	265, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	266, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	259, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	261, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	260, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	262, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	183, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	184, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	185, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	187, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	186, // 146: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	126, // 147: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	127, // 148: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	71,  // 149: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 150: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	85,  // 151: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	160, // 152: parley.v1.Hit.message:type_name -> parley.v1.Message
+	99,  // 153: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	102, // 154: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	108, // 155: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 156: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	109, // 157: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	109, // 158: parley.v1.Edit.in:type_name -> parley.v1.Where
+	109, // 159: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	109, // 160: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	109, // 161: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	109, // 162: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	117, // 163: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	118, // 164: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	109, // 165: parley.v1.React.in:type_name -> parley.v1.Where
+	109, // 166: parley.v1.Pin.in:type_name -> parley.v1.Where
+	109, // 167: parley.v1.Follow.in:type_name -> parley.v1.Where
+	109, // 168: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 169: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	109, // 170: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 171: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	129, // 172: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	130, // 173: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	130, // 174: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	109, // 175: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 176: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	135, // 177: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	136, // 178: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
+	7,   // 179: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
+	8,   // 180: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	109, // 181: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	141, // 182: parley.v1.People.list:type_name -> parley.v1.Person
+	109, // 183: parley.v1.Typing.in:type_name -> parley.v1.Where
+	145, // 184: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	144, // 185: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	51,  // 186: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	151, // 187: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	162, // 188: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	163, // 189: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	155, // 190: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	164, // 191: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	56,  // 192: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	153, // 193: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	154, // 194: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	152, // 195: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	9,   // 196: parley.v1.Reply.class:type_name -> parley.v1.Class
+	156, // 197: parley.v1.Reply.result:type_name -> parley.v1.Result
+	157, // 198: parley.v1.Reply.page:type_name -> parley.v1.Page
+	158, // 199: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	159, // 200: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	84,  // 201: parley.v1.Reply.found:type_name -> parley.v1.Found
+	119, // 202: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	98,  // 203: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	101, // 204: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	40,  // 205: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	107, // 206: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	37,  // 207: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	134, // 208: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	70,  // 209: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	140, // 210: parley.v1.Reply.people:type_name -> parley.v1.People
+	231, // 211: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	243, // 212: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	246, // 213: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	248, // 214: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	251, // 215: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	257, // 216: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	263, // 217: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	188, // 218: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	128, // 219: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	197, // 220: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	160, // 221: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 222: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	144, // 223: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	181, // 224: parley.v1.Message.files:type_name -> parley.v1.File
+	10,  // 225: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	11,  // 226: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	161, // 227: parley.v1.Push.event:type_name -> parley.v1.Event
+	160, // 228: parley.v1.Push.message:type_name -> parley.v1.Message
+	117, // 229: parley.v1.Push.read:type_name -> parley.v1.Summary
+	146, // 230: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	143, // 231: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	12,  // 232: parley.v1.Closing.why:type_name -> parley.v1.Why
+	13,  // 233: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	174, // 234: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	154, // 235: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	175, // 236: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	173, // 237: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	167, // 238: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	172, // 239: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	210, // 240: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	233, // 241: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	190, // 242: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	253, // 243: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	275, // 244: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	171, // 245: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	168, // 246: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	180, // 247: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	48,  // 248: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 249: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	182, // 250: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 251: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	109, // 252: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	182, // 253: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 254: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	189, // 255: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 256: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 257: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	182, // 258: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 259: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	181, // 260: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	109, // 261: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	48,  // 262: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	48,  // 263: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	198, // 264: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	181, // 265: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	201, // 266: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	155, // 267: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	181, // 268: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	155, // 269: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	181, // 270: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	209, // 271: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	209, // 272: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	209, // 273: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	209, // 274: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	209, // 275: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	209, // 276: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	209, // 277: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	212, // 278: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	181, // 279: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	222, // 280: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	222, // 281: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	223, // 282: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	109, // 283: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	17,  // 284: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	223, // 285: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	232, // 286: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	17,  // 287: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	234, // 288: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	109, // 289: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	109, // 290: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	109, // 291: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	244, // 292: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	18,  // 293: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	209, // 294: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	249, // 295: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	85,  // 296: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	252, // 297: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	109, // 298: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	109, // 299: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	258, // 300: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	108, // 301: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	258, // 302: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	99,  // 303: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	102, // 304: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	22,  // 305: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	27,  // 306: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	206, // 307: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	19,  // 308: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	20,  // 309: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	54,  // 310: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	165, // 311: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	202, // 312: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	204, // 313: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	176, // 314: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	36,  // 315: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	39,  // 316: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	97,  // 317: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	100, // 318: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	262, // 319: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	106, // 320: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	177, // 321: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	35,  // 322: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	29,  // 323: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	213, // 324: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	214, // 325: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	216, // 326: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	218, // 327: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	169, // 328: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	220, // 329: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	245, // 330: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	270, // 331: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	274, // 332: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	272, // 333: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	202, // 334: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	204, // 335: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	22,  // 336: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	28,  // 337: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	207, // 338: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	19,  // 339: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	21,  // 340: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	150, // 341: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	166, // 342: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	203, // 343: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	205, // 344: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	179, // 345: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	37,  // 346: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	40,  // 347: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	98,  // 348: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	155, // 349: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	155, // 350: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	107, // 351: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	178, // 352: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	155, // 353: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	26,  // 354: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	211, // 355: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	215, // 356: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	217, // 357: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	219, // 358: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	170, // 359: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	221, // 360: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	155, // 361: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	271, // 362: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	155, // 363: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	273, // 364: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	203, // 365: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	205, // 366: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	336, // [336:367] is the sub-list for method output_type
+	305, // [305:336] is the sub-list for method input_type
+	305, // [305:305] is the sub-list for extension type_name
+	305, // [305:305] is the sub-list for extension extendee
+	0,   // [0:305] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -24345,6 +24616,7 @@ func file_parley_proto_init() {
 		(*Call_SetRoomOption)(nil),
 		(*Call_SetChoice)(nil),
 		(*Call_ListChoices)(nil),
+		(*Call_ChangeSidebar)(nil),
 		(*Call_DropFile)(nil),
 		(*Call_SetPhoto)(nil),
 		(*Call_AddEmoji)(nil),
@@ -24391,8 +24663,8 @@ func file_parley_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      18,
-			NumMessages:   255,
+			NumEnums:      19,
+			NumMessages:   257,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -311,7 +311,8 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 60, Factors: &chat.FactorList{List: []chat.Factor{{ID: 7, Passkey: true, Name: "phone", Host: "chat.test", Credential: "\xff", Added: 1, Used: 2}}, Recovery: 9}},
 		{ID: 95, Emoji: &replica.EmojiList{More: true, MayAdd: true, List: []chat.CustomEmoji{{Name: "了解", By: "zoe", MayRemove: true,
 			File: chat.File{ID: 7, Sum: [32]byte{1}, Size: 9, Type: "image/gif", Width: 2, Height: 3, State: chat.FileStored}}}}},
-		{ID: 41, Choices: &replica.ChoiceList{List: []chat.Choice{{Key: "star:7", Value: "1"}}}},
+		{ID: 41, Choices: &replica.ChoiceList{List: []chat.Choice{{Key: "star:7", Value: "1"}},
+			Sections: []chat.Section{{ID: 9, Name: "Späße", Collapsed: true, Conversations: []chat.ConversationID{7}}}}},
 		{ID: 16, People: &replica.People{More: true, List: []chat.Person{{
 			UID: 1, Name: "zoe", DisplayName: "Zoë", Title: "t", Status: "s", Online: true, Admin: true, Guest: true}}}},
 		{ID: 17, Identity: &chat.Identity{Guest: true}},

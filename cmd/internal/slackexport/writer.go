@@ -34,6 +34,8 @@ type Source struct {
 	// Scheduled is what waits for the account Owner. It is private, so only a person's own export has it.
 	Scheduled []chat.Scheduled
 	Owner     chat.UID
+	// Sections is the sidebar of Owner, and is also private.
+	Sections []chat.Section
 }
 
 // Account is a person or a program.
@@ -131,7 +133,9 @@ func Write(ctx context.Context, out io.Writer, scratch string, from Source) (_ S
 			return Summary{}, err
 		}
 	}
-	for _, write := range []func() error{w.writeScheduled, w.writeEmoji, w.writeUserGroups, w.writeLists} {
+	for _, write := range []func() error{
+		w.writeScheduled, w.writeSections, w.writeEmoji, w.writeUserGroups, w.writeLists,
+	} {
 		if err := write(); err != nil {
 			return Summary{}, err
 		}

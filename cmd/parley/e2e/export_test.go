@@ -78,6 +78,11 @@ func TestPersonalExport(t *testing.T) {
 		{"ada", 0, "send bob direct", ""},
 		{"bob", 0, "block ada", ""},
 	})
+	p.once(func(l app.Link) app.Link {
+		_, err := l.Do(t.Context(), chat.ChangeSidebar{Op: chat.CreateSection, Name: "Bob's section"})
+		ok(t, err)
+		return l
+	}, func() { p.as("bob", 0, "whoami") })
 	p.wrap = func(l app.Link) app.Link { return smallPages{Link: l} }
 	p.play([]step{
 		{"bob", 0, "export $D/out/bob.zip",
@@ -89,7 +94,7 @@ func TestPersonalExport(t *testing.T) {
 	content, err := os.ReadFile(p.path("out/bob.zip"))
 	ok(t, err)
 	exportHas(t, string(content), "look", "/a.txt\nfirst\n", `"reply_count":1`, `"name":"tada"`, "#unjoined",
-		"after-bob", `"direct"`,
+		"after-bob", `"direct"`, "sections.json", `"type":"custom","name":"Bob's section"`,
 		"!regretted", "!before-bob", "!b.txt", "!own-note")
 	p.saved("bob.zip", string(content))
 	if info, _ := os.Stat(p.path("out/bob.zip")); runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
@@ -98,7 +103,7 @@ func TestPersonalExport(t *testing.T) {
 
 	p.wrap = func(l app.Link) app.Link { return smallPages{l, client.ErrWrongBytes} }
 	zipped, said := p.as("ada", exit.No, "export -")
-	exportHas(t, zipped, "own-note", `"name":"b.txt"`, "!second")
+	exportHas(t, zipped, "own-note", `"name":"b.txt"`, "!second", "!sections.json")
 	if !strings.Contains(said, `not exported: file "b.txt"`) {
 		t.Errorf("it says %s", said)
 	}

@@ -24,6 +24,7 @@ type Account struct {
 	profile  past[profile]
 	notify   past[chat.NotifySettings]
 	choices  past[*[]chat.Choice]
+	sidebar  past[*[]chat.Section]
 	alerts   []*Alert   // ended ones too, the oldest first
 	mentions []*mention // its list
 

@@ -76,7 +76,7 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 	case replica.ListEmoji:
 		return answer{emoji: m.listEmoji(a, q, pos)}, true
 	case replica.ListChoices:
-		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos)}}, true
+		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos), Sections: a.listedSections(pos)}}, true
 	case replica.ListScheduled:
 		return answer{scheduled: m.listScheduled(a, q, pos)}, true
 	case replica.ListMessages:

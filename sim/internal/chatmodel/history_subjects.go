@@ -183,7 +183,7 @@ func (s span) ends() []uint64 { return []uint64{s.since, s.until} }
 func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) {
 	for _, a := range m.accounts {
 		tell(a, changed, a.span.ends(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
-			a.profile.entries(), a.notify.entries(),
+			a.profile.entries(), a.notify.entries(), a.sidebar.entries(),
 			a.choices.entries(), a.reset.entries(), a.link.entries(), a.factors.entries(), a.inDoubt.entries(),
 			[]uint64{a.password, a.erased})
 		for _, b := range a.blocks {

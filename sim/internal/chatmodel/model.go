@@ -341,6 +341,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.changeUserGroup(by, c)
 	case chat.SetChoice:
 		return m.setChoice(by, c)
+	case chat.ChangeSidebar:
+		return m.changeSidebar(by, c)
 	case chat.Block:
 		return m.block(by, c)
 	case chat.Unblock:

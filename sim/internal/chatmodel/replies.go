@@ -265,7 +265,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 	case r.Hooks != nil:
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
 	case r.Choices != nil:
-		return listsDiffer(r.Choices.List, want.choices.List, fields)
+		return cmp.Or(listsDiffer(r.Choices.List, want.choices.List, fields),
+			sectionsDiffer(r.Choices.Sections, want.choices.Sections))
 	case r.Belongings != nil:
 		return belongingsDifference(r.Belongings, want.belongings)
 	case r.People != nil:

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -40,7 +41,7 @@ func newSettings(founded chat.Settings) settings {
 			"max-scheduled": 1000, "cluster-scheduled": 200_000,
 		},
 	}
-	s.texts = map[string]past[string]{"contact": nil, "team-name": nil}
+	s.texts = map[string]past[string]{"contact": nil, "team-name": nil, "call-url": nil}
 	s.show(0, "push", "on")
 	s.show(0, "backup-recipient", "off")
 	s.show(0, "push-delay", "10s")
@@ -86,6 +87,10 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 			return refusal(chat.NotAllowed)
 		}
 		if c.Value != "off" && len(c.Value) != 62 {
+			return refusal(chat.BadSetting)
+		}
+	case "call-url":
+		if c.Value != "" && !strings.HasPrefix(c.Value, "https://") {
 			return refusal(chat.BadSetting)
 		}
 	case "company-sign-in":

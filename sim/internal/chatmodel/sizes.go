@@ -39,5 +39,8 @@ func withDefaults(z chat.Sizes) chat.Sizes {
 		UserGroupMembers: cmp.Or(z.UserGroupMembers, 1000),
 		CustomEmoji:      cmp.Or(z.CustomEmoji, 10_000),
 		LateAfterMs:      cmp.Or(z.LateAfterMs, 60_000),
+
+		Sections:             cmp.Or(z.Sections, 50),
+		SectionConversations: cmp.Or(z.SectionConversations, 1000),
 	}
 }

@@ -315,6 +315,9 @@ func (s *Server) toldNotifyChanges(f *subscription) {
 		if a := f.device.Account; !slices.Equal(a.choicesAt(pos-1), a.choicesAt(pos)) && !s.pushes(f, tells) {
 			s.wrongFeed(f, "does not tell a device that its account's choices have changed", pos, "nothing", "a push")
 		}
+		if a := f.device.Account; a.sidebar.at(pos-1) != a.sidebar.at(pos) && !s.pushes(f, tells) {
+			s.wrongFeed(f, "does not tell a device that its account's sidebar has changed", pos, "nothing", "a push")
+		}
 		if (was != is || !slices.Equal(wasLevels, levels)) && !s.pushes(f, tells) {
 			s.wrongFeed(f, "does not tell a device that its settings for notifications have changed",
 				pos, "nothing", "a push")

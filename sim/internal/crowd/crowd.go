@@ -150,6 +150,7 @@ func (c *crowd) furtherMoves() []func(name string) {
 		c.useOptions, c.useOptions,
 		c.useUserGroups, c.useUserGroups,
 		c.askForEmoji,
+		c.arrangeSidebar,
 		c.useLater, c.useLater, c.useLater,
 		c.useHook, c.useBot, c.depart, c.cleanUpReaders,
 		c.importAccounts, c.importConversation, c.importConversation, c.ageImports, c.restoreRoom,

@@ -78,6 +78,7 @@ func Features() []world.Feature {
 		emojiFeature(),
 		world.ServerRollbacks(),
 		world.UnattendedRecovery(),
+		sidebarFeature(),
 	}
 }
 

@@ -43,5 +43,7 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.CustomEmoji = limit(3)
 	z.LateAfterMs = pick(r, 0, 150, 600)
 	z.FiredAtOnce = tiny(3)
+	z.Sections = tiny(3)
+	z.SectionConversations = tiny(2)
 	return z
 }

@@ -23,7 +23,8 @@ type Choices struct {
 	OnlyUnread bool
 	Saved      []event.MessageID // the one that was saved last comes first
 
-	about map[choiceKey]string
+	about    map[choiceKey]string
+	sections []chat.Section
 }
 
 // choiceKey is a key that names a conversation.

@@ -25,7 +25,7 @@ func choicesIn(reply replica.Reply, err error) (attention.Choices, error) {
 	if reply.Choices == nil {
 		return attention.Choices{}, err
 	}
-	return attention.ChoicesOf(reply.Choices.List), err
+	return attention.ChoicesOf(reply.Choices.List).WithSections(reply.Choices.Sections), err
 }
 
 // Choose changes a choice. If the account has no room for it, those that have no effect any more make some.

@@ -30,7 +30,7 @@ func TestRefusalsNameTheirLimit(t *testing.T) {
 		case slices.Contains(settings.Describe(), s):
 			continue
 		case s.Name == "max-invites", s.Name == "contact", s.Name == "team-name", s.Name == "backup-recipient",
-			strings.HasPrefix(s.Name, "push"):
+			s.Name == "call-url", strings.HasPrefix(s.Name, "push"):
 			// its code is that of invites; no limits
 			continue
 		case byCode[s.Name] != "":

@@ -254,6 +254,9 @@ var sentences = map[string]sentence{
 	"E_BAD_CHOICE": {exit.Data, "the cluster does not take that choice", "use a short key and value in ASCII"},
 	"E_TOO_MANY_CHOICES": {exit.Refused, "this account has too many stars and saved messages",
 		"parley saved lists the messages; parley unsave CONV NUMBER removes one"},
+	"E_NO_SUCH_SECTION": {exit.Refused, "that sidebar section does not exist", "another device may have deleted it"},
+	"E_SIDEBAR_FULL": {exit.Refused, "the sidebar has too many sections, or too many conversations in sections",
+		"delete a section in the web app"},
 
 	"E_BAD_TIME": {exit.Data, "the cluster does not take that time", "give another one"},
 	"E_TOO_MANY_SCHEDULED": {exit.Refused, "too many messages and reminders are scheduled",

@@ -158,6 +158,8 @@ func actionTable() []action {
 			do: (*model).showLater},
 		{name: "star", keys: "alt+s", where: inPanes, help: "star or unstar the conversation",
 			when: (*model).isMember, do: (*model).toggleStar},
+		{name: "collapse", keys: "alt+z", where: inPanes, help: "collapse or expand the sidebar section",
+			when: (*model).isMember, do: (*model).toggleOpenSection},
 		{name: "close", keys: "alt+x", where: inPanes, help: "close or reopen the DM or group DM",
 			when: (*model).isMember, do: (*model).toggleClosed},
 		{name: "send-file", keys: "ctrl+o", where: inPanes, help: "send a file", hint: says("file"),

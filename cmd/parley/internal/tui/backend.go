@@ -48,6 +48,7 @@ type backend interface {
 	facts([]attention.MentionCheck, []attention.Gap) (facts, error)
 	markShown(attention.Batch) ([]attention.Stop, error)
 	choose(chat.SetChoice) error
+	changeSidebar(chat.ChangeSidebar) error
 	typing(replica.Typing) error
 	save([]profile.SavedPlace) error
 }
@@ -160,6 +161,11 @@ func (b servers) people(names []string) ([]chat.Person, error) {
 
 func (b servers) choose(c chat.SetChoice) error {
 	_, err := b.Session.Link.Do(b.ctx, c)
+	return err
+}
+
+func (b servers) changeSidebar(c chat.ChangeSidebar) error {
+	_, err := b.Session.Decide(b.ctx, c, problem.Details{})
 	return err
 }
 

@@ -23,6 +23,7 @@ type conversation struct {
 	savedAs  chat.UID // its recipient in the last run; 0 once the servers have sent the list
 
 	sign     attention.Sign // set by recount
+	section  int            // the same; an index into attention.Choices.Sections
 	accepted bool           // the person has seen that they were added
 	lost     error          // why the account may not read it any more; nil if it may
 }
@@ -51,8 +52,9 @@ type conversationList struct {
 	stale    stale
 	requests throttle
 
-	sections   [sectionCount]struct{ top, y int } // the first conversation that each has scrolled to, and its first row
-	scrolledIn *conversation                      // the open one when the wheel last turned the list
+	headings   []heading              // as they were last laid out
+	tops       map[chat.SectionID]int // the first conversation that each section has scrolled to
+	scrolledIn *conversation          // the open one when the wheel last turned the list
 }
 
 // stale says what must be asked for again.
@@ -103,6 +105,7 @@ func (m *model) takeOverview(due stale, o overview) {
 	if due.choices {
 		l.rules = o.rules
 		l.facts.Choices = o.choices
+		l.changed = true
 		m.takeScheduled(o.scheduled, o.noScheduled)
 	}
 	m.takeSummaries(o.conversations, due.all)
@@ -211,7 +214,7 @@ func (m *model) label(name string) string {
 func (m *model) shown() []*conversation {
 	m.recount()
 	return slices.DeleteFunc(slices.Clone(m.list.ordered), func(c *conversation) bool {
-		isLeftOut := !c.sign.Waits() && (!c.Member || c.Archived || c.sign.HiddenIfRead)
+		isLeftOut := !c.sign.Waits() && (!c.Member || c.Archived || c.sign.HiddenIfRead || m.isCollapsed(c))
 		return isLeftOut && c != m.main.in && !m.hasDraft(c)
 	})
 }

@@ -34,31 +34,10 @@ func (m *model) badge(c *conversation) string {
 	return strings.Join(parts, " ")
 }
 
-// The sections of the sidebar.
-const (
-	starredSection = iota
-	roomsSection
-	directSection
-	sectionCount
-)
-
-var sectionTitles = [sectionCount]string{"Starred", "Rooms", "Direct"}
-
-func (c *conversation) section() int {
-	switch {
-	case c.sign.Starred:
-		return starredSection
-	case chat.IsRoom(c.Name):
-		return roomsSection
-	}
-	return directSection
-}
-
-// section is one of those, with its share of the rows.
-type section struct {
-	all    []*conversation
-	others []*conversation // of all, those that have no row reserved. They scroll
-	height int             // for others
+// heading is the row at which a section starts.
+type heading struct {
+	id chat.SectionID
+	y  int
 }
 
 // sidebarEntries gives the rows of the sidebar. If not all conversations fit, those in which something waits get their
@@ -66,33 +45,26 @@ type section struct {
 func (m *model) sidebarEntries(height int) []item {
 	shown := m.shown()
 	entries := m.listsOfMessages()
-	headings := sectionCount
-	if len(shown) == 0 || shown[0].section() != starredSection {
-		headings--
-	}
-	free := max(0, height-len(entries)-headings)
-	roomy := len(shown)+headings <= free
+	sections := m.sectionsOf(shown, (height-len(entries))/2)
+	free := max(0, height-len(entries)-len(sections))
+	roomy := len(shown)+len(sections) <= free
 	reserved := m.reserveRows(shown, free-1) // one is for the open conversation
-	var sections [sectionCount]section
-	for _, c := range shown {
-		s := &sections[c.section()]
-		s.all = append(s.all, c)
-		if !slices.Contains(reserved, c) {
-			s.others = append(s.others, c)
-		}
+	for i := range sections {
+		s := &sections[i]
+		s.others = slices.DeleteFunc(slices.Clone(s.all), func(c *conversation) bool {
+			return slices.Contains(reserved, c)
+		})
 	}
-	shareRows(&sections, m.main.in.section(), free-len(reserved))
+	shareRows(sections, m.main.in, free-len(reserved))
 	m.people.inSight = nil
 	m.people.follow(m.list.directory)
-	for i, s := range sections {
-		m.list.sections[i].y = len(entries)
-		if i == starredSection && len(s.all) == 0 {
-			continue
-		}
+	m.list.headings = nil
+	for _, s := range sections {
+		m.list.headings = append(m.list.headings, heading{s.ID, len(entries)})
 		if roomy {
 			entries = append(entries, item{})
 		}
-		entries = m.addSection(entries, i, s, reserved)
+		entries = m.addSection(entries, s, reserved)
 	}
 	return entries
 }
@@ -143,34 +115,48 @@ func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conver
 	return reserved
 }
 
-// shareRows divides the free rows among the sections. open is the one that must get a row.
-func shareRows(sections *[sectionCount]section, open, free int) {
-	give := func(i, rows int) {
-		s := &sections[i]
-		rows = min(rows, free, len(s.others)-s.height)
-		s.height += rows
-		free -= rows
+// shareRows divides the free rows among the sections. The open conversation always gets a row.
+func shareRows(sections []section, open *conversation, free int) {
+	// give deals out rows in turn to the sections that fit.
+	give := func(rows int, fits func(*section) bool) {
+		for before := -1; before != free; {
+			before = free
+			for i := range sections {
+				if s := &sections[i]; min(rows, free, len(s.others)-s.height) > 0 && fits(s) {
+					s.height++
+					rows--
+					free--
+				}
+			}
+		}
 	}
-	give(open, 1)
-	give(starredSection, free*2/3)
-	give(directSection, free/2)
-	for _, i := range []int{roomsSection, starredSection, directSection} {
-		give(i, free)
-	}
+	isStarred := func(s *section) bool { return s.ID == chat.StarredSection }
+	isDirect := func(s *section) bool { return s.ID == chat.DirectSection }
+	give(1, func(s *section) bool { return slices.Contains(s.others, open) })
+	give(free*2/3, isStarred)
+	give(free/2, isDirect)
+	give(free, func(s *section) bool { return !isStarred(s) && !isDirect(s) })
+	give(free, isStarred)
+	give(free, isDirect)
 }
 
 // addSection keeps the open conversation in sight, unless the person has scrolled it away.
-func (m *model) addSection(entries []item, index int, s section, reserved []*conversation) []item {
-	top := m.list.sections[index].top
+func (m *model) addSection(entries []item, s section, reserved []*conversation) []item {
+	top := m.list.tops[s.ID]
 	if i := slices.Index(s.others, m.main.in); i >= 0 && m.list.scrolledIn != m.main.in &&
 		(i < top || i >= top+s.height) {
 		top = i - s.height/2
 	}
 	top = max(0, min(top, len(s.others)-s.height))
-	m.list.sections[index].top = top
+	m.list.scrollTo(s.ID, top)
 	window := s.others[top : top+s.height]
 	beyond := m.outOfSight("↑", s.others[:top]) + m.outOfSight("↓", s.others[top+s.height:])
-	entries = append(entries, item{faint(sectionTitles[index]), beyond, m.askWhereTo})
+	click := m.askWhereTo
+	if s.Collapsed {
+		click = func() { m.toggleSection(s.Section) }
+	}
+	title := m.ruler.cut(s.title(), m.layout.sidebar-4-m.ruler.width(beyond))
+	entries = append(entries, item{faint(title), beyond, click})
 	for _, c := range s.all {
 		if !slices.Contains(window, c) && !slices.Contains(reserved, c) {
 			continue
@@ -209,12 +195,20 @@ func (m *model) entryOf(c *conversation) item {
 // scrollList turns the section at a row of the sidebar.
 func (m *model) scrollList(y, rows int) {
 	l := &m.list
-	i := sectionCount - 1
-	for i > 0 && l.sections[i].y > y {
-		i--
+	for i, h := range slices.Backward(l.headings) {
+		if h.y <= y || i == 0 {
+			l.scrollTo(h.id, l.tops[h.id]+rows)
+			break
+		}
 	}
-	l.sections[i].top += rows
 	l.scrolledIn = m.main.in
+}
+
+func (l *conversationList) scrollTo(id chat.SectionID, top int) {
+	if l.tops == nil {
+		l.tops = map[chat.SectionID]int{}
+	}
+	l.tops[id] = top
 }
 
 // shorten keeps the end of a room's name, because related rooms often differ only there.

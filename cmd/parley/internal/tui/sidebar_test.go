@@ -81,7 +81,7 @@ func TestListFollowsChoices(t *testing.T) {
 		{Key: "saved:1:3", Value: "1"}}
 	w.start(80, 24)
 	want := []string{"Mentions 1", "Threads", "Saved 1", "Starred", "#東京", "Rooms", "#general", "#ops @1 1",
-		"Direct", "zed6", "bob, cy"}
+		"Direct messages", "zed6", "bob, cy"}
 	if got := w.sidebar(); !slices.Equal(got, want) {
 		t.Errorf("the list is %q, want %q", got, want)
 	}
@@ -90,6 +90,43 @@ func TestListFollowsChoices(t *testing.T) {
 	w.tell(linemode.Printed{Lines: []string{"closed"},
 		Ends: &linemode.Command{Place: w.m.active.forShell(), Line: "/close"}})
 	w.sees("Message #general", 1)
+}
+
+// The sidebar shows the account's sections in their order. A collapsed section keeps only what is open or unread.
+func TestSidebarShowsSections(t *testing.T) {
+	w := sampleTeam(t)
+	w.sections = []chat.Section{{ID: chat.DirectSection, Collapsed: true}, {ID: chat.StarredSection},
+		{ID: 9, Name: "Work", Conversations: []chat.ConversationID{1, 5}}, {ID: 10, Name: "Empty"},
+		{ID: chat.RoomsSection}}
+	w.start(80, 24)
+	want := []string{"Mentions 1", "Threads", "▸ Direct messages", "bob 2", "Work", "#general", "#東京", "Rooms",
+		"#ops @1 1"}
+	if got := w.sidebar(); !slices.Equal(got, want) {
+		t.Errorf("the sidebar is %q, want %q", got, want)
+	}
+	w.press("alt+z")
+	w.tell()
+	if got := w.sidebar(); !slices.Equal(got[4:7], []string{"▸ Work", "#general", "Rooms"}) {
+		t.Errorf("after collapsing Work, the sidebar is %q", got)
+	}
+}
+
+// Unread DMs stay visible, however many sections there are.
+func TestManySectionsHideNoUnreadDM(t *testing.T) {
+	for _, sections := range []int{6, 50} {
+		w := newTeam(t)
+		w.sections = chat.DefaultSections()
+		for i := range sections {
+			last := w.addMany("#room-%d", 2)
+			w.sections = slices.Insert(w.sections, 1, chat.Section{ID: chat.SectionID(10 + i),
+				Name: strings.Repeat("long ", 16), Conversations: []chat.ConversationID{last - 1, last}})
+		}
+		person := w.addMany("zed%d", 1)
+		w.start(80, 24)
+		w.chatter(person, 2)
+		w.tell()
+		w.lists(fmt.Sprintf("zed%d 2", person), "#general")
+	}
 }
 
 // The keys for choices undo what holds, and the list of saved messages leads to each.

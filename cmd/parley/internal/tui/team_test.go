@@ -40,6 +40,7 @@ type team struct {
 	saved    []profile.SavedPlace
 	diskErr  error
 	choices  []chat.Choice
+	sections []chat.Section
 	persons  []chat.Person
 	fakeDesktop
 
@@ -294,7 +295,7 @@ func (w *team) overview(due stale) (o overview, _ error) {
 	if w.down {
 		return o, context.DeadlineExceeded
 	}
-	o.choices = attention.ChoicesOf(w.choices)
+	o.choices = attention.ChoicesOf(w.choices).WithSections(slices.Clone(w.sections))
 	o.scheduled = w.scheduled
 	for _, r := range w.rooms {
 		switch s, _ := w.summary(r.Name); {
@@ -381,6 +382,16 @@ func (w *team) people(names []string) ([]chat.Person, error) {
 
 func (w *team) choose(c chat.SetChoice) error {
 	w.choices = append(w.choices, chat.Choice(c))
+	w.feed = append(w.feed, linemode.Received{Live: []replica.Push{{NotifyChanged: true}}})
+	return nil
+}
+
+func (w *team) changeSidebar(c chat.ChangeSidebar) error {
+	for i := range w.sections {
+		if w.sections[i].ID == c.Section {
+			w.sections[i].Collapsed = c.Op == chat.CollapseSection
+		}
+	}
 	w.feed = append(w.feed, linemode.Received{Live: []replica.Push{{NotifyChanged: true}}})
 	return nil
 }

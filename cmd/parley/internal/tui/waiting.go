@@ -36,14 +36,15 @@ func (m *model) recount() {
 		return
 	}
 	l.waiting = waiting{settled: l.settled, factRequests: l.factRequests}
-	var sections [sectionCount][]*conversation
+	sections := make([][]*conversation, len(l.facts.Choices.Sections()))
 	for _, c := range l.all {
 		c.sign = l.facts.SignOf(&c.Summary, l.rules.Level(c.ID), m.marks.Replies())
 		c.accepted = c.accepted && c.Added
 		c.sign.Added = c.sign.Added && !c.accepted
 		l.mentions += c.sign.Mentions
 		l.threads += c.sign.Threads
-		sections[c.section()] = append(sections[c.section()], c)
+		c.section = l.facts.Choices.SectionOf(&c.Summary)
+		sections[c.section] = append(sections[c.section], c)
 		if c.sign.Waits() || len(c.sign.Leads) > 0 {
 			l.withNews = append(l.withNews, c)
 		}
@@ -51,8 +52,12 @@ func (m *model) recount() {
 			l.checks = append(l.checks, check)
 		}
 	}
-	slices.SortStableFunc(sections[directSection], newestFirst)
-	l.ordered = slices.Concat(sections[:]...)
+	for i, s := range l.facts.Choices.Sections() {
+		if s.ID == chat.DirectSection {
+			slices.SortStableFunc(sections[i], newestFirst)
+		}
+	}
+	l.ordered = slices.Concat(sections...)
 	slices.SortStableFunc(l.withNews, func(a, b *conversation) int {
 		return cmp.Or(m.urgency(b)-m.urgency(a), newestFirst(a, b))
 	})

@@ -11,7 +11,7 @@ import (
 func (r *exportReader) readAdditions(from *slackexport.Source) error {
 	from.Owner = r.me
 	for _, read := range []func(*slackexport.Source) (replica.Reply, bool, error){
-		r.moreUserGroups, r.moreEmoji, r.moreScheduled,
+		r.moreUserGroups, r.moreEmoji, r.moreScheduled, r.sections,
 	} {
 		for more := true; more; {
 			reply, hasMore, err := read(from)
@@ -66,4 +66,12 @@ func (r *exportReader) moreScheduled(from *slackexport.Source) (_ replica.Reply,
 	}
 	from.Scheduled = append(from.Scheduled, reply.Scheduled.List...)
 	return reply, reply.Scheduled.More, nil
+}
+
+func (r *exportReader) sections(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+	reply, err := r.s.Ask(r.ctx, replica.ListChoices{})
+	if reply.Choices != nil {
+		from.Sections = reply.Choices.Sections
+	}
+	return reply, false, err
 }

@@ -1,0 +1,41 @@
+package attention
+
+import (
+	"slices"
+
+	"parley/core/chat"
+)
+
+// WithSections returns the choices with the sidebar from a server's response.
+func (c Choices) WithSections(list []chat.Section) Choices {
+	c.sections = list
+	return c
+}
+
+var defaultSections = chat.DefaultSections()
+
+// Sections returns the sidebar's sections from top to bottom. The caller must not change them.
+func (c Choices) Sections() []chat.Section {
+	if len(c.sections) == 0 {
+		return defaultSections
+	}
+	return c.sections
+}
+
+// SectionOf returns the index in Sections of the section that lists a conversation. A star takes precedence.
+func (c Choices) SectionOf(s *chat.Summary) int {
+	sections := c.Sections()
+	builtIn := chat.DirectSection
+	if chat.IsRoom(s.Name) {
+		builtIn = chat.RoomsSection
+	}
+	if s.Member && c.Starred(s.ID) {
+		builtIn = chat.StarredSection
+	} else if i := slices.IndexFunc(sections, func(section chat.Section) bool {
+		_, found := slices.BinarySearch(section.Conversations, s.ID)
+		return found
+	}); i >= 0 {
+		return i
+	}
+	return max(0, slices.IndexFunc(sections, func(section chat.Section) bool { return section.ID == builtIn }))
+}

@@ -1,0 +1,331 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"parley/core/row"
+)
+
+// An account's sidebar has one row for each section and one for each conversation that was moved into a section. A
+// command changes one property of one of them, so devices never overwrite each other. See rules/conversations.md.
+
+// SectionID identifies a section within its account's sidebar.
+type SectionID uint64
+
+// The built-in sections, in their default order. They can be moved and collapsed, but not renamed or deleted. Clients
+// decide which conversations they contain.
+const (
+	StarredSection SectionID = iota + 1
+	RoomsSection
+	DirectSection
+)
+
+// IsBuiltIn reports whether every sidebar has this section.
+func (id SectionID) IsBuiltIn() bool { return StarredSection <= id && id <= DirectSection }
+
+// The limits of one sidebar.
+const (
+	maxSections             = 50 // in addition to the built-in sections
+	maxSectionConversations = 1000
+	maxSectionName          = 80 // characters
+)
+
+// The errors of a ChangeSidebar.
+const (
+	// NoSuchSection means that the sidebar section does not exist.
+	// Rejected: list the sections again, because another device may have deleted it.
+	NoSuchSection Code = "E_NO_SUCH_SECTION"
+	// SidebarFull means that the sidebar already has 50 custom sections, or 1,000 conversations in custom sections.
+	// Rejected: delete a section, or move some conversations out of their sections.
+	SidebarFull Code = "E_SIDEBAR_FULL"
+)
+
+// Section is a heading in an account's sidebar.
+type Section struct {
+	ID        SectionID
+	Name      string // empty for a built-in section
+	Collapsed bool
+	// Conversations are those that were moved into a custom section, by ID. The account may have left some of them.
+	Conversations []ConversationID
+}
+
+// DefaultSections returns the sidebar of an account that has not changed it.
+func DefaultSections() []Section {
+	return []Section{{ID: StarredSection}, {ID: RoomsSection}, {ID: DirectSection}}
+}
+
+// SidebarOp is the operation of a ChangeSidebar.
+type SidebarOp uint8
+
+// The operations.
+const (
+	CreateSection SidebarOp = iota + 1 // called Name, above Before. It contains Conversation, unless that is 0
+	RenameSection                      // to Name
+	MoveSection                        // above Before
+	CollapseSection
+	ExpandSection
+	DeleteSection // its conversations return to the built-in sections
+	MoveToSection // moves Conversation. Any built-in section stands for its default section
+)
+
+// Known reports whether this version has the operation.
+func (op SidebarOp) Known() bool { return CreateSection <= op && op <= MoveToSection }
+
+// ChangeSidebar changes the caller's sidebar. After a CreateSection, Result.Seq is the ID of the new section.
+type ChangeSidebar struct {
+	Op      SidebarOp
+	Section SectionID
+	Name    string
+	Before  SectionID // 0, or a section that does not exist, stands for the end of the sidebar
+	// Conversation is not looked up, so the result reveals nothing about conversations that the caller cannot see.
+	Conversation ConversationID
+}
+
+func (ChangeSidebar) info() Info {
+	return Info{Kind: 177, Name: "changesidebar", Level: Safeguards, From: FromAccounts, Rate: Marking}
+}
+
+func (c ChangeSidebar) appendTo(b []byte) []byte {
+	b = appendText(appendNumber(append(b, byte(c.Op)), uint64(c.Section)), c.Name)
+	return appendNumber(appendNumber(b, uint64(c.Before)), uint64(c.Conversation))
+}
+
+func (ChangeSidebar) decode(r *reader) Command {
+	return ChangeSidebar{Op: SidebarOp(r.byte()), Section: SectionID(r.number()), Name: r.text(),
+		Before: SectionID(r.number()), Conversation: ConversationID(r.number())}
+}
+
+func (c ChangeSidebar) apply(s *State, x execution) {
+	bar := sidebar{s, x.caller(), x.out}
+	list := bar.sections()
+	if c.Op == CreateSection {
+		c.Section = DirectSection + SectionID(x.at.Index)
+		list = append(list, storedSection{account: bar.account.uid, id: c.Section})
+	}
+	i := indexOfSection(list, c.Section)
+	if x.out.Result = bar.refuse(c, i >= 0, len(list)); x.out.Result.Code != OK {
+		return
+	}
+	switch c.Op {
+	case CreateSection:
+		list[i].name = strings.Clone(c.Name)
+		list = moveSection(list, i, c.Before)
+		bar.place(c.Conversation, c.Section)
+		x.out.Result.Seq = uint64(c.Section)
+	case RenameSection:
+		list[i].name = strings.Clone(c.Name)
+	case MoveSection:
+		list = moveSection(list, i, c.Before)
+	case CollapseSection, ExpandSection:
+		list[i].collapsed = c.Op == CollapseSection
+	case DeleteSection:
+		bar.remove(list[i])
+		list = slices.Delete(list, i, i+1)
+	case MoveToSection:
+		bar.place(c.Conversation, c.Section)
+	}
+	bar.save(list)
+}
+
+func indexOfSection(list []storedSection, id SectionID) int {
+	return slices.IndexFunc(list, func(section storedSection) bool { return section.id == id })
+}
+
+// moveSection moves list[i] above another section.
+func moveSection(list []storedSection, i int, before SectionID) []storedSection {
+	moved := list[i]
+	if moved.id == before {
+		return list
+	}
+	list = slices.Delete(list, i, i+1)
+	if to := indexOfSection(list, before); to >= 0 {
+		return slices.Insert(list, to, moved)
+	}
+	return append(list, moved)
+}
+
+// sidebar reads and changes the rows of one account.
+type sidebar struct {
+	s       *State
+	account *account
+	out     *Outcome // nil for a read
+}
+
+// refuse checks a command. sections counts the built-in sections and the one that the command creates.
+func (b sidebar) refuse(c ChangeSidebar, exists bool, sections int) Result {
+	setsName := c.Op == CreateSection || c.Op == RenameSection
+	places := c.Op == MoveToSection || (c.Op == CreateSection && c.Conversation != 0)
+	_, isPlaced := b.s.sectionPlaces.find(rowKey{uint64(b.account.uid), uint64(c.Conversation)})
+	addsPlace := places && !isPlaced && !c.Section.IsBuiltIn()
+	switch sizes := &b.s.sizes; {
+	case !c.Op.Known():
+		return Result{Code: NotAllowed}
+	case !exists:
+		return Result{Code: NoSuchSection}
+	case c.Section.IsBuiltIn() && (setsName || c.Op == DeleteSection):
+		return Result{Code: NotAllowed}
+	case setsName && refuseSectionName(c.Name).Code != OK:
+		return refuseSectionName(c.Name)
+	case places && (c.Conversation == 0 || c.Conversation > maxKey):
+		return Result{Code: NoSuchRoom}
+	case c.Op == CreateSection && sections > sizes.Sections+int(DirectSection):
+		return Result{Code: SidebarFull, Label: fmt.Sprint("sections=", sizes.Sections)}
+	case addsPlace && len(b.s.sectionPlaces.of(b.account)) >= sizes.SectionConversations:
+		return Result{Code: SidebarFull, Label: fmt.Sprint("section-conversations=", sizes.SectionConversations)}
+	}
+	return Result{}
+}
+
+func refuseSectionName(name string) Result {
+	switch label := fmt.Sprint("section-name=", maxSectionName); {
+	case utf8.RuneCountInString(name) > maxSectionName:
+		return Result{Code: TooLarge, Label: label}
+	case name == "" || !validLine(name):
+		return Result{Code: BadText, Label: label}
+	}
+	return Result{}
+}
+
+// sections returns a copy of the sections in their order. A built-in section has no row until it changes.
+func (b sidebar) sections() []storedSection {
+	list := slices.Clone(b.s.sections.of(b.account))
+	for id := StarredSection; id <= DirectSection; id++ {
+		if indexOfSection(list, id) < 0 {
+			list = append(list, storedSection{account: b.account.uid, id: id, rank: int(id - StarredSection)})
+		}
+	}
+	slices.SortFunc(list, func(x, y storedSection) int {
+		return cmp.Or(cmp.Compare(x.rank, y.rank), cmp.Compare(x.id, y.id))
+	})
+	return list
+}
+
+// save stores the sections that have changed or moved.
+func (b sidebar) save(list []storedSection) {
+	before := b.sections()
+	for rank, section := range list {
+		section.rank = rank
+		if !slices.Contains(before, section) {
+			b.s.sections.put(b.s, section)
+			b.notify()
+		}
+	}
+}
+
+func (b sidebar) remove(section storedSection) {
+	for _, p := range slices.Clone(b.s.sectionPlaces.of(b.account)) {
+		if p.section == section.id {
+			b.s.sectionPlaces.remove(b.s, p.key())
+		}
+	}
+	b.s.sections.remove(b.s, section.key())
+	b.notify()
+}
+
+func (b sidebar) place(id ConversationID, in SectionID) {
+	p := sectionPlace{b.account.uid, id, in}
+	switch old, found := b.s.sectionPlaces.find(p.key()); {
+	case in.IsBuiltIn() && found:
+		b.s.sectionPlaces.remove(b.s, p.key())
+		b.notify()
+	case !in.IsBuiltIn() && id != 0 && old != p:
+		b.s.sectionPlaces.put(b.s, p)
+		b.notify()
+	}
+}
+
+// notify tells the account's devices about a change, once per command.
+func (b sidebar) notify() {
+	if !slices.Contains(b.out.NotifyChanged, b.account.uid) {
+		b.out.notifyChanged(b.account)
+	}
+}
+
+// Sections returns an account's sidebar from top to bottom, or nil if it equals DefaultSections.
+func (s *State) Sections(uid UID) (list []Section) {
+	a := s.byUID(uid)
+	stored := sidebar{s: s, account: a}.sections()
+	isDefault := true
+	for i, section := range stored {
+		list = append(list, Section{ID: section.id, Name: section.name, Collapsed: section.collapsed})
+		isDefault = isDefault && section.id.IsBuiltIn() && section.id == SectionID(i+1) && !section.collapsed
+	}
+	if isDefault {
+		return nil
+	}
+	for _, p := range s.sectionPlaces.of(a) {
+		section := &list[indexOfSection(stored, p.section)]
+		section.Conversations = append(section.Conversations, p.conversation)
+	}
+	return list
+}
+
+// storedSection is the row of a section.
+type storedSection struct {
+	account   UID
+	id        SectionID
+	name      string
+	rank      int // its position from the top, starting at 0
+	collapsed bool
+}
+
+func (v *storedSection) columns(c *columns) {
+	numberColumn(c, "account", &v.account)
+	numberColumn(c, "id", &v.id)
+	c.text("name", &v.name)
+	numberColumn(c, "position", &v.rank)
+	c.flag("collapsed", &v.collapsed)
+}
+
+func (v storedSection) key() rowKey  { return rowKey{uint64(v.account), uint64(v.id)} }
+func (v storedSection) row() row.Row { return rowOf(sectionTable, &v) }
+
+// sectionPlace is the row of a conversation in a custom section.
+type sectionPlace struct {
+	account      UID
+	conversation ConversationID
+	section      SectionID
+}
+
+func (v *sectionPlace) columns(c *columns) {
+	numberColumn(c, "account", &v.account)
+	numberColumn(c, "conversation", &v.conversation)
+	numberColumn(c, "section", &v.section)
+}
+
+func (v sectionPlace) key() rowKey  { return rowKey{uint64(v.account), uint64(v.conversation)} }
+func (v sectionPlace) row() row.Row { return rowOf(sectionPlaceTable, &v) }
+
+var (
+	sectionTable = &row.Table{Name: "sidebar_section", Key: 2, Hot: true, Later: true,
+		Columns: columnsOf(new(storedSection))}
+	sectionPlaceTable = &row.Table{Name: "sidebar_conversation", Key: 2, Hot: true, Later: true,
+		Columns: columnsOf(new(sectionPlace))}
+
+	sectionState = sidebarTable(sectionTable, func(s *State) *rowSet[storedSection] { return &s.sections },
+		readIf(func(_ *State, v storedSection) bool {
+			if v.id.IsBuiltIn() {
+				return v.name == ""
+			}
+			return DirectSection < v.id && v.id <= maxKey && refuseSectionName(v.name).Code == OK
+		}))
+	sectionPlaceState = sidebarTable(sectionPlaceTable,
+		func(s *State) *rowSet[sectionPlace] { return &s.sectionPlaces },
+		readIf(func(s *State, v sectionPlace) bool {
+			_, exists := s.sections.find(rowKey{uint64(v.account), uint64(v.section)})
+			return exists && !v.section.IsBuiltIn() && 0 < v.conversation && v.conversation <= maxKey
+		}))
+)
+
+// sidebarTable is rowSetTable for level Safeguards.
+func sidebarTable[T keyedRow](
+	t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
+) *table {
+	state := rowSetTable(t, set, read)
+	state.salvage = salvagedAt(Safeguards, state.loadRow)
+	return state
+}

@@ -1,0 +1,41 @@
+package workload
+
+import (
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Clients arrange their sidebars under faults, often from several devices of one account.
+
+const doSidebar plan.OpKind = "sidebar"
+
+func sidebarFeature() world.Feature {
+	return world.Feature{Name: "sidebar", Mix: addSidebars, Ops: []world.Operation{{Kind: doSidebar, Do: changeSidebar}}}
+}
+
+// addSidebars replaces a tenth of the ops, in a fifth of the plans that have rooms.
+func addSidebars(p *plan.Plan, r *plan.Roll) {
+	if !p.HasRooms() || !r.Ppm(200_000) {
+		return
+	}
+	for i := range p.Ops {
+		if r.Ppm(100_000) && p.Ops[i].Kind != doCrowd {
+			p.Ops[i].Kind = doSidebar
+		}
+	}
+}
+
+func changeSidebar(c *world.Client, r *plan.Roll, _ plan.Op) {
+	a := account(c)
+	if model(c).Level() < chat.Safeguards || a == nil {
+		askUpgrade(c.World, r)
+		return
+	}
+	sections := a.Sidebar(chatmodel.Now)
+	c.Send(chat.ChangeSidebar{Op: chat.SidebarOp(max(1, r.UpTo(8))), Section: pick(r, sections...).ID,
+		Name: pick(r, "Work", "Späße"), Before: pick(r, sections...).ID, Conversation: chat.ConversationID(r.UpTo(4))})
+	c.AskAside(r, replica.ListChoices{})
+}
