@@ -37,7 +37,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 	late.submit("name", "dora", "password", password)
 	late.sees(".error", "no uses left")
 
-	ada.click("Write to somebody")
+	ada.click("New message")
 	ada.openConversation("bob")
 	for _, label := range []string{"Details", "Suspend", "Suspend"} {
 		ada.click(label)

@@ -35,7 +35,7 @@ func TestReleasedPageServerLacksAdministration(t *testing.T) {
 	}
 	ada.click("Cluster")
 	ada.sees(".health", "One server and no backup")
-	ada.click("Write to somebody")
+	ada.click("New message")
 	ada.listsPeople("bob", "ada")
 	ada.seesNo(".tick")
 	ada.openConversation("bob")

@@ -182,7 +182,7 @@ func TestListFoldsAndShowsStatus(t *testing.T) {
 	ada.openConversation("Zed Okafor")
 	ada.sees("article header", "🌴")
 	ada.sees("#people .own-status", "🌴 Away")
-	ada.is("all('#lists')[0].scrollTop > 0 && all('#threads')[0].getBoundingClientRect().top > 56")
+	ada.is("all('#lists')[0].scrollHeight > innerHeight && all('#threads')[0].getBoundingClientRect().top > 56")
 	const isCut = "((node) => node.scrollWidth > node.clientWidth)"
 	ada.is("all('.halves > :first-child').every" + isCut + " && !all('.halves > :last-child').some" + isCut)
 	ada.look("status")

@@ -208,7 +208,7 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	bob.sees(".body", "So does my old client")
 	t.Logf("rename: the room is %s, and both terminals still write to #launch", renamed)
 
-	zoe.presses("Write to somebody")
+	zoe.presses("New message")
 	for _, name := range []string{"Okafor", "Young"} {
 		zoe.fill("name", name+",")
 		zoe.sees(".chips", name)

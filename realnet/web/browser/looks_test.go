@@ -106,7 +106,7 @@ func TestLooks(t *testing.T) {
 	ada.lookBehind("rooms", "#lunch", "Find or create a room")
 	ada.lookBehind("leave-many", "Added by", "Find or create a room", "Leave multiple")
 	ada.lookBehind("clean", "Created by", "Find or create a room", "Clean up")
-	ada.lookBehind("people", "carla", "Write to somebody")
+	ada.lookBehind("people", "carla", "New message")
 	ada.lookBehind("invite", "Number of people", "Invite people")
 	ada.lookBehind("invite-link", "Copy", "Invite people", "Create a link")
 	ada.lookBehind("password", "New password", "Settings", "Change password")
@@ -121,7 +121,7 @@ func TestLooks(t *testing.T) {
 	ada.look("account")
 	ada.click("Close")
 
-	ada.click("Write to somebody")
+	ada.click("New message")
 	ada.openConversation("eve")
 	ada.lookBehind("person", "Suspend", "Details")
 	ada.lookBehind("reset", "signs out", "Details", "Reset password")

@@ -35,7 +35,7 @@ func TestPageWarnsOfANamesake(t *testing.T) {
 	ada.sees("h3", "2 members")
 	ada.click("Close")
 
-	ada.click("Write to somebody")
+	ada.click("New message")
 	ada.openConversation("kim")
 	ada.sees(".composer", "kim is a new account")
 	ada.openConversation("#board")

@@ -182,7 +182,7 @@ func TestGroupByKeyboard(t *testing.T) {
 		c.person(chat.Signup{Name: fmt.Sprint("extra", i)})
 	}
 	ada := open(t, c.url).signUp("ada")
-	ada.tabTo("Write to somebody")
+	ada.tabTo("New message")
 	ada.keys("\r")
 	ada.sees("small", "10 people")
 	ada.keys("young,")
@@ -216,7 +216,7 @@ func TestGroupByKeyboard(t *testing.T) {
 	ada.until("location.hash = '#/to/CY,bob'")
 	ada.shows("lunch?", "yes", "in the group")
 
-	ada.click("Write to somebody")
+	ada.click("New message")
 	ada.until("all('.tick input').length === 9")
 	for i := range 9 {
 		ada.until("all('.tick input')[$[0]].click(), true", i)
@@ -284,7 +284,7 @@ func TestGuestOnAPhone(t *testing.T) {
 	gus.is("texts('.buttons button, .setting button').join() === 'Leave'")
 	gus.clicks("Close", "Conversations")
 	gus.seesNo("#add-room")
-	gus.click("Write to somebody")
+	gus.click("New message")
 	gus.listsPeople("ada", "Gus Grün guest")
 	now := value[float64](gus, "Date.now() / 1000")
 	gus.seesNo(".asking .hint") // the rows move when it goes

@@ -22,8 +22,7 @@ func TestSlackHabitsShowTheWay(t *testing.T) {
 	ada.sees("#title", "#general")
 
 	for command, way := range map[string]string{
-		"/remind me": "open Later", "/DM @bob": "Search or jump to", "/invite @bob": "Details",
-		"/status lunch": "Edit profile", "/dnd 1h": "Notifications",
+		"/MSG @bob": "Search or jump to", "/kick @bob": "Details", "/away": "/status", "/call": "isn’t available",
 	} {
 		ada.say(command)
 		ada.sees("dialog p", way)

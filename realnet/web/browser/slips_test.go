@@ -176,7 +176,7 @@ func TestDialogsAnswerWhileOffline(t *testing.T) {
 	ada.click("Make member")
 	ada.click("Make member")
 	ada.sees(".error", "You are offline")
-	for _, label := range []string{"Find or create a room", "Write to somebody", "Details"} {
+	for _, label := range []string{"Find or create a room", "New message", "Details"} {
 		ada.click("Close")
 		ada.click(label)
 		ada.sees(".error", "You are offline")

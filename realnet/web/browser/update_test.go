@@ -57,6 +57,13 @@ func (p *tab) opensEveryPart(text string) {
 	p.clicks("Close thread", "Administration")
 	p.sees(".tabs", "Accounts")
 	p.click("Close")
+	if value[bool](p, "Boolean(document.querySelector('#lists .more'))") { // released versions have neither of these
+		p.chooseFor("#general", "Close")
+		draft := value[string](p, "all('textarea')[0].value")
+		p.write("textarea", "/")
+		p.sees("[role=option]", "/dm")
+		p.write("textarea", draft)
+	}
 	p.until("[...document.getElementById('on-demand').content.children].every((link) => document.head.querySelector(`[href='${link.getAttribute('href')}']`))")
 }
 

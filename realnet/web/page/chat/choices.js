@@ -18,6 +18,8 @@ const NEARLY_FULL = 900; // of 1,000 keys
 /** @type {Map<string, string>} the oldest first */
 let choices = new Map();
 let choicesIndex = 0;
+/** @type {Received.Section[]} for chat/sections.js; empty until the user changes the sidebar */
+let sections = [];
 /** @type {Map<string, {value: string}>} this tab's changes that are on their way */
 const wishes = new Map();
 
@@ -27,16 +29,22 @@ export const choiceOf = (key) =>
 
 export const allChoices = () => [...choices];
 
-/** @param {[string, string][]} all as an earlier visit had them */
-export function restoreChoices(all) {
+export const storedSections = () => sections;
+
+/** restoreChoices takes them from an earlier visit. @param {[string, string][]} all @param {Received.Section[]} sidebar */
+export function restoreChoices(all, sidebar) {
   choices = new Map(all);
+  sections = sidebar;
 }
 
-async function refresh() {
+export async function refreshChoices() {
   // If this fails, the next connection asks again.
   const reply = supports('choices') && (await ask({ listChoices: {} }).catch(() => null));
-  if (reply && reply.index >= choicesIndex)
-    [choices, choicesIndex] = [new Map(reply.choices.list.map(({ key, value }) => [key, value])), reply.index];
+  if (reply && reply.index >= choicesIndex) {
+    choices = new Map(reply.choices.list.map(({ key, value }) => [key, value]));
+    sections = reply.choices.sections ?? [];
+    choicesIndex = reply.index;
+  }
   emit('chosen');
 }
 
@@ -74,7 +82,7 @@ export async function choose(key, value) {
       value && choices.size >= NEARLY_FULL && sweep(),
       run({ setChoice: { key, value } }, null, aboutMessage(state)),
     ]);
-    await refresh();
+    await refreshChoices();
   } finally {
     if (wishes.get(key) === wish) wishes.delete(key);
     emit('chosen');
@@ -103,4 +111,4 @@ export const savedMessages = () =>
   });
 
 on('returning', () => supports('choices') && askAhead({ listChoices: {} }));
-for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, refresh);
+for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, refreshChoices);

@@ -27,10 +27,10 @@ import { showGuests } from './guests.js';
 import { MentionHint, mentionsIn } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { showSuspended } from './suspended.js';
-import { finding, picking, showHelp } from './on_demand.js';
+import { commanding, finding, picking, showHelp } from './on_demand.js';
 import { deletePending } from './pending_rows.js';
 import { labelOf, onPeople, titleOf } from './people.js';
-import { mayPost, offerChoice, withAccountNames } from './questions.js';
+import { SLASH_COMMAND, mayPost, offerChoice, withAccountNames } from './questions.js';
 import { changeRoom } from './rooms.js';
 import { takeBack } from './row_actions.js';
 
@@ -358,12 +358,32 @@ export class Composer {
     if (isEmpty && edit) return takeBack(edit.message, endEdit);
 
     const isSame = this.#unchanged();
+    const isCommand = !edit && !due && this.#names().length === 0 && SLASH_COMMAND.test(typed);
+    const command = isCommand && (await commanding()).commandIn(typed, this.#conversation);
+    if (command) return isSame() ? this.#runCommand(command) : undefined;
     const body = await withAccountNames(typed, edit?.message.body);
     if (body === null || !isSame()) return;
     const bytes = utf8(withFiles(body, this.#names())).length;
     if (bytes > state.hello.policy.maxBody) return this.#offerFile(bytes);
     const isWanted = (edit && !pending) || (await mayPost(this.#conversation, body));
     if (isWanted && isSame()) await (pending ? this.#correct(pending, body) : this.#post(body, due));
+  }
+
+  /**
+   * runCommand empties the field first, because a command may open another conversation. It puts the text back if the
+   * command fails.
+   * @param {string | (() => Promise<unknown>)} command a message to send in its place, or its action
+   */
+  async #runCommand(command) {
+    if (typeof command === 'string') return this.#post(command);
+    const [c, root, { text }] = [this.#conversation, this.#root, this.#draft];
+    this.#set({ ...this.#draft, text: '' });
+    await command().catch((error) => {
+      const since = loadDraft(c, root);
+      saveDraft(c, root, joinDrafts({ ...since, text }, since));
+      this.load();
+      showError(error);
+    });
   }
 
   /**
@@ -457,9 +477,13 @@ export class Composer {
 
   // loadSuggestions does nothing before the text has a sign that opens a list.
   async #loadSuggestions() {
-    if (this.#suggestions || !/[@#:＠＃：]/.test(this.#input.value)) return;
+    if (this.#suggestions || !/^\/|[@#:＠＃：]/.test(this.#input.value)) return;
     const { Suggestions } = await finding();
-    this.#suggestions ??= new Suggestions(this.#input, () => this.#conversation);
+    this.#suggestions ??= new Suggestions(
+      this.#input,
+      () => this.#conversation,
+      () => !this.#draft.edit,
+    );
   }
 
   // tabEarly completes a name whose list is still being loaded.

@@ -56,6 +56,7 @@ export function loader(part, start) {
 }
 
 export const administration = loader('admin', () => import('../parts/admin/admin.js'));
+export const commanding = loader('commands', () => import('../parts/commands/commands.js'));
 export const erasing = loader('erasure', () => import('../parts/erasure/erasure.js'));
 export const finding = loader('find', () => import('../parts/find/find.js'));
 export const listing = loader('lists', () => import('../parts/lists/lists.js'));
@@ -63,6 +64,7 @@ export const notifying = loader('notifications', () => import('../parts/notifica
 export const picking = loader('picker', () => import('../parts/picker/picker.js'));
 export const resuming = loader('offline', () => import('../parts/offline/offline.js'));
 export const scheduling = loader('later', () => import('../parts/later/later.js'));
+export const sidebarMenus = loader('sections', () => import('../parts/sections/sections.js'));
 export const signingIn = loader('signin', () => import('../parts/signin/signin.js'));
 export const threading = loader('thread', () => import('../parts/thread/thread.js'));
 export const uploading = loader('upload', () => import('../parts/upload/upload.js'));
@@ -100,7 +102,17 @@ export const prefetch = () =>
   Promise.allSettled([
     uploading(),
     startListeners(),
-    ...['find', 'thread', 'directory', 'picker', 'lists', 'files', ...(state.me.admin ? ['admin'] : [])]
+    ...[
+      'find',
+      'thread',
+      'directory',
+      'picker',
+      'lists',
+      'files',
+      'sections',
+      'commands',
+      ...(state.me.admin ? ['admin'] : []),
+    ]
       .flatMap(linksOf)
       .map(fetchFile),
   ]);

@@ -11,19 +11,19 @@ import { userGroupNames, userGroupsIn } from './usergroups.js';
 
 const SMALL_ROOM = 20; // members
 const MAX_CHOICES = 8;
-const COMMAND =
-  /^\s*(\/(?:active|apps|archive|away|call|collapse|dm|dnd|expand|gif|giphy|help|huddle|invite|join|kick|leave|me|msg|mute|open|poll|remind|remove|rename|search|shortcuts|shrug|status|topic|who|zoom))(?!\S)/i;
+/** The commands of parts/commands. With a space before the slash, they are ordinary text. */
+export const SLASH_COMMAND = /^\/(call|dm|dnd|invite|remind|status|topic)(?!\S)/i;
+const SLACK_COMMAND =
+  /^\/(active|apps|archive|away|collapse|expand|gif|giphy|help|huddle|join|kick|leave|me|msg|mute|open|poll|remove|rename|search|shortcuts|shrug|who|zoom)(?!\S)/i;
 
-/** wayFor says where the page does what a command of Slack would do, or gives ''. @param {string} command */
+/** wayFor says how to do what a Slack command would do, or returns ''. @param {string} command */
 function wayFor(command) {
   /** @param {string[]} names */
   const is = (...names) => names.includes(command.slice(1).toLowerCase());
-  if (is('remind') && supports('reminders')) return ' To set a reminder, open Later.';
-  if (is('dm', 'join', 'msg', 'open', 'search')) return ' Choose “Search or jump to…”, or the magnifier on a phone.';
-  if (is('archive', 'invite', 'kick', 'leave', 'mute', 'remove', 'rename', 'topic', 'who'))
-    return ' Open Details, above the conversation.';
-  if (is('active', 'away', 'status')) return ' To set a status, open Settings, Edit profile.';
-  if (is('dnd')) return ' To pause notifications, open Settings, Notifications.';
+  if (is('join', 'msg', 'open', 'search')) return ' Use “Search or jump to…”, or the search button on a phone.';
+  if (is('archive', 'kick', 'leave', 'mute', 'remove', 'rename', 'who'))
+    return ' Open Details to manage this conversation.';
+  if (is('active', 'away')) return ' Use /status to set a status.';
   return '';
 }
 
@@ -60,12 +60,12 @@ export const offerChoice = (title, text, ...labels) =>
 
 /** mayPost says whether the user wants a new message sent to c. @param {Conversation} c @param {string} text */
 export async function mayPost(c, text) {
-  const command = text.match(COMMAND)?.[1];
+  const command = (text.match(SLASH_COMMAND) ?? text.match(SLACK_COMMAND))?.[0];
   if (
     command &&
     !(await offerChoice(
       `Send ${command} as text?`,
-      `This page has no slash commands. Everybody in this conversation would read it as a message.${wayFor(command)}`,
+      `${command} isn’t available here, so everyone in this conversation would see it as a message.${wayFor(command)}`,
       'Send as text',
     ))
   )

@@ -14,6 +14,7 @@ import { isRoom, state } from '../lib/state.js';
 import { activityOf, asPicture } from './activity.js';
 import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
+import { callLinkIn, renderCall } from './calls.js';
 import { isSaved } from './choices.js';
 import { isWritable } from './conversations.js';
 import { isOnlyEmoji } from './lone_emoji.js';
@@ -113,6 +114,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     notice: m.notice && body !== '',
     absent: !body && whyNoText(m, several),
     files: filesOf(m),
+    call: callLinkIn(body),
     // a warning, or its end. Elsewhere it is an imported message without an author
     fromServers: !author && c.name === '#parley',
     isFromParley,
@@ -303,9 +305,12 @@ function renderAuthor(row) {
  */
 function renderContent(keep, m, linked, id, act) {
   const text = textOf(m);
+  const call = callLinkIn(m.body);
   const hashes = linked.map(({ hash }) => hash);
   return [
+    call && keep(['call', call], () => renderCall(call)),
     text &&
+      !call &&
       keep(['text', text, hashes, m.mention, m.mentionedAs], () => {
         const body = markMentions(renderText(text, hashes), m);
         body.classList.toggle('large', isOnlyEmoji(text));

@@ -102,7 +102,7 @@ export const takeBack = (m, agreed) =>
  * The browser cannot return the focus from a dialog: the bar is hidden by then, and the row may be a new one.
  * @param {() => void} refocus
  */
-function refocusOnClose(refocus) {
+export function refocusOnClose(refocus) {
   const isLost = () =>
     !theDialog().open && (document.activeElement === document.body || theDialog().contains(document.activeElement));
   theDialog().addEventListener('close', () => isLost() && refocus(), { once: true });
@@ -266,7 +266,7 @@ function showSheet(row, act) {
 const sheetItems = () => /** @type {HTMLElement[]} */ ([...theDialog().querySelectorAll('.sheet > button')]);
 
 /** @param {KeyboardEvent} event */
-function moveInSheet(event) {
+export function moveInSheet(event) {
   const items = sheetItems();
   const i = items.findIndex((item) => item === event.target);
   const to = { ArrowUp: i - 1, ArrowDown: (i + 1) % items.length, Home: 0, End: -1 }[event.key];

@@ -1,17 +1,21 @@
-// Draws the signs: the list of conversations with the marks at its edges, the title, the tab's icon, and the line that
-// leads into threads.
+// Draws the unread indicators: the sidebar with its sections, the title, the tab's icon, and the line that leads into
+// threads.
 
+/** @import { Section } from './sections.js' */
 /** @import { Sign } from './signs.js' */
 import { supports } from '../lib/capabilities.js';
-import { $, button, el, fill, focusKeeper, icon, reconcile, toast } from '../lib/dom.js';
+import { $, button, el, fill, focusKeeper, icon, reconcile, redraw, toast } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
-import { firstScreen, isGroup, isRoom, on, state, store, stored } from '../lib/state.js';
+import { firstScreen, isGroup, isRoom, on, state } from '../lib/state.js';
 import { choiceOf, toggleChoice } from './choices.js';
 import { linkTo } from './conversations.js';
+import { sidebarMenus } from './on_demand.js';
 import { firstAddressees, pendingIn, threadOf } from './pending.js';
 import { avatarOf, headingOf, isOnline, onPeople, othersIn, personOf, shownName, titleOf } from './people.js';
 import { THREADS, goTo, linkToThread } from './places.js';
 import { renderRoomName, tellingEnd } from './room_name.js';
+import { DIRECT, ROOMS, STARRED, allSections, sectionFinder, sectionListID, setCollapsed } from './sections.js';
+import { renderEdgesSoon } from './sidebar_edges.js';
 import { statusOf } from './status.js';
 import { EXACT } from './unread.js';
 import { drafts, signs } from './waiting.js';
@@ -27,7 +31,6 @@ const tabIcon = /** @type {HTMLLinkElement} */ ($('tab-icon'));
 const icons = { '': tabIcon.href };
 /** @type {Sign[]} in the order of the list, with those that it leaves out */
 let ordered = [];
-let frame = 0;
 
 /** @param {number} n */
 const short = (n) => (n > 999 ? '999+' : `${n}`);
@@ -63,7 +66,7 @@ function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, pers
 /** @param {Item} c */
 function renderItem(c) {
   const members = isGroup(c) && othersIn(c).length + 1;
-  const caveat = c.unread > EXACT ? '. That may include messages that were deleted' : '';
+  const caveat = c.unread > EXACT ? '. This may include deleted messages' : '';
   const spoken = [
     c.title,
     members && `group of ${members}`,
@@ -83,6 +86,7 @@ function renderItem(c) {
     c.waits && 'waits',
     c.personal && 'personal',
     c.muted && 'muted',
+    !isRoom(c) && 'dm',
   ]
     .filter(Boolean)
     .join(' ');
@@ -110,7 +114,7 @@ function renderItem(c) {
         isRoom(c)
           ? renderRoomName(c.name, c.end)
           : el(c.status ? 'span.name.with-status' : 'span.name', headingOf(c), c.status && statusOf(c.name)),
-        c.draft && el('span.draft', { title: 'You have a draft here' }, icon(PENCIL)),
+        c.draft && el('span.draft', { title: 'Draft' }, icon(PENCIL)),
         c.pending && el('span.clock', { title: count(c.pending, 'pending message') }, icon(CLOCK)),
         c.failed && el('span.badge.unsent', { title: `${count(c.failed, 'message')} not sent` }, '!'),
         c.note && el('small', c.note),
@@ -125,50 +129,72 @@ function renderItem(c) {
           ),
       ),
     ),
+    c.id && el('button.icon.more', { ariaLabel: `Options for ${c.title}`, ariaHasPopup: 'dialog', tabIndex: -1 }),
   );
 }
 
 /**
- * renderSection keeps in a folded section what is open, and what waits for the user.
- * @param {string} id
- * @param {Item[]} items
- * @param {string} hint stands in an empty section
- * @param {string | false} [adder] the button that it stands for
+ * renderHeading returns a section's heading and its list. Those of the built-in sections are in index.html.
+ * @param {Section} section
  */
-function renderSection(id, items, hint = '', adder = false) {
-  const isFolded = Boolean(stored(`folded ${id}`));
-  const shown = items.filter((c) => !isFolded || c.open || c.waits || c.draft || c.pending || c.failed);
-  $(`fold-${id}`).ariaExpanded = `${!isFolded}`;
-  $(`fold-${id}`).onclick = () => {
-    store(`folded ${id}`, isFolded ? '' : '1');
-    render();
-  };
-  if (items.length > 0 || !hint || isFolded) reconcile($(id), shown, (c) => Object.values(c).join(), renderItem);
-  else if (choiceOf('only-unread')) fill($(id), el('li.hint', 'Nothing unread'));
-  else
-    reconcile($(id), [hint], String, () =>
-      adder
-        ? el(
-            'li',
-            button(hint, () => $(adder).click(), '.quiet'),
-          )
-        : el('li.hint', hint),
+function renderHeading({ id, name, collapsed }) {
+  const key = sectionListID(id);
+  if (!$(key)) list.append(el('div.heading', { id: `${key}-heading` }), el('ul', { id: key }));
+  const heading = $(`${key}-heading`);
+  if (!$(`fold-${key}`))
+    heading.prepend(
+      el('h2', el('button.quiet', { id: `fold-${key}` })),
+      el('button.icon.more', { id: `menu-${key}`, ariaHasPopup: 'dialog' }),
     );
+  if ($(`fold-${key}`).textContent !== name) fill($(`fold-${key}`), el('bdi.name', name));
+  Object.assign($(`fold-${key}`), { ariaExpanded: `${!collapsed}`, onclick: () => setCollapsed(id, !collapsed) });
+  Object.assign($(`menu-${key}`), {
+    hidden: !supports('sections'),
+    ariaLabel: `Options for the section ${name}`,
+    onclick: async () => (await sidebarMenus()).showSectionMenu(id),
+  });
+  return [heading, $(key)];
+}
+
+/** renderHint is for an empty section. @param {number} id */
+function renderHint(id) {
+  const adder = (/** @type {string} */ label, /** @type {string} */ control) =>
+    el(
+      'li',
+      button(label, () => $(control).click(), '.quiet'),
+    );
+  if (choiceOf('only-unread')) return el('li.hint', 'No unreads');
+  if (id === DIRECT) return adder('Start a conversation', 'add-person');
+  if (id !== ROOMS) return el('li.hint', 'Move conversations here from their ⋮ menu.');
+  return state.me.guest ? el('li.hint', 'A member can add you to rooms.') : adder('Browse rooms', 'add-room');
+}
+
+/**
+ * renderSection keeps the open conversation in a collapsed section, and those that need attention.
+ * @param {Section} section
+ * @param {Item[]} items
+ */
+function renderSection(section, items) {
+  const { id, collapsed } = section;
+  const [heading, rows] = renderHeading(section);
+  const shown = items.filter((c) => !collapsed || c.open || c.waits || c.draft || c.pending || c.failed);
+  heading.hidden = id === STARRED && items.length === 0;
+  if (items.length > 0 || collapsed || heading.hidden)
+    reconcile(rows, shown, (c) => Object.values(c).join(), renderItem);
+  else reconcile(rows, [`hint ${choiceOf('only-unread')} ${state.me.guest}`], String, () => renderHint(id));
+  return [heading, rows];
 }
 
 function renderList() {
   const all = [...signs.conversations.values()];
   const byName = (/** @type {Sign} */ { c: a }, /** @type {Sign} */ { c: b }) =>
     Number(a.archived) - Number(b.archived) || shownName(a.name).localeCompare(shownName(b.name));
-  const sections = [
-    all.filter((s) => s.starred).sort(byName),
-    all.filter((s) => !s.starred && isRoom(s.c)).sort(byName),
-    all.filter((s) => !s.starred && !isRoom(s.c)).sort((a, b) => b.c.lastIndex - a.c.lastIndex),
-  ];
-  ordered = sections.flat();
-  const [starred, rooms, people] = sections.map((section) =>
-    section.filter((s) => s.listed || pendingIn(s.c).length > 0).map(describe),
+  const newestFirst = (/** @type {Sign} */ a, /** @type {Sign} */ b) => b.c.lastIndex - a.c.lastIndex;
+  const [sections, sectionOf] = [allSections(), sectionFinder()];
+  const contents = sections.map(({ id }) =>
+    all.filter((s) => sectionOf(s) === id).sort(id === DIRECT ? newestFirst : byName),
   );
+  ordered = contents.flat();
   const drafted = drafts
     .filter((d) => !d.conversation && !isRoom(d) && !all.some((s) => s.c.name === d.name))
     .map((d) => d.name);
@@ -176,15 +202,14 @@ function renderList() {
     describe({ c: { name }, drafts: drafted.includes(name) ? [0] : [], open: name === state.open?.name }),
   );
   const refocus = list.contains(document.activeElement) && focusKeeper(); // a row may move to another section
-  $('starred-heading').hidden = starred.length === 0;
-  renderSection('starred', starred);
-  renderSection(
-    'rooms',
-    rooms,
-    state.me.guest ? 'A member can add you to rooms.' : 'Find a room',
-    !state.me.guest && 'add-room',
+  redraw(list, () =>
+    sections.map((section, i) =>
+      renderSection(section, [
+        ...(section.id === DIRECT ? unbegun : []),
+        ...contents[i].filter((s) => s.listed || pendingIn(s.c).length > 0).map(describe),
+      ]),
+    ),
   );
-  renderSection('people', [...unbegun, ...people], 'Write to somebody', 'add-person');
   if (refocus && !list.contains(document.activeElement)) refocus();
   // The rows are one stop for Tab, and the arrow keys move among them.
   const [stop, old] = [
@@ -202,39 +227,6 @@ function renderView(id, n, spoken) {
   reconcile(/** @type {Element} */ ($(id).lastElementChild), n ? [n] : [], String, () =>
     el('span.badge.mention', short(n), el('span.unseen', spoken)),
   );
-}
-
-// renderEdges marks the edges of the list beyond which something waits.
-// A mark leads first to what is meant for the user.
-function renderEdges() {
-  frame = 0;
-  const { top, bottom } = list.getBoundingClientRect();
-  /** @type {Record<string, HTMLElement[]>} the nearest first */
-  const beyond = { above: [], below: [] };
-  for (const row of /** @type {NodeListOf<HTMLElement>} */ (list.querySelectorAll('.waits'))) {
-    const box = row.getBoundingClientRect();
-    // that mark covers a row
-    if (box.top + box.height / 4 < top + (beyond.above.length > 0 ? box.height : 0)) beyond.above.unshift(row);
-    if (box.bottom - box.height / 4 > bottom) beyond.below.push(row);
-  }
-  for (const [edge, rows] of Object.entries(beyond)) {
-    const personal = rows.filter((row) => row.matches('.personal'));
-    const text =
-      rows.length > 0
-        ? `${rows.length} unread ${edge}${personal.length > 0 ? `, ${personal.length} for you` : ''}`
-        : '';
-    if ($(edge).textContent !== text) fill($(edge), text).hidden = !text;
-    $(edge).classList.toggle('primary', personal.length > 0);
-    $(edge).onclick = () => {
-      const row = personal[0] ?? rows[0];
-      row.scrollIntoView({ block: 'center' });
-      row.focus();
-    };
-  }
-}
-
-function renderEdgesSoon() {
-  frame ||= requestAnimationFrame(renderEdges);
 }
 
 /** @param {string} mark @returns {Promise<string>} */
@@ -328,7 +320,7 @@ export function goToUnread(step) {
   const next = here
     ? all[at]
     : [...all.slice(at + 1), ...all.slice(0, at + 1)].find((s) => s.waits || s.threads.length > 0);
-  if (!next) return toast('Nothing is unread.');
+  if (!next) return toast('No unread messages.');
   const { root } = here ?? next;
   goTo(root ? linkToThread(next.c.id, root) : linkTo(next.c.id));
 }
@@ -341,8 +333,22 @@ list.onkeydown = (event) => {
   event.preventDefault();
   rows[to]?.focus();
 };
-list.onscroll = renderEdgesSoon;
-new ResizeObserver(renderEdgesSoon).observe(list);
+
+/** showRowMenu is for a click on a row's button, or a right click on the row. @param {MouseEvent} event */
+async function showRowMenu(event) {
+  const row = /** @type {Element} */ (event.target).closest(event.type === 'click' ? 'li > .more' : 'li:has(> .more)');
+  if (!row) return;
+  event.preventDefault();
+  const id = Number(row.closest('li')?.firstElementChild?.id.slice(1));
+  (await sidebarMenus()).showConversationMenu(id);
+}
+
+list.onclick = list.oncontextmenu = showRowMenu;
+// Tab reaches only the menu button of the focused row.
+for (const [type, tabIndex] of Object.entries({ focusin: '0', focusout: '-1' }))
+  list.addEventListener(type, ({ target }) =>
+    /** @type {Element} */ (target).closest('li')?.querySelector('.more')?.setAttribute('tabindex', tabIndex),
+  );
 $('only-unread').onclick = () => toggleChoice('only-unread');
 $('star').onclick = () => toggleChoice(`star:${state.open?.id}`);
 

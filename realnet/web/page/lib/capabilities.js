@@ -81,6 +81,7 @@ const CAPABILITIES = {
   holds: inForce(11), // holding scheduled items for review
   legacyOptions: inForce(11), // older bots and webhooks can keep their behaviour
   repeatIntervals: inForce(11), // reminders that skip weeks or months
+  sections: inForce(11), // custom sidebar sections
 };
 
 /** @type {(capability: Capability) => boolean} */

@@ -430,8 +430,10 @@ function receive({ error, hello, beat, servers, address, attached = [], pushes =
   if (state.hello.levelInForce !== was.levelInForce) emit('upgraded');
   if (state.hello.policy.teamName !== was.policy.teamName) emit('renamed');
   if (state.hello.policy.emojiVersion !== was.policy.emojiVersion) emit('emojiChanged');
-  // its messages have other actions
-  if (state.hello.policy.editAlways !== was.policy.editAlways && state.open) emit('changed', state.open);
+  // its messages have other actions, or Join cards
+  const { editAlways, callUrl } = state.hello.policy;
+  if ((editAlways !== was.policy.editAlways || callUrl !== was.policy.callUrl) && state.open)
+    emit('changed', state.open);
   if (servers) learnServers(servers);
   own = address || own;
   ownID = hello?.id ?? ownID;

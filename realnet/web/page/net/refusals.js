@@ -54,6 +54,7 @@ const FIXED = {
   'max-ahead': 'That is too far ahead. Choose a time within 366 days.',
   'zone': 'The servers do not recognise this time zone.',
   'past': 'That time is in the past, according to the servers.',
+  'section-name': 'A section name must be a single line of 1 to # characters.',
   'display-name': 'A name must be a single line of up to # characters.',
   'title': 'A title must be a single line of up to # characters.',
   'status': 'A status must be a single line of up to # characters.',

@@ -17,6 +17,10 @@ import { row, showRows } from './elements.js';
 const WORDS = {
   'Team': {
     'team-name': ['Team name', 'Shown in the sidebar, in invites and on the sign-in page.'],
+    'call-url': [
+      'Meeting link',
+      'Turns on calls. Enter an HTTPS URL with {id} after the host, such as https://meet.example.com/{id}, or leave it empty to turn calls off. It is visible before sign-in, so it must not contain secrets.',
+    ],
   },
   'Sign-up and sign-in': {
     'registration': ['Who can sign up', 'Whether people can create accounts, and whether they need an invite.'],
@@ -296,6 +300,8 @@ function showSetting(s) {
       if (error.code === 'E_NO_PROVIDER') throw new Error('An operator must run parleyd sso set first.');
       if (error.code === 'E_LINK_NEEDED')
         throw new Error('Link your own account first, in Settings > Sign-in methods.');
+      if (error.code === 'E_BAD_SETTING' && s.name === 'call-url')
+        throw new Error('Enter a URL like https://meet.example.com/{id}, using only letters, digits and -._/?#&=%+');
       const wanted = s.range
         ? `The value must be ${IN_BYTES.includes(s.name) ? 'a size' : 'a whole number'} from ${s.range}`
         : `Allowed: ${s.allowed}`;

@@ -13,8 +13,12 @@ import { hiddenHistory } from './consequences.js';
 /** @param {number} n */
 const addLabel = (n) => `Add ${count(n, 'person', 'people')}`;
 
-/** @param {Received.Summary} room @param {Received.RoomMember[]} members @param {() => unknown} showRoom */
-export function addPeople(room, members, showRoom) {
+/**
+ * addPeople asks who to add, unless the user has already typed their names.
+ * @param {Received.Summary} room @param {Received.RoomMember[]} members @param {() => unknown} showRoom
+ * @param {string[]} [typed]
+ */
+export function addPeople(room, members, showRoom, typed = []) {
   const inside = new Set(members.map((m) => m.name));
 
   /**
@@ -36,7 +40,8 @@ export function addPeople(room, members, showRoom) {
     if (isShown()) await showRoom();
   }
 
-  chooseSeveral({
+  if (typed.length > 0) return admitAll(room, typed, () => add(typed, new Set()));
+  return chooseSeveral({
     title: `Add to ${titleOf(room)}`,
     hint: hiddenHistory(room),
     help: 'To add several people, select them or separate their names with commas.',

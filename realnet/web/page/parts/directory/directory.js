@@ -1,15 +1,19 @@
 // The dialogs about people, programs, rooms and one's own account. chat/people.js loads this folder.
 
 export { allowSeveralDevices, deleteAccount, showAccount } from './account.js';
+export { addPeople } from './adding.js';
 export { renderConsequences, stepsElsewhere, tryBelongings } from './belongings.js';
 export { showCard } from './card.js';
 export { chooseRecipients, showDirectory } from './choosing.js';
 export { cleanRooms } from './cleanup.js';
+export { afterLeaving } from './consequences.js';
 export { addressField, dismissFromWarnings, renderMembership, waysBack } from './departure.js';
 export { listDevices, showDevices } from './devices.js';
 export { holdField, holdScheduled } from './hold.js';
+export { closeConversation } from './listing.js';
 export { createBot, renderHook, renderTokenActions } from './programs.js';
 export { offerBotSettings } from './bot_settings.js';
 export { renderErasure } from './room_settings.js';
 export { browseRooms, createRoom, hasOwner, renderRoom, showDetails } from './rooms.js';
+export { setStatus } from './status_presets.js';
 export { editUserGroup, showUserGroup, showUserGroups } from './usergroup_dialogs.js';

@@ -21,20 +21,21 @@ export function listChoice(c) {
       }),
   });
   return (
-    supports('choices') && el('div.setting.listing', star, !isRoom(c) && button('Close conversation', () => close(c)))
+    supports('choices') &&
+    el('div.setting.listing', star, !isRoom(c) && button('Close conversation', () => closeConversation(c)))
   );
 }
 
 /**
- * close goes on to a conversation in which nothing waits, so that nothing is marked as read unasked.
+ * closeConversation leaves an open conversation for one without unread messages, so that nothing is marked as read.
  * @param {Received.Summary} c
  */
-function close(c) {
+export function closeConversation(c) {
   const sign = signs.conversations.get(c.id);
   const others = [...signs.conversations.values()].filter((s) => s !== sign);
   const next = others.find((s) => s.listed && !s.waits) ?? others.find((s) => !s.waits) ?? others.at(0);
   closeDialog();
-  if (next) goTo(linkTo(next.c.id));
+  if (next && sign?.open) goTo(linkTo(next.c.id));
   toast(
     sign?.waits
       ? `${titleOf(c)} will be hidden from your sidebar once you have read it.`

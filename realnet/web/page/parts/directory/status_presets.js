@@ -19,7 +19,7 @@ const PRESETS = [
 ];
 
 /** Either command replaces the previous status and its expiry. @param {string} status @param {number} [due] */
-async function setStatus(status, due) {
+export async function setStatus(status, due) {
   const isShown = thisDialog();
   await runNow(
     due

@@ -1,11 +1,11 @@
-// The list that opens in a composer after @, # and :.
+// The list that opens in a composer after @, # and :, and after a / at its start.
 // It follows the text and not the keys, of which on-screen keyboards tell nothing.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
 import { el } from '../../lib/dom.js';
 import { endsInCode } from '../../chat/markup.js';
-import { picking } from '../../chat/on_demand.js';
+import { commanding, picking } from '../../chat/on_demand.js';
 import { everybody } from '../../chat/people.js';
 import { fold } from '../../chat/text.js';
 import { OptionList, ROWS, complete } from './list.js';
@@ -35,7 +35,8 @@ function displayNameIn(line) {
 function begunIn({ value, selectionStart, selectionEnd }) {
   const before = value.slice(0, selectionEnd);
   const line = before.split(/```|\n/).at(-1) ?? '';
-  const begun = line.slice(-200).match(BEGUN)?.[0] ?? displayNameIn(line.slice(-200));
+  const begun =
+    before.match(/^\/[a-z]{0,20}$/i)?.[0] ?? line.slice(-200).match(BEGUN)?.[0] ?? displayNameIn(line.slice(-200));
   if (
     !begun ||
     selectionStart !== selectionEnd ||
@@ -49,20 +50,22 @@ function begunIn({ value, selectionStart, selectionEnd }) {
 export class Suggestions {
   #input;
   #conversation;
+  #takesCommands;
   #list;
   /** @type {Begun | null} null while the list is closed */
   #begun = null;
   /** @type {Directory | null} */
   #directory = null;
   /** @type {Promise<void> | null} */
-  #findingEmoji = null;
+  #finding = null;
   #dismissed = -1; // where the name starts whose list the user has closed
   #isComposing = false;
 
-  /** @param {HTMLTextAreaElement} input @param {() => Conversation} conversation */
-  constructor(input, conversation) {
+  /** @param {HTMLTextAreaElement} input @param {() => Conversation} conversation @param {() => boolean} takesCommands */
+  constructor(input, conversation, takesCommands) {
     this.#input = input;
     this.#conversation = conversation;
+    this.#takesCommands = takesCommands;
     this.#list = new OptionList(input, (option) => this.#take(option));
     input.form?.before(this.#list.element);
     input.addEventListener('input', (event) => {
@@ -83,7 +86,7 @@ export class Suggestions {
   }
 
   close() {
-    this.#begun = this.#directory = this.#findingEmoji = null;
+    this.#begun = this.#directory = this.#finding = null;
     this.#dismissed = -1;
     this.#list.close();
   }
@@ -109,7 +112,7 @@ export class Suggestions {
   tab() {
     const { value } = this.#input;
     const takeFirst = () => this.#input.value === value && this.#take(this.#list.active ?? this.#list.options[0]);
-    const coming = this.#findingEmoji ?? (this.#directory?.isAsking && this.#directory.answered());
+    const coming = this.#finding ?? (this.#directory?.isAsking && this.#directory.answered());
     if (this.#list.options.length > 0) return takeFirst();
     if (coming) coming.then(takeFirst);
     return Boolean(coming);
@@ -145,6 +148,7 @@ export class Suggestions {
     this.#begun = begun;
     this.#dismissed = -1;
     if (begun.sign === ':') return this.#showEmoji(begun.part);
+    if (begun.sign === '/') return this.#takesCommands() ? this.#showCommands(begun.part) : this.close();
     const directory = (this.#directory ??= new Directory(() => {
       if (this.#begun) this.#update();
     }));
@@ -157,14 +161,28 @@ export class Suggestions {
     this.#show(begun.sign === '@' ? 'People' : 'Rooms', options, exact ? options[shown.indexOf(exact)] : likely);
   }
 
+  // showCommands makes none active before the first letter, so that Enter sends a lone slash.
+  /** @param {string} part */
+  #showCommands(part) {
+    /** @type {Promise<void>} */
+    const finding = (this.#finding = commanding()
+      .then((loaded) => loaded.commandOptions(part, this.#conversation()))
+      .catch(() => []) // the next key tries again
+      .then((options) => {
+        if (this.#finding !== finding) return;
+        this.#finding = null;
+        this.#show('Commands', options, part ? options[0] : undefined);
+      }));
+  }
+
   // showEmoji makes none active before the second character, so that Enter sends ":D" and "voici :".
   /** @param {string} part */
   #showEmoji(part) {
     const name = part.normalize('NFKC').toLowerCase();
     /** @type {Promise<void>} */
-    const finding = (this.#findingEmoji = (name ? findEmoji(name, ROWS) : usualEmoji()).then((found) => {
-      if (this.#findingEmoji !== finding) return;
-      this.#findingEmoji = null;
+    const finding = (this.#finding = (name ? findEmoji(name, ROWS) : usualEmoji()).then((found) => {
+      if (this.#finding !== finding) return;
+      this.#finding = null;
       const options = found.map((e) => ({
         text: `:${e.name}:`,
         label: `:${e.name}:`,

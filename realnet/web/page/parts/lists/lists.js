@@ -22,7 +22,7 @@ import { timeOf, when } from '../../chat/text.js';
 import { isUnseen } from '../../chat/waiting.js';
 import { focusTitle, showList } from './live_list.js';
 
-export { offerReadAll } from './read_all.js';
+export { markAsRead, offerReadAll } from './read_all.js';
 export { ThreadsView } from './threads.js';
 
 const SAVED_PAGE = 20;

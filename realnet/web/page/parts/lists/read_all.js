@@ -1,5 +1,6 @@
 // Marking everything as read.
 
+/** @import { Sign } from '../../chat/signs.js' */
 import { confirm, speak, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -7,25 +8,38 @@ import { aboutMessage, runNow } from '../../net/sender.js';
 import { activityOf } from '../../chat/activity.js';
 import { acceptRoom, signs } from '../../chat/waiting.js';
 
+/**
+ * prepareMarks returns a function that marks a conversation and its threads as read, up to the present messages.
+ * @param {Sign} sign
+ */
+function prepareMarks(sign) {
+  const { id, last } = sign.c;
+  const about = aboutMessage(state);
+  /** @type {Command[]} */
+  const marks = [
+    { markRead: { in: { id }, seq: last } },
+    ...sign.threads.map(({ root }) => ({
+      markThread: { in: { id }, root, seq: activityOf({ conversation: id, seq: root }).lastReply },
+    })),
+  ];
+  return () => Promise.all([...marks.map((mark) => runNow(mark, null, about)), acceptRoom(sign)]);
+}
+
+/** @param {Sign} sign */
+export const markAsRead = (sign) => prepareMarks(sign)();
+
 // offerReadAll marks what waits now. A message that arrives while the question is open stays unread.
 export function offerReadAll() {
   const waiting = [...signs.conversations.values()].filter((s) => s.waits || s.threads.length > 0);
   if (waiting.length === 0) return toast('No unread messages.');
-  const about = aboutMessage(state);
-  /** @type {Command[]} */
-  const marks = waiting.flatMap(({ c: { id, last }, threads }) => [
-    { markRead: { in: { id }, seq: last } },
-    ...threads.map(({ root }) => ({
-      markThread: { in: { id }, root, seq: activityOf({ conversation: id, seq: root }).lastReply },
-    })),
-  ]);
+  const marks = waiting.map(prepareMarks);
   const mentions = signs.mentions ? `, including ${count(signs.mentions, 'mention')}` : '';
   confirm(
     'Mark all as read?',
     `This marks ${count(waiting.length, 'conversation')} as read on all your devices${mentions}.`,
     'Mark as read',
     async () => {
-      await Promise.all([...marks.map((mark) => runNow(mark, null, about)), ...waiting.map(acceptRoom)]);
+      await Promise.all(marks.map((send) => send()));
       speak('Marked all as read.');
     },
     '.primary',

@@ -45,6 +45,7 @@ import {
   turnOn,
 } from './device.js';
 import { show } from './shown.js';
+import { isSoundOn, setSound } from './sound.js';
 
 const MORNING = 8; // the hour at which a pause until tomorrow ends
 const ANSWER = 'Allow notifications in your browser’s prompt, which may appear next to the address bar.';
@@ -102,6 +103,10 @@ export function showNotifications() {
       part(el('div', { role: 'status' }), describeDevice, ({ text, why }) => [el('p', text), why && el('p.why', why)]),
       part(el('div.buttons'), describeButtons, (facts) => renderButtons(facts, tested)),
       tested,
+      checkbox('Play a sound while Parley is open', 'sound', {
+        checked: isSoundOn(),
+        onchange: (event) => setSound(inputOf(event).checked),
+      }),
       !state.hello.policy.multiLogin &&
         el(
           'p.hint',

@@ -19,7 +19,9 @@ import { isShownIn, rootOf } from '../../chat/span.js';
 import { awaitEmoji, plainText } from '../../chat/text.js';
 import { isSilent, onSettings, settings, whenFresh } from './account.js';
 import { hasWebPush, isOn } from './device.js';
+import { ring } from './ring.js';
 import { show, threadActivity } from './shown.js';
+import { chime, isSoundOn, silence } from './sound.js';
 
 const LOOK_BACK = 50; // messages of a conversation that are read after a gap
 const MAX_CONVERSATIONS = 5; // the others share one notification
@@ -64,7 +66,7 @@ async function worthTelling(c, messages) {
   const fresh = messages.filter(
     (m) => isFirstSight(m) && m.author !== state.me.uid && m.body && !m.notice && !isInSight(m),
   );
-  if (!isWanted(c.id)) return [];
+  if (alertsOf(c.id) === 'mute' || !(isPagesTurn() || isSoundOn())) return [];
   const doubtful = fresh.filter((m) => levelOf(c) === 'mentions' || m.placement === 'PLACEMENT_THREAD');
   const personal = [...(await mentioning(c, doubtful)), ...(await followed(doubtful))];
   const wanted = fresh.filter((m) => !doubtful.includes(m) || personal.includes(m));
@@ -214,13 +216,18 @@ on('push', async (push, live) => {
   const before = heard;
   heard = Math.max(heard, index);
   const m = kind === 'EVENT_KIND_MESSAGE' && pushedMessage(push);
-  if (m && isInSight(m)) return void isFirstSight(m);
+  const isSeen = m && isInSight(m);
+  if (isSeen && isFirstSight(m)) silence(m);
   await whenFresh();
+  const rings = m && !push.room && ring(m);
+  if (isSeen) return;
   if (isSilent() && isPagesTurn()) {
     gapAfter ||= Math.min(before, index - 1);
     return;
   }
   const c = kind === 'EVENT_KIND_CATCH_UP' && isWanted(conversation) && joined().find((o) => o.id === conversation);
   if (c) await tellMissed(c, (missed) => missed.seq >= from);
-  if (m && (await worthTelling({ id: conversation, name: push.room }, [m])).length > 0) showMessage(m, push.room);
+  if (!m || (await worthTelling({ id: conversation, name: push.room }, [m])).length === 0) return;
+  if (isPagesTurn()) showMessage(m, push.room);
+  if (!rings && !isSilent()) chime(m);
 });

@@ -6,7 +6,7 @@
 
 import { LAST_VISIT, emit, forgetVisit, on, state } from '../../lib/state.js';
 import { knownDevice } from '../../net/servers.js';
-import { allChoices, restoreChoices } from '../../chat/choices.js';
+import { allChoices, restoreChoices, storedSections } from '../../chat/choices.js';
 import { NO_CONVERSATION, joined } from '../../chat/conversations.js';
 import { confirmed } from '../../chat/drafts.js';
 import { everybody, isDirectoryShort, onPeople, othersIn, restorePeople } from '../../chat/people.js';
@@ -48,6 +48,7 @@ function describeVisit() {
     people: describePeople(),
     hasEverybody: isDirectoryShort(),
     choices: allChoices(),
+    sections: storedSections(),
     userGroups: describeUserGroups(),
     confirmed: [...confirmed],
   };
@@ -90,7 +91,7 @@ export function restoreVisit() {
   if (!state.device) Object.assign(state, session);
   Object.assign(state, { index, check, resumedIndex: index, hasList: true });
   for (const identity of visit.confirmed) confirmed.add(identity);
-  restoreChoices(visit.choices);
+  restoreChoices(visit.choices, visit.sections ?? []);
   takeUserGroups(visit.userGroups ?? []);
   restorePeople(
     visit.people.map((p) => ({ ...p, title: '', status: '', photo: '', online: false })),

@@ -1,0 +1,133 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+)
+
+// hasSidebar waits until the sidebar has these headings and conversations.
+func (p *tab) hasSidebar(want string) {
+	p.t.Helper()
+	p.until("all('.lists :is(h2, a)').map((e) => e.title || `[${e.textContent}]`).join(' ') === $[0]", want)
+}
+
+// chooseFor opens the menu of a sidebar row with the keyboard, and clicks through it.
+func (p *tab) chooseFor(title string, labels ...string) {
+	p.t.Helper()
+	p.seesNo(".sheet, form [aria-busy]")
+	p.until("all('.lists a').find((a) => a.title === $[0]).focus(), document.activeElement.title === $[0]", title)
+	p.keys("\t\r")
+	p.sees(".sheet button", "ute")
+	for _, label := range labels {
+		p.clickAmong("dialog button", label)
+	}
+}
+
+// Sections are created, renamed, moved, collapsed and deleted on one device, and appear on the other.
+func TestSectionsFollowTheAccount(t *testing.T) {
+	tier.Slow(t)
+	c, ada := startTeam(t, 1)
+	bob := c.person(chat.Signup{Name: "bob"})
+	own := c.person(chat.Login{Name: "ada"})
+	own.createRoom("#ops", "bob")
+	own.say("bob", "hello")
+	other := open(t, c.url).signIn("ada", password)
+	both := func(want string) {
+		t.Helper()
+		ada.hasSidebar(want)
+		other.hasSidebar(want)
+	}
+	both("[Rooms] #general #ops [Direct messages] bob")
+
+	ada.chooseFor("#ops", "Star")
+	both("[Starred] #ops [Rooms] #general [Direct messages] bob")
+	ada.chooseFor("#ops")
+	ada.look("row-menu")
+	ada.clicks("Move to…", "New section…")
+	ada.submit("name", " ")
+	ada.sees(".error", "1 to 80 characters")
+	ada.look("new-section")
+	ada.submit("name", "<b>Späße</b>")
+	both("[<b>Späße</b>] #ops [Rooms] #general [Direct messages] bob")
+	ada.until("document.activeElement.title === '#ops'")
+
+	other.chooseFor("bob", "Move to…", "Späße")
+	other.clicks("Options for the section <b>", "Rename…")
+	ada.clickAmong(".heading h2 button", "Späße") // while the other device's dialog is open
+	other.submit("name", "Work")
+	both("[Work] [Rooms] #general [Direct messages]")
+	bob.say("ada", "unread")
+	both("[Work] bob [Rooms] #general [Direct messages]")
+
+	ada.click("Options for the section Work")
+	ada.sees(".sheet button", "Move down")
+	ada.look("section-menu")
+	ada.click("Move down")
+	both("[Rooms] #general [Work] bob [Direct messages]")
+	ada.until("document.activeElement.ariaLabel === 'Options for the section Work'")
+	ada.chooseFor("bob", "Mark as read")
+	both("[Rooms] #general [Work] [Direct messages]")
+	ada.clicks("Options for the section Work", "Delete section…")
+	ada.clickAmong("dialog form button", "Delete")
+	both("[Rooms] #general #ops [Direct messages] bob")
+
+	ada.chooseFor("#ops", "Mute")
+	other.sees("#rooms small", "muted")
+	ada.chooseFor("#ops", "Leave room")
+	ada.clickAmong("dialog form button", "Leave")
+	ada.chooseFor("bob", "Close conversation")
+	both("[Rooms] #general [Direct messages]")
+	ada.sees("#title", "#general")
+}
+
+// On a laptop, recent DMs are in view below many rooms. Unread DMs stay in view wherever they are in the sidebar.
+func TestDMsStayInView(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	own := c.person(chat.Login{Name: "ada"})
+	for n := range 30 {
+		own.createRoom(fmt.Sprint("#team-", 10+n))
+	}
+	var people []person
+	for _, name := range []string{"bob", "cy", "dee", "eve", "fay"} {
+		people = append(people, c.person(chat.Signup{Name: name}))
+		own.say(name, "hello")
+	}
+	inView := func(titles ...any) {
+		t.Helper()
+		ada.until(`$.every((title) => ((row, box = row.getBoundingClientRect()) =>
+			row.contains(document.elementFromPoint(box.x + 40, box.y + box.height / 2)))
+			(all('.lists a').find((a) => a.title === title)))`, titles...)
+	}
+	ada.do(chromedp.EmulateViewport(1366, 650))
+	inView("#general", "fay", "eve", "dee")
+
+	first := people[0].say("ada", "unread")
+	people[1].say("ada", "unread too")
+	for _, name := range []string{"dee", "eve", "fay"} {
+		own.say(name, "again")
+	}
+	own.do(chat.ChangeSidebar{Op: chat.CreateSection, Name: "Work", Before: chat.RoomsSection,
+		Conversation: first.Conversation})
+	ada.sees(".heading", "Work")
+	inView("bob", "cy")
+	ada.until("all('#lists')[0].scrollTop = 200")
+	inView("bob", "cy")
+
+	// The arrow keys never put the focus behind those rows.
+	ada.until("all('#rooms a')[0].focus(), true")
+	for range 20 {
+		ada.keys(kb.ArrowDown)
+	}
+	inView("#team-29")
+	ada.until("all('#lists')[0].scrollTop = 0, document.getElementById('open-menu').click(), true")
+	ada.look("dms-in-view")
+}

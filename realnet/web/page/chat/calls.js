@@ -1,0 +1,66 @@
+// Calls are messages with a meeting link, made from the pattern in the setting call-url. Other clients show them as
+// ordinary links. parts/notifications/ring.js makes them ring.
+
+/** @import { Conversation } from './conversations.js' */
+import { $, el, icon } from '../lib/dom.js';
+import { isRoom, on, state } from '../lib/state.js';
+import { post } from '../net/sender.js';
+import { isWritable } from './conversations.js';
+
+const LEAD = 'Join the call: ';
+const CAMERA = 'M2.5 5.5h10v9h-10zM12.5 9l5-3v8l-5-3';
+
+const pattern = () => state.hello.policy.callUrl ?? '';
+
+export const hasCalls = () => pattern() !== '';
+
+/** newCall returns the text of a message with a link that nobody can guess. */
+export const newCall = () => LEAD + pattern().replace('{id}', crypto.randomUUID().replaceAll('-', ''));
+
+/**
+ * callLinkIn returns the link of a call, or ''. It accepts only the configured pattern, so a Join button cannot lead
+ * anywhere else.
+ * @param {string} text
+ */
+export function callLinkIn(text) {
+  const link = text.startsWith(LEAD) ? text.slice(LEAD.length) : '';
+  const id = link.slice(pattern().indexOf('{id}')).slice(0, 32);
+  return /^[0-9a-f]{32}$/.test(id) && link === pattern().replace('{id}', id) ? link : '';
+}
+
+/** @param {string} href */
+export const joinButton = (href) =>
+  el('a.join', { href, target: '_blank', rel: 'noopener noreferrer' }, 'Join', el('span.unseen', ' the call'));
+
+/** @param {string} link */
+export const renderCall = (link) =>
+  el(
+    'div.body.call',
+    icon(CAMERA),
+    el('span', el('b', 'Call'), ' ', el('small', link.split('/')[2])),
+    joinButton(link),
+  );
+
+/** @param {Conversation} c */
+const startCall = (c, body = newCall()) =>
+  post({
+    command: { send: { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body } },
+    text: body,
+    untold: '',
+    to: c.name,
+    conversation: c.id,
+    root: 0,
+  });
+
+const starter = el('button.icon', { id: 'call', hidden: true, ariaLabel: 'Start a call', title: 'Start a call' });
+starter.append(icon(CAMERA));
+starter.onclick = ({ detail }) => detail < 2 && state.open && startCall(state.open); // a double click starts one call
+$('star').before(starter);
+
+function offer() {
+  const c = state.open;
+  starter.hidden = !c || !hasCalls() || !isWritable(c) || c.repliesOnly || c.partner === state.me.uid;
+}
+
+on('opened', offer);
+on('changed', offer);

@@ -1,0 +1,88 @@
+// Keeps what matters in view when the sidebar is too long: DMs stick to its edges, and a button at each edge leads to
+// the other unread conversations beyond it.
+
+import { $, fill } from '../lib/dom.js';
+
+const RECENT = 3; // DMs that stay in view below a long list of rooms, even if they are read
+// Unread DMs can take the first share of the list's height. Read DMs stick only while the total stays within the second.
+const [URGENT_SHARE, RECENT_SHARE] = [0.6, 0.4];
+
+const list = $('lists');
+let frame = 0;
+
+/** @param {string} css */
+const find = (css) => /** @type {HTMLElement[]} */ ([...list.querySelectorAll(css)]);
+
+/** @param {HTMLElement[]} nodes */
+const heightOf = (nodes) => nodes.reduce((total, node) => total + node.offsetHeight, 0);
+
+/**
+ * stick chooses the rows that stick, as far as they fit. Unread DMs stick to both edges, and so does the open DM, which
+ * would otherwise vanish once it is read. The first rows under Direct messages stick to the bottom.
+ */
+function stick() {
+  const urgent = [...find('li:has(> .dm.waits)'), ...find('li:has(> .dm[aria-current])')];
+  const recent = find(`#people-heading, #people > :nth-child(-n + ${RECENT})`);
+  let used = 0;
+  const chosen = [...new Set([...urgent, ...recent])].filter(
+    (node) => (used += node.offsetHeight) <= list.clientHeight * (urgent.includes(node) ? URGENT_SHARE : RECENT_SHARE),
+  );
+  for (const node of find('.stuck')) if (!chosen.includes(node)) node.classList.remove('stuck');
+  for (const node of chosen) node.classList.add('stuck');
+  const below = find('.stuck');
+  const above = below.filter((node) => urgent.includes(node));
+  const covered = $('above').hidden ? 0 : $('above').offsetHeight + 8;
+  /** @type {(nodes: HTMLElement[], node: Node, side: number) => number} the height of the nodes on one side */
+  const beside = (nodes, node, side) => heightOf(nodes.filter((other) => node.compareDocumentPosition(other) === side));
+  /** @param {Node} node gets the distances from the edges within which other things cover it */
+  const margins = (node) => ({
+    top: beside(above, node, Node.DOCUMENT_POSITION_PRECEDING),
+    bottom: beside(below, node, Node.DOCUMENT_POSITION_FOLLOWING),
+  });
+  for (const [node, { top, bottom }] of below.map((node) => /** @type {const} */ ([node, margins(node)]))) {
+    node.style.setProperty('--above', above.includes(node) ? `${covered + top}px` : 'auto');
+    node.style.setProperty('--below', `${bottom}px`);
+  }
+  list.style.scrollPaddingBlock = `${40 + heightOf(above)}px ${Math.max(40, heightOf(below))}px`;
+  return margins;
+}
+
+function render() {
+  frame = 0;
+  const margins = stick();
+  const { top, bottom } = list.getBoundingClientRect();
+  /** @type {Record<string, HTMLElement[]>} the nearest first */
+  const beyond = { above: [], below: [] };
+  for (const row of find(':not(.stuck) > .waits')) {
+    const [box, margin] = [row.getBoundingClientRect(), margins(row)];
+    // that button covers a row
+    if (box.top + box.height / 4 < top + margin.top + (beyond.above.length > 0 ? box.height : 0))
+      beyond.above.unshift(row);
+    if (box.bottom - box.height / 4 > bottom - margin.bottom) beyond.below.push(row);
+  }
+  for (const [edge, rows] of Object.entries(beyond)) {
+    const personal = rows.filter((row) => row.matches('.personal'));
+    const text =
+      rows.length > 0
+        ? `${rows.length} unread ${edge}${personal.length > 0 ? `, ${personal.length} for you` : ''}`
+        : '';
+    if ($(edge).textContent !== text) {
+      fill($(edge), text).hidden = !text;
+      stick();
+    }
+    $(edge).classList.toggle('primary', personal.length > 0);
+    // It leads first to what is meant for the user.
+    $(edge).onclick = () => {
+      const row = personal[0] ?? rows[0];
+      row.scrollIntoView({ block: 'center' });
+      row.focus();
+    };
+  }
+}
+
+export function renderEdgesSoon() {
+  frame ||= requestAnimationFrame(render);
+}
+
+list.onscroll = renderEdgesSoon;
+new ResizeObserver(renderEdgesSoon).observe(list);

@@ -1,0 +1,150 @@
+// Slash commands. The composer runs them, and parts/find lists them. Their names are also in SLASH_COMMAND, so that
+// the composer knows when to load this part.
+
+/** @import { Conversation } from '../../chat/conversations.js' */
+import { supports } from '../../lib/capabilities.js';
+import { closeDialog, el, toast } from '../../lib/dom.js';
+import { isRoom, state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { post } from '../../net/sender.js';
+import { hasCalls, newCall } from '../../chat/calls.js';
+import { findPerson, isWritable, linkTo } from '../../chat/conversations.js';
+import { showAccount } from '../../chat/account.js';
+import { notifying, scheduling } from '../../chat/on_demand.js';
+import { directory, personOf, titleOf, updateDirectory } from '../../chat/people.js';
+import { goTo } from '../../chat/places.js';
+import { withAccountNames } from '../../chat/questions.js';
+import { changeRoom, choosePerson } from '../../chat/rooms.js';
+import { dayAndTime } from '../../chat/text.js';
+import { userGroupOf } from '../../chat/usergroups.js';
+
+/**
+ * @typedef {object} SlashCommand
+ * @property {string} name
+ * @property {string} help
+ * @property {(c: Conversation) => boolean} isOffered
+ * @property {(words: string, c: Conversation) => Promise<unknown>} run gets the text after the name
+ */
+
+/** @type {SlashCommand[]} */
+const COMMANDS = [
+  {
+    name: '/remind',
+    help: 'me or #room, what and when',
+    isOffered: () => supports('reminders'),
+    run: async (words) => (await scheduling()).remind(words),
+  },
+  { name: '/status', help: 'Set your status, or “clear”', isOffered: () => supports('profiles'), run: setStatus },
+  {
+    name: '/dnd',
+    help: 'Pause notifications: “1 hour”, “off”',
+    isOffered: () => supports('notificationSettings'),
+    run: pause,
+  },
+  { name: '/invite', help: 'Add @people to this room', isOffered: (c) => isRoom(c) && !state.me.guest, run: invite },
+  { name: '/topic', help: 'Set this room’s topic', isOffered: isRoom, run: setTopic },
+  { name: '/dm', help: '@person and an optional message', isOffered: () => true, run: openDM },
+  {
+    name: '/call',
+    help: 'Post a meeting link',
+    isOffered: hasCalls,
+    run: () => Promise.reject(new Error('Type /call on its own to start a call here.')),
+  },
+];
+
+/**
+ * commandOptions lists the commands that begin with some letters, and a way to send the text as it is.
+ * @param {string} letters @param {Conversation} c
+ */
+export function commandOptions(letters, c) {
+  const icon = () => el('span.hash.slash');
+  const options = COMMANDS.filter(
+    ({ name, isOffered }) => name.startsWith(`/${letters.toLowerCase()}`) && isOffered(c),
+  );
+  return [
+    ...options.map(({ name, help }) => ({ text: name, label: name, note: help, icon })),
+    ...(options.length > 0 && letters
+      ? [{ text: ` /${letters}`, label: 'Type as text', note: 'Adds a space before the slash', icon }]
+      : []),
+  ];
+}
+
+/**
+ * commandIn returns the action of a typed command, a message to send in its place, or null if it is not offered here.
+ * @param {string} typed @param {Conversation} c
+ */
+export function commandIn(typed, c) {
+  const [name] = typed.toLowerCase().split(/\s/, 1);
+  const words = typed.slice(name.length).trim();
+  const command = COMMANDS.find((other) => other.name === name && other.isOffered(c));
+  if (!command) return null;
+  if (name === '/call' && !words) return newCall();
+  return () =>
+    command.run(words, c).catch((/** @type {Error} */ error) => {
+      throw new Error(`${error.message} To send this as a message, start it with a space.`);
+    });
+}
+
+/** @param {string} words */
+async function setStatus(words) {
+  if (!words) return showAccount();
+  return (await directory()).setStatus(/^clear$/i.test(words) ? '' : words);
+}
+
+/** @param {string} words */
+async function pause(words) {
+  const { changeSettings, showNotifications } = await notifying();
+  if (!words) return showNotifications();
+  const resumes = /^off$/i.test(words);
+  const until = resumes ? 0 : (await scheduling()).understand(words.replace(/^(for|until) /i, '')).due;
+  await changeSettings('pause', { pausedUntil: until });
+  return toast(resumes ? 'Notifications resumed.' : `Notifications paused. They resume: ${dayAndTime(until)}.`);
+}
+
+/** accountNames is withAccountNames for a command, which stays in the composer if the user cancels. @param {string} words */
+async function accountNames(words) {
+  if (state.online) await updateDirectory(askNow); // no event announces new accounts
+  const text = await withAccountNames(words);
+  if (text === null) throw new Error('The command was cancelled.');
+  return text;
+}
+
+/** @param {string} words @param {Conversation} room */
+async function invite(words, room) {
+  const typed = (await accountNames(words)).match(/[^\s,@]+/g) ?? [];
+  const names = typed.flatMap((name) => {
+    const group = userGroupOf(name);
+    return group ? group.members.filter((m) => !m.suspended).map((m) => m.name) : (personOf(name)?.name ?? name);
+  });
+  const [{ addPeople }, { listing }] = await Promise.all([
+    directory(),
+    askNow({ listMembers: { room: { id: room.id } } }),
+  ]);
+  const missing = [...new Set(names)].filter((name) => !listing.members.some((m) => m.name === name));
+  if (typed.length > 0 && missing.length === 0) return toast('Everyone you named is already in this room.');
+  function done() {
+    closeDialog();
+    toast(`Added to ${titleOf(room)}.`);
+  }
+  return addPeople(room, listing.members, done, missing);
+}
+
+/** @param {string} topic @param {Conversation} room */
+async function setTopic(topic, room) {
+  if (!topic) throw new Error('Type the new topic after /topic.');
+  return changeRoom('TOPIC', room, { topic });
+}
+
+/** @param {string} words */
+async function openDM(words) {
+  if (!words) return choosePerson();
+  const [, name = '', body = ''] = (await accountNames(words)).match(/^@?([\w.-]+)(?:\s+([^]*))?$/) ?? [];
+  if (!name) throw new Error('Name one person, as in “/dm @ada Hello”.');
+  const c = await findPerson(name);
+  if (!c || !isWritable(c)) throw new Error(`You can’t send messages to ${name}.`);
+  if (body) {
+    const send = { to: c.name, toUid: c.partner, body };
+    await post({ command: { send }, text: body, untold: '', to: c.name, conversation: c.id, root: 0 });
+  }
+  return goTo(c.id ? linkTo(c.id) : `#/to/${c.name}`);
+}

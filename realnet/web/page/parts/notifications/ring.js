@@ -1,0 +1,80 @@
+// An incoming call in a DM. Every tab shows it, and sound.js lets one of them ring.
+
+/** @import { Message } from '../../chat/conversations.js' */
+import { $, button, el, fill } from '../../lib/dom.js';
+import { accountKey, on, state } from '../../lib/state.js';
+import { aboutMessage, run } from '../../net/sender.js';
+import { callLinkIn, joinButton } from '../../chat/calls.js';
+import { alertsOf, joined } from '../../chat/conversations.js';
+import { avatarOf, nameOf } from '../../chat/people.js';
+import { isSilent, onSettings } from './account.js';
+import { playRingtone } from './sound.js';
+
+const RING_MS = 30000;
+
+const banner = el('div', { id: 'ringing', role: 'alert' });
+$('app').prepend(banner); // first, so that Tab reaches it quickly
+const tabs = new BroadcastChannel(`${accountKey()}/calls`);
+
+/** @type {Message | null} */
+let ringing = null;
+let timer = 0;
+
+function stop() {
+  ringing = null;
+  clearTimeout(timer);
+  fill(banner);
+}
+
+// answer stops the ringing in all tabs. Other devices stop once the message is read, so it is marked as read unless
+// that would also mark earlier messages.
+function answer() {
+  const m = ringing;
+  if (!m) return;
+  ringing = null;
+  tabs.postMessage(m.index);
+  setTimeout(() => ringing || stop()); // a link must stay in the document until the browser has followed it
+  if (joined().some((c) => c.id === m.conversation && c.read === m.seq - 1))
+    run({ markRead: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)).catch(() => {});
+}
+
+/** @param {Message} m */
+const mayRing = (m) => !isSilent() && alertsOf(m.conversation) !== 'mute';
+
+/** ring says whether a new message in a DM is a call that rings. @param {Message} m */
+export function ring(m) {
+  const link = callLinkIn(m.body);
+  if (!link || m.author === state.me.uid || !mayRing(m)) return false;
+  stop();
+  ringing = m;
+  timer = setTimeout(stop, RING_MS);
+  fill(
+    banner,
+    el(
+      'div.call',
+      avatarOf(m.name),
+      el('span', el('b', nameOf(m.name)), ' is calling'),
+      joinButton(link),
+      button('Dismiss', answer),
+    ),
+  );
+  playRingtone(m, () => ringing === m);
+  return true;
+}
+
+tabs.onmessage = ({ data }) => data === ringing?.index && stop();
+
+// from the banner, or from the message's card
+addEventListener('click', ({ target }) => {
+  const link = /** @type {Element} */ (target).closest('a.join');
+  if (ringing && link?.getAttribute('href') === callLinkIn(ringing.body)) answer();
+});
+
+// An open conversation is read immediately, which doesn't answer the call.
+on('changed', (c) => c.id === ringing?.conversation && c.read >= ringing.seq && c.id !== state.open?.id && stop());
+on('push', ({ event, message: m }) => {
+  if (event.kind === 'EVENT_KIND_EDIT' && event.conversation === ringing?.conversation && m?.seq === ringing.seq)
+    stop();
+});
+on('ended', stop);
+onSettings(() => ringing && !mayRing(ringing) && stop());

@@ -1,0 +1,170 @@
+// The sidebar's menus, for a conversation and for a section.
+
+/** @import { Section } from '../../chat/sections.js' */
+/** @import { Sign } from '../../chat/signs.js' */
+import { supports } from '../../lib/capabilities.js';
+import {
+  $,
+  button,
+  closeDialog,
+  confirm,
+  dialog,
+  el,
+  field,
+  formDialog,
+  placeDialog,
+  speak,
+  theDialog,
+} from '../../lib/dom.js';
+import { isRoom } from '../../lib/state.js';
+import { isTouchScreen } from '../../lib/touch.js';
+import { addRefusals } from '../../net/refusals.js';
+import { runNow } from '../../net/sender.js';
+import { choiceOf, choose, toggleChoice } from '../../chat/choices.js';
+import { listing, notifying } from '../../chat/on_demand.js';
+import { directory, titleOf } from '../../chat/people.js';
+import { changeRoom } from '../../chat/rooms.js';
+import { moveInSheet, refocusOnClose } from '../../chat/row_actions.js';
+import {
+  DIRECT,
+  ROOMS,
+  STARRED,
+  allSections,
+  changeSidebar,
+  defaultSectionOf,
+  sectionFinder,
+  sectionListID,
+} from '../../chat/sections.js';
+import { signs } from '../../chat/waiting.js';
+
+/** @typedef {[label: string, action: () => unknown] | false | undefined} Entry */
+
+addRefusals({
+  E_NO_SUCH_SECTION: 'This section was deleted on another device.',
+  E_SIDEBAR_FULL: (reply) =>
+    reply.result?.label.startsWith('sections=')
+      ? 'You can have up to 50 sections. Delete one first.'
+      : 'Your sections can contain up to 1,000 conversations. Move some out of their sections first.',
+});
+
+/**
+ * showMenu shows actions next to an element of the sidebar, and returns the focus to that element afterwards.
+ * @param {string} id of the element @param {string} title @param {Entry[]} entries
+ */
+function showMenu(id, title, entries) {
+  const refocus = () => document.getElementById(id)?.focus({ preventScroll: true });
+  const buttons = entries.flatMap((entry) => {
+    if (!entry) return [];
+    const run = async () => {
+      closeDialog();
+      // The event comes later, and must not reach the listeners of a dialog that the action opens.
+      await new Promise((done) => theDialog().addEventListener('close', done, { once: true }));
+      refocus();
+      return entry[1]();
+    };
+    return button(el('bdi', entry[0]), run, '.quiet');
+  });
+  refocus();
+  dialog(title, el('div.sheet.choice', { onkeydown: moveInSheet }, buttons));
+  placeDialog(document.getElementById(id)?.parentElement?.getBoundingClientRect());
+  refocusOnClose(refocus);
+  if (!isTouchScreen()) buttons[0]?.focus();
+}
+
+/** @param {number} id of a conversation */
+export function showConversationMenu(id) {
+  const sign = signs.conversations.get(id);
+  if (!sign) return;
+  const { c, starred, muted } = sign;
+  const isUnread = sign.waits || sign.threads.length > 0;
+  showMenu(`c${id}`, titleOf(c), [
+    isUnread && ['Mark as read', async () => (await listing()).markAsRead(sign)],
+    supports('sections') && ['Move to…', () => showDestinations(sign)],
+    supports('choices') && [starred ? 'Unstar' : 'Star', () => toggleChoice(`star:${id}`)],
+    [muted ? 'Unmute' : 'Mute', async () => (await notifying()).setAlerts(id, muted ? '' : 'mute')],
+    isRoom(c)
+      ? ['Leave room', () => offerLeaving(c)]
+      : supports('choices') && ['Close conversation', async () => (await directory()).closeConversation(c)],
+  ]);
+}
+
+/** @param {Sign['c']} c */
+async function offerLeaving(c) {
+  const { afterLeaving } = await directory();
+  confirm(`Leave ${titleOf(c)}?`, afterLeaving(c), 'Leave', () => changeRoom('LEAVE', c));
+}
+
+/** @param {Sign} sign */
+function showDestinations(sign) {
+  const { c } = sign;
+  const present = sectionFinder()(sign);
+  const destinations = allSections().filter(({ id }) => id !== present && (id > DIRECT || id === defaultSectionOf(c)));
+  /** @type {(section: Section) => Entry} */
+  const entryOf = ({ id, name }) => [
+    name,
+    () => place({ op: 'SIDEBAR_OP_MOVE_CONVERSATION', section: id, conversation: c.id }, name),
+  ];
+  showMenu(`c${c.id}`, `Move ${titleOf(c)} to`, [
+    ...destinations.map(entryOf),
+    ['New section…', () => offerNewSection(c.id)],
+  ]);
+}
+
+/**
+ * place runs a change that may move a conversation. It also removes the star, which would keep the conversation under
+ * Starred. If the sidebar is full, a conversation that the user has left gives up its place.
+ * @param {Sent.ChangeSidebar} change @param {string} name of the section
+ */
+async function place(change, name) {
+  await changeSidebar(change, runNow).catch(async (error) => {
+    const left = allSections()
+      .flatMap((section) => section.conversations)
+      .find((id) => !signs.conversations.has(id));
+    if (error.code !== 'E_SIDEBAR_FULL' || !left) throw error;
+    await changeSidebar({ op: 'SIDEBAR_OP_MOVE_CONVERSATION', section: ROOMS, conversation: left }, runNow);
+    await changeSidebar(change, runNow);
+  });
+  if (choiceOf(`star:${change.conversation}`)) await choose(`star:${change.conversation}`, '');
+  speak(change.conversation ? `Moved to ${name}.` : `Created ${name}.`);
+}
+
+const nameField = (value = '') => field('Section name', 'name', { value, maxLength: 80, autocapitalize: 'sentences' });
+
+/** @param {number} conversation is moved into it, unless it is 0 */
+function offerNewSection(conversation) {
+  formDialog('New section', nameField(), 'Create', ({ name }) =>
+    place({ op: 'SIDEBAR_OP_CREATE', name: name.trim(), before: ROOMS, conversation }, name),
+  );
+  if (conversation) refocusOnClose(() => document.getElementById(`c${conversation}`)?.focus());
+}
+
+/** @param {number} id of a section */
+export function showSectionMenu(id) {
+  const visible = allSections().filter((section) => section.id !== STARRED || !$('starred-heading').hidden);
+  const at = visible.findIndex((section) => section.id === id);
+  if (at < 0) return;
+  const { name } = visible[at];
+  /** @param {Sent.ChangeSidebar} fields */
+  const change = (fields) => changeSidebar({ section: id, ...fields }, runNow);
+  /** @type {(direction: string, before: number) => Entry} */
+  const move = (direction, before) => [
+    `Move ${direction}`,
+    () => change({ op: 'SIDEBAR_OP_MOVE', before }).then(() => speak(`Moved ${name} ${direction}.`)),
+  ];
+  const rename = () =>
+    formDialog('Rename section', nameField(name), 'Save', (values) =>
+      change({ op: 'SIDEBAR_OP_RENAME', name: values.name.trim() }),
+    );
+  function remove() {
+    const text = ['The conversations in ', el('bdi', name), ' move back to Rooms and Direct messages.'];
+    confirm('Delete this section?', text, 'Delete', () => change({ op: 'SIDEBAR_OP_DELETE' }));
+    refocusOnClose(() => $('fold-rooms').focus());
+  }
+  showMenu(`menu-${sectionListID(id)}`, name, [
+    ['New section…', () => offerNewSection(0)],
+    id > DIRECT && ['Rename…', rename],
+    at > 0 && move('up', visible[at - 1].id),
+    at + 1 < visible.length && move('down', visible.at(at + 2)?.id ?? 0),
+    id > DIRECT && ['Delete section…', remove],
+  ]);
+}
