@@ -57,10 +57,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Disks do not answer, and too few servers are left to store a message. Check the disks. Parley goes on when they do."
-      # The next two use the verdict of parleyd status, which servers up to 0.6 don't export.
+      # The next two use the verdict of parleyd status, which servers up to 0.6 don't export. During an upgrade, an
+      # isolated server may therefore be the only one with a verdict.
       - alert: ParleyUnavailable
         expr: >-
-          max by (job, namespace) (parley_cluster_available) == 0
+          max by (job, namespace) (parley_cluster_available
+          unless on (job, namespace, instance) ALERTS{alertname="ParleyServerIsolated", alertstate="firing"}) == 0
           unless on (job, namespace) ALERTS{alertname=~"ParleyNoLeader|ParleyMajorityStalled", alertstate="firing"}
         for: 2m
         labels: {severity: critical}
