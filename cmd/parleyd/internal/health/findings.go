@@ -67,7 +67,11 @@ func (c *cluster) findings() (list []Finding) {
 		add := func(cause Cause, format string, args ...any) {
 			list = append(list, Finding{cause, []raft.ID{id}, fmt.Sprintf(format, args...)})
 		}
-		if c.isCrashLooping(id) {
+		switch {
+		case !c.isCrashLooping(id):
+		case c.Reports.Of(id) == nil: // the other servers cannot tell a crash from a clean restart
+			add(CrashLoop, "%v keeps restarting", id)
+		default:
 			add(CrashLoop, "%v keeps crashing and restarting", id)
 		}
 		if c.Reports.Of(id) != nil {
@@ -109,6 +113,8 @@ func absence(server string, why Failure) Finding {
 	switch why {
 	case NoResponse:
 		return Finding{Cause: Unreachable, Text: server + " does not respond"}
+	case Unverified:
+		return Finding{Cause: Unreachable, Text: server + " cannot be verified, because its address shows no known key"}
 	case HasDiskErrors:
 		return Finding{Cause: DiskErrors, Text: server + " is running, but its disk returns I/O errors"}
 	case HasNoSpace:

@@ -29,7 +29,11 @@ const (
 	NoResponse                   // that says nothing about the server, because the network may be at fault
 	HasDiskErrors                // the process is running, but cannot open its store
 	HasNoSpace                   // likewise
+	Unverified                   // something responded without the expected key, which says nothing about the server
 )
+
+// isInconclusive reports whether the server may be working nevertheless.
+func (f Failure) isInconclusive() bool { return f == NoResponse || f == Unverified }
 
 // State is the verdict in one word.
 type State string
@@ -172,13 +176,13 @@ func (c *cluster) mayBeRunning(id raft.ID) bool { return c.isRunning(id) || c.fa
 func (c *cluster) mayWorkUnseen() bool {
 	if len(c.Reports) == 0 {
 		for _, failure := range c.Failures {
-			if failure == NoResponse {
+			if failure.isInconclusive() {
 				return true
 			}
 		}
 		return false
 	}
-	isSilent := func(id raft.ID) bool { return c.Reports.Of(id) == nil && c.failure(id) == NoResponse }
+	isSilent := func(id raft.ID) bool { return c.Reports.Of(id) == nil && c.failure(id).isInconclusive() }
 	return c.isMajority(func(id raft.ID) bool {
 		leader := raft.ID(c.Reports.Of(id).GetLeader())
 		return isSilent(id) || (leader != 0 && isSilent(leader))

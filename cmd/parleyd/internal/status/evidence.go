@@ -41,7 +41,9 @@ func failureAt(ctx context.Context, address string, err error) health.Failure {
 	switch text := err.Error(); {
 	case strings.Contains(text, "lookup "): // it may quote the name server's "connection refused"
 		return health.NoResponse
-	case strings.Contains(text, "refused") || errors.As(err, new(*realnet.TLSError)):
+	case errors.As(err, new(*realnet.TLSError)):
+		return health.Unverified
+	case strings.Contains(text, "refused"):
 		return health.Refused
 	case !hungUp.MatchString(text):
 		return health.NoResponse

@@ -160,7 +160,8 @@ func (v *View) remedy() string {
 		steps = append(steps, cli.MovedRemedy)
 	}
 	if v.judged.MajorityStopped {
-		steps = append(steps, cli.MajorityRemedy)
+		steps = append(steps, "A firewall can make a running server look stopped, so check those machines first",
+			cli.MajorityRemedy)
 	}
 	return strings.Join(steps, ". ")
 }

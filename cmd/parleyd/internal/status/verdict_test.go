@@ -12,6 +12,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
+	"parley/realnet"
 	"parley/realnet/wire"
 )
 
@@ -78,6 +79,7 @@ func TestHintWithoutLeaderFitsTheCause(t *testing.T) {
 	for failure, want := range map[health.Failure]string{
 		health.Refused:       "parleyd recover",
 		health.NoResponse:    "may still be working",
+		health.Unverified:    "may still be working",
 		health.HasDiskErrors: "check the disks of n2 and n3",
 		health.HasNoSpace:    "--ballast 0",
 	} {
@@ -102,5 +104,12 @@ func TestFailureOfLookupIsNoRefusal(t *testing.T) {
 		if got := failureAt(t.Context(), "", errors.New(text)); got != want {
 			t.Errorf("%s: got %d, want %d", text, got, want)
 		}
+	}
+}
+
+// An unexpected key does not show that a server has stopped, because a proxy or a wrong DNS record may be in the way.
+func TestUnexpectedKeyIsNoRefusal(t *testing.T) {
+	if got := failureAt(t.Context(), "", &realnet.TLSError{Server: "b:1"}); got != health.Unverified {
+		t.Errorf("got failure %d", got)
 	}
 }
