@@ -41,6 +41,10 @@ type Search struct {
 	// Nora", Nora also finds @nq, which clients show as Nora Quist. It has at most 1,024 bytes, and the first 32 lines
 	// count. Servers up to version 0.5 ignore it.
 	Aliases string
+
+	// ExcludeForms makes -word in a Forgiving search exclude the word and its inflections, instead of every word that
+	// starts with it. Servers up to version 0.6 ignore it.
+	ExcludeForms bool
 }
 
 // Traits is a set of properties by which a Search can filter messages.
@@ -101,6 +105,8 @@ type Match struct {
 
 	NotFrom []chat.UID            // leave out the messages of these …
 	NotIn   []chat.ConversationID // … and those in these
+
+	ExcludeForms bool // see Search
 }
 
 // Filter has the filters of a Search, with the author's name looked up.
@@ -205,6 +211,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 		Filter: f.filter, Namesakes: f.namesakes}
 	match.Forgiving = q.Forgiving
 	match.Aliases = q.Aliases
+	match.ExcludeForms = q.ExcludeForms
 	match.NotFrom = f.excluded.authors
 	match.NotIn = f.excluded.conversations
 	if q.Before != 0 {

@@ -86,6 +86,30 @@ func TestFormsStayWithinTheirWord(t *testing.T) {
 	f.finds("ada", "plans -policy", m)
 }
 
+// With ExcludeForms, a minus excludes a word and its forms, but not other words that start with it.
+func TestMinusExcludesForms(t *testing.T) {
+	f := newFixture(t, "ada")
+	f.forgiving = true
+	f.excludeForms = true
+	for _, c := range []struct{ body, found, missed string }{
+		{"rollout in both regions", "-bot|-reg|-\"region\"", "-bot*|-both|-region"},
+		{"rollout bots", "-both", "-bot|-bots"},
+		{"rollout of the policies", "-police|-pol", "-policy"},
+		{"rollout is not in the plan", "-note", "-not|-planned"},
+		{"rollout Rechnungen", "-Rech", "-Rechnung"},
+		{"rollout .network", "-.net", "-.net*"},
+	} {
+		m := f.say("ada", "ada", c.body)
+		for query := range strings.SplitSeq(c.found, "|") {
+			f.finds("ada", "rollout "+query, m)
+		}
+		for query := range strings.SplitSeq(c.missed, "|") {
+			f.finds("ada", "rollout "+query)
+		}
+		f.do("ada", chat.Unsend{In: chat.Where{Name: "ada"}, Seq: m.Seq}, m)
+	}
+}
+
 // An index that is opened again finds forms at once, and learns which terms it lacks, one part in each step.
 func TestVocabularyIsReadAgain(t *testing.T) {
 	f := newFixture(t, "ada")

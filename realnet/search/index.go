@@ -326,6 +326,9 @@ func queryOf(q *replica.Match) (words.Query, error) {
 		return words.Query{}, nil
 	}
 	query, err := words.ParseQuery(q.Words, q.Forgiving)
+	if q.ExcludeForms {
+		query = query.ExcludingForms()
+	}
 	return query.WithAliases(q.Aliases), err
 }
 

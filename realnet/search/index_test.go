@@ -30,8 +30,10 @@ type fixture struct {
 
 	forgiving bool
 	aliases   string
-	notFrom   []chat.UID
-	notIn     []chat.ConversationID
+
+	excludeForms bool
+	notFrom      []chat.UID
+	notIn        []chat.ConversationID
 }
 
 func newFixture(t testing.TB, names ...string) *fixture {
@@ -116,6 +118,9 @@ func (f *fixture) parse(query string) words.Query {
 	parsed, err := words.ParseQuery(query, f.forgiving)
 	if err != nil && query != "" {
 		f.Fatal(err)
+	}
+	if f.excludeForms {
+		parsed = parsed.ExcludingForms()
 	}
 	return parsed.WithAliases(f.aliases)
 }

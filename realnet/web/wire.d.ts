@@ -338,6 +338,7 @@ declare namespace Sent {
     notFrom?: string;
     notIn?: string;
     aliases?: string;
+    excludeForms?: boolean;
   };
 
   type RevokeInvite = {

@@ -7398,9 +7398,11 @@ type Search struct {
 	With      uint32 `protobuf:"varint,401,opt,name=with,proto3" json:"with,omitempty"`           // the message has all of these bits: 1 a link, 2 a file, 4 it is in a thread or begins one
 	Without   uint32 `protobuf:"varint,402,opt,name=without,proto3" json:"without,omitempty"`     // it has none of these
 	// A server whose hello names a level below 10 ignores the next three.
-	NotFrom       string `protobuf:"bytes,900,opt,name=not_from,json=notFrom,proto3" json:"not_from,omitempty"` // authors to leave out, one on each line
-	NotIn         string `protobuf:"bytes,901,opt,name=not_in,json=notIn,proto3" json:"not_in,omitempty"`       // conversations to leave out, one on each line
-	Aliases       string `protobuf:"bytes,902,opt,name=aliases,proto3" json:"aliases,omitempty"`                // each line has a word, a space, and the part of words for which it may stand
+	NotFrom string `protobuf:"bytes,900,opt,name=not_from,json=notFrom,proto3" json:"not_from,omitempty"` // authors to leave out, one on each line
+	NotIn   string `protobuf:"bytes,901,opt,name=not_in,json=notIn,proto3" json:"not_in,omitempty"`       // conversations to leave out, one on each line
+	Aliases string `protobuf:"bytes,902,opt,name=aliases,proto3" json:"aliases,omitempty"`                // each line has a word, a space, and the part of words for which it may stand
+	// A server whose hello names a level below 11 ignores the next one.
+	ExcludeForms  bool `protobuf:"varint,970,opt,name=exclude_forms,json=excludeForms,proto3" json:"exclude_forms,omitempty"` // -word excludes the word and its forms, instead of every word that starts with it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7524,6 +7526,13 @@ func (x *Search) GetAliases() string {
 		return x.Aliases
 	}
 	return ""
+}
+
+func (x *Search) GetExcludeForms() bool {
+	if x != nil {
+		return x.ExcludeForms
+	}
+	return false
 }
 
 // Found is a page of what a Search finds, newest first.
@@ -22443,7 +22452,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Whoami\"/\n" +
 	"\x03Set\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xbd\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xe3\x02\n" +
 	"\x06Search\x12\x14\n" +
 	"\x05words\x18\x01 \x01(\tR\x05words\x12\x0e\n" +
 	"\x02in\x18\x02 \x01(\tR\x02in\x12\x16\n" +
@@ -22457,7 +22466,8 @@ const file_parley_proto_rawDesc = "" +
 	"\awithout\x18\x92\x03 \x01(\rR\awithout\x12\x1a\n" +
 	"\bnot_from\x18\x84\a \x01(\tR\anotFrom\x12\x16\n" +
 	"\x06not_in\x18\x85\a \x01(\tR\x05notIn\x12\x19\n" +
-	"\aaliases\x18\x86\a \x01(\tR\aaliases\"Y\n" +
+	"\aaliases\x18\x86\a \x01(\tR\aaliases\x12$\n" +
+	"\rexclude_forms\x18\xca\a \x01(\bR\fexcludeForms\"Y\n" +
 	"\x05Found\x12\"\n" +
 	"\x04hits\x18\x01 \x03(\v2\x0e.parley.v1.HitR\x04hits\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x18\n" +

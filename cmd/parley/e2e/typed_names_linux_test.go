@@ -45,6 +45,7 @@ func TestSearchForgivesPeople(t *testing.T) {
 		return found != ""
 	})
 	p.sit("ada", "search", "invoice", "-draft").see("zebra")
+	p.sit("ada", "search", "invoice", "-zeb").see("zebra") // only scripts exclude by prefix
 	p.as("ada", exit.Usage, "search invoice -draft")
 	p.play([]step{
 		{"ada", 0, "search --json invoice", `"hits":1,`},
@@ -52,6 +53,7 @@ func TestSearchForgivesPeople(t *testing.T) {
 		{"ada", 0, "search invoice -draft,", "invoice draft"},
 		{"ada", 0, "search --json --forgiving invoice from:Борис in:@Борис", `"hits":2,`},
 		{"ada", 0, "search --json --forgiving invoice -draft has:link", `"hits":1,`},
+		{"ada", 0, "search --json --forgiving invoice -zeb", `"hits":1,`},
 		{"ada", 0, "search --json --forgiving drafts", `"hits":1,`},
 		{"ada", 0, "search --json --forgiving invoice -from:Борис", `"hits":0,`},
 		{"ada", 0, "search --json --forgiving invoice -in:#general -from:me", `"hits":2,`},

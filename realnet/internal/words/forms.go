@@ -79,12 +79,33 @@ func spellingsOf(root string) []string {
 	return []string{root, root + last}
 }
 
+// ExcludingForms makes each excluded word match its forms instead of acting as a prefix, unless it ends in *.
+func (q Query) ExcludingForms() Query {
+	q.excluded = slices.Clone(q.excluded)
+	for i := range q.excluded {
+		if p := &q.excluded[i]; !p.starred {
+			p.prefix = false
+			p.names = slices.Clone(p.names)
+			for j := range p.names {
+				p.names[j].prefix = false
+			}
+		}
+	}
+	return q
+}
+
 // WithForms lets the words of a forgiving query find their other forms. mayExist spares the query the terms that no
-// text has. Excluded words get no forms, so that forgiving never costs a hit.
+// text has. Excluded words get forms only after ExcludingForms.
 func (q Query) WithForms(mayExist func(term string) bool) Query {
 	q.phrases = slices.Clone(q.phrases)
 	for i := range q.phrases {
 		if p := &q.phrases[i]; p.inflects {
+			p.addForms(mayExist)
+		}
+	}
+	q.excluded = slices.Clone(q.excluded)
+	for i := range q.excluded {
+		if p := &q.excluded[i]; p.inflects && !p.prefix {
 			p.addForms(mayExist)
 		}
 	}
@@ -96,8 +117,9 @@ func (p *phrase) addForms(mayExist func(term string) bool) {
 	first := p.words[:len(p.words)-1]
 	word := p.words[len(first)]
 	var added []string
-	isNew := func(form string) bool { // the word is a prefix, and finds its longer forms itself
-		return !strings.HasPrefix(form, word) && mayExist(form) && hasLongerForms(form) && !slices.Contains(added, form)
+	isNew := func(form string) bool {
+		isFound := form == word || (p.prefix && strings.HasPrefix(form, word))
+		return !isFound && mayExist(form) && hasLongerForms(form) && !slices.Contains(added, form)
 	}
 	for _, l := range languages() {
 		if strings.ContainsFunc(word, func(r rune) bool { return !unicode.Is(l.script, r) }) {

@@ -30,6 +30,7 @@ type phrase struct {
 	prefix bool     // the last one is only the beginning of a word
 	names  []phrase // the text must have these too: C++ is the word c, and the name c++
 
+	starred  bool     // prefix is set because the user typed a *
 	inflects bool     // the last word has other forms
 	others   []phrase // each of these will do as well …
 	foreign  []phrase // … and of these, in a text that is not English
@@ -134,7 +135,8 @@ func parsePhrase(text string, longerForms bool) (p phrase, err error) {
 	for _, name := range t.names {
 		p.names = append(p.names, phrase{words: []string{name.text}, prefix: p.prefix && name.End == last.End})
 	}
-	p.inflects = p.prefix && !strings.HasSuffix(text, "*") && len(p.names) == 0
+	p.starred = strings.HasSuffix(text, "*")
+	p.inflects = p.prefix && !p.starred && len(p.names) == 0
 	return p, nil
 }
 
@@ -167,7 +169,7 @@ func (q Query) FTS5(among string) string {
 	}
 	expression = "(" + expression + "(" + among + "))"
 	for _, p := range q.excluded {
-		expression += " NOT (" + p.fts5() + ")"
+		expression += " NOT " + q.alternatives(p)
 	}
 	return expression
 }

@@ -471,7 +471,7 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 		differ(x.Forgiving, q.Forgiving, fields),
 		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], fields), listsDiffer(x.Hidden, hidden, fields),
 		listsDiffer(x.NotFrom, notFrom, fields), listsDiffer(x.NotIn, notIn, fields),
-		differ(x.Aliases, q.Aliases, fields),
+		differ(x.Aliases, q.Aliases, fields), differ(x.ExcludeForms, q.ExcludeForms, fields),
 		s.atSomeMoment(pos, func(at moment) *difference {
 			if !d.MayRead(at.pos) {
 				return &difference{"hits", "a refusal: the device was closed or fenced meanwhile"}

@@ -103,6 +103,8 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session, people mar
 	}
 	q.In = cmp.Or(r.in, format.Bare(q.In))
 	q.Aliases = aliasesOf(people, q.Words)
+	// Scripts still exclude by prefix.
+	q.ExcludeForms = r.mode == forgivingIfKnown || (q.Forgiving && s.Painter().People)
 	if q.In != "" && q.Forgiving && cluster.CheckConversation(q.In) != nil {
 		q.In, err = accountCalled(people, q.In)
 	}

@@ -78,6 +78,7 @@ const CAPABILITIES = {
   statusExpiry: inForce(10),
   userGroups: inForce(10),
 
+  excludedForms: known(11), // -word excludes a word's forms rather than a prefix
   holds: inForce(11), // holding scheduled items for review
   legacyOptions: inForce(11), // older bots and webhooks can keep their behaviour
   repeatIntervals: inForce(11), // reminders that skip weeks or months

@@ -92,6 +92,7 @@ export async function askFor(query) {
   const search = {
     ...query,
     ...(supports('forgivingSearch') && { forgiving: true }),
+    ...(supports('excludedForms') && { excludeForms: true }),
     ...(supports('searchAliases') && { aliases: aliasesOf(query.words) }),
   };
   const reply = await askNow({ search }).catch((error) => {

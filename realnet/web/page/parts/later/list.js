@@ -138,7 +138,10 @@ function renderActions(item) {
     ],
     isInReview(item) && item.lastDue > Date.now() && control(item, 'Resume', () => resume(item)),
     !isOver && control(item, 'Change', () => change(item, conversationOf(item))),
-    maySend && control(item, 'Send now', () => agree(item, 'SEND_NOW', 'Send now', `It will be sent to ${audience} immediately.`)),
+    maySend &&
+      control(item, 'Send now', () =>
+        agree(item, 'SEND_NOW', 'Send now', `It will be sent to ${audience} immediately.`),
+      ),
     isStuck(item) && item.due > 0 && control(item, 'Skip this time', () => manage(item, 'DONE')),
     isStuck(item) && textOf(item) && control(item, 'Copy text', () => copyText(textOf(item))),
     !isOver && control(item, 'Delete', () => agree(item, 'CANCEL', 'Delete', loss)),

@@ -23,7 +23,8 @@ export function continueList(input) {
 
 /** @param {HTMLLIElement} item */
 const markerOf = (item) =>
-  '    '.repeat(Number(item.className.match(/\bin(\d)/)?.[1] ?? 0)) + (item.matches('ol > li') ? `${item.value}. ` : '- ');
+  '    '.repeat(Number(item.className.match(/\bin(\d)/)?.[1] ?? 0)) +
+  (item.matches('ol > li') ? `${item.value}. ` : '- ');
 
 /** @param {Range} range @param {Element} node */
 function selectedIn(range, node) {
