@@ -11,8 +11,8 @@ import (
 // contain each zone's rules around that date. Only one query is open at a time.
 type ClockQuery = wallclock.ClockQuery
 
-// ZonesBeforeMs and ZonesAfterMs are how far ZoneRules must extend from ClockQuery.Around: 3 days back and 40 days
-// ahead, which covers a monthly repetition.
+// ZonesBeforeMs and ZonesAfterMs are how far ZoneRules must extend from ClockQuery.Around: 3 days back and 375 days
+// ahead, which covers a yearly repetition.
 const (
 	ZonesBeforeMs = wallclock.ZonesBeforeMs
 	ZonesAfterMs  = wallclock.ZonesAfterMs

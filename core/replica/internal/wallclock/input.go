@@ -7,10 +7,10 @@ type ClockQuery struct {
 }
 
 // ZonesBeforeMs and ZonesAfterMs say how far ZoneRules must reach from ClockQuery.Around.
-// That covers a monthly repetition.
+// That covers a yearly repetition.
 const (
 	ZonesBeforeMs int64 = 3 * dayMs
-	ZonesAfterMs  int64 = 40 * dayMs
+	ZonesAfterMs  int64 = 375 * dayMs
 
 	dayMs = 24 * 3600 * 1000
 )
