@@ -27,6 +27,8 @@ type scheduledFacts struct {
 	unanswered []*scheduled // their ids are not known
 	byText     map[string][]*scheduled
 	sends      []*operation // one for each operation that may have delivered an item, as feeds and axioms know them
+
+	renamesGroups bool // a user group may have been renamed
 }
 
 // scheduled is an item, with all calls that may concern it.
@@ -42,6 +44,9 @@ type scheduled struct {
 func (f *scheduledFacts) named(o *operation) []*scheduled {
 	if o.source != nil {
 		return []*scheduled{o.source}
+	}
+	if o.tellsNews() {
+		return nil
 	}
 	return f.withID(o.seq)
 }
@@ -65,8 +70,9 @@ func (f *scheduledFacts) add(o *operation) {
 }
 
 func (f *scheduledFacts) addText(c *scheduled, o *operation) {
-	if !slices.ContainsFunc(c.texts, func(earlier *operation) bool { return earlier.body == o.body }) {
-		f.byText[o.text()] = append(f.byText[o.text()], c)
+	text := withoutNames(o.text())
+	if !slices.ContainsFunc(c.texts, func(earlier *operation) bool { return withoutNames(earlier.text()) == text }) {
+		f.byText[text] = append(f.byText[text], c)
 	}
 	c.texts = append(c.texts, o)
 }
@@ -87,10 +93,10 @@ func (f *scheduledFacts) addCommand(o *operation) {
 
 // sourcesOf lists the items that may have been delivered as this message.
 func (f *scheduledFacts) sourcesOf(message string) (list []*scheduled) {
-	list = f.byText[message]
+	list = f.byText[withoutNames(message)]
 	if _, text, _ := strings.Cut(message, ": "); strings.HasPrefix(message, reminderPrefix) ||
 		strings.HasPrefix(message, aboutPrefix) {
-		list = slices.Concat(list, f.byText[text])
+		list = slices.Concat(list, f.byText[withoutNames(text)])
 	}
 	return slices.DeleteFunc(slices.Clone(list), func(c *scheduled) bool {
 		return !c.mayBeDeliveredAs(message, forever)
@@ -144,6 +150,7 @@ func (r *record) noteScheduled() {
 		if o.makesItem() && o.code() == "" {
 			f.add(o)
 		}
+		f.renamesGroups = f.renamesGroups || (o.isKind(AdminRenameUserGroup) && o.code() == "")
 	}
 	for _, o := range r.ops {
 		if o.namesItem() || o.byServers() {
@@ -165,6 +172,11 @@ func (r *record) noteScheduled() {
 // addSends notes a delivery as a send. That has no answer if its item is in doubt, or its direct
 // conversation is not known.
 func (f *scheduledFacts) addSends(o *operation) {
+	if o.tellsNews() {
+		send := o.asSend(o)
+		send.ans.conv = o.conv
+		f.sends = append(f.sends, send)
+	}
 	items := f.named(o)
 	for _, c := range items {
 		send := o.asSend(c.operation)

@@ -152,7 +152,7 @@ func (c roomCall) models(code string) bool {
 	case codeNoSuchReport:
 		return c.verb == RoomDismiss
 	case codeGone:
-		return c.namesItem()
+		return c.namesItem() && !c.cancelsForRoom()
 	case codeIsReply:
 		return c.root != 0
 	case codeBadEmoji, codeTooManyReactions:
@@ -185,6 +185,10 @@ func (w *recordWriter) roomCall(o *operation, l *line) {
 	case call.byServers():
 		o.Conv = l.Conv
 		o.conv = l.no[cConv]
+		if l.no[cName] != 0 {
+			o.user = l.no[cName]
+			o.key = w.key(l.no[cName])
+		}
 	case call.namesMember(), o.createsHook():
 		o.user = l.no[cName]
 		o.key = w.key(l.no[cName])

@@ -3,6 +3,7 @@ package linearizability
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -17,22 +18,25 @@ import (
 // The others name it in Seq.
 const (
 	RoomSchedule  = "schedule"   // To Room Body Root Both, as for a send to anybody
-	RoomRemind    = "remind"     // To Room Body Repeats
+	RoomRemind    = "remind"     // To Room Body Repeats. With Seq it takes over that reminder, which ends
 	RoomRemindMe  = "remind-me"  // Body Repeats, and Seq, the number of the message that it is about, if any
 	RoomEndStatus = "end-status" // an item that makes no message
 
 	RoomChangeText = "change-text" // Seq Body → Seq
 	RoomChangeTime = "change-time" // Seq Repeats → Seq
 	RoomChangeBoth = "change-both" // Seq Body Repeats → Seq
-	RoomCancel     = "cancel"      // Seq → Seq
-	RoomPutOff     = "put-off"     // the same
+	RoomCancel     = "cancel"      // Seq → Seq. With To, a manager of that room cancels a repeating reminder
+	RoomPutOff     = "put-off"     // Seq → Seq
 	RoomDone       = "done"        // the same
 	RoomSendNow    = "send-now"    // Seq → Room Seq of the message
 
 	// The servers do these two by themselves, under the name Operator. Conv names a direct conversation.
-	// Seq Conv Body, the message's text, and After, the date at which it was due → Room Seq of the message
+	// Seq Conv Body, the message's text, and After, the date at which it was due → Room Seq of the message.
+	// Repeats says that the reminder was rewound since its last delivery, because the clocks had jumped.
 	RoomDeliver = "deliver"
-	RoomTell    = "tell" // Conv Body → the same. It is the notice about an item that was late, has failed or is held
+	// Conv Body → the same. It is the notice about an item that was late, has failed or is held. With Name it is any
+	// other notice for that account, which only a history that sees the log can contain.
+	RoomTell = "tell"
 )
 
 const (
@@ -55,6 +59,12 @@ func (c roomCall) changesTime() bool { return c.is(RoomChangeTime, RoomChangeBot
 func (c roomCall) byServers() bool   { return c.is(RoomDeliver, RoomTell) }
 func (c roomCall) delivers() bool    { return c.byServers() || c.verb == RoomSendNow }
 
+// cancelsForRoom says that the caller acts as a manager of the item's room. The specification believes its refusals.
+func (c roomCall) cancelsForRoom() bool { return c.verb == RoomCancel && c.where != "" }
+
+// tellsNews says that o is a notice that needs no item.
+func (o *operation) tellsNews() bool { return o.verb == RoomTell && o.user != 0 }
+
 // namesItem says that a writer's command is about an item that it has made.
 func (c roomCall) namesItem() bool {
 	return c.changesText() || c.changesTime() || c.is(RoomCancel, RoomPutOff, RoomDone, RoomSendNow)
@@ -69,23 +79,32 @@ func (c roomCall) schedulesDirect() bool {
 	return c.is(RoomSchedule, RoomRemind) && !isRoomName(c.where) && !c.namesGroup()
 }
 
-// isDeliveredAs says whether the item that c makes becomes this message, if the item has that text.
-func (c roomCall) isDeliveredAs(message, text string) bool {
+// isDeliveredAs says whether the item that o makes becomes this message, if the item has that text.
+func (o *operation) isDeliveredAs(message, text string) bool {
+	if o.in.scheduled.renamesGroups {
+		message = withoutNames(message)
+		text = withoutNames(text)
+	}
 	switch {
-	case c.verb == RoomSchedule:
+	case o.verb == RoomSchedule:
 		return message == text
-	case c.verb == RoomEndStatus:
+	case o.verb == RoomEndStatus:
 		return false
-	case c.verb == RoomRemind || c.seq == 0:
+	case o.verb == RoomRemind || o.seq == 0:
 		rest, found := strings.CutPrefix(message, reminderPrefix)
 		return found && rest == text
 	}
 	about, found := strings.CutPrefix(message, aboutPrefix)
 	about, shown, _ := strings.Cut(about, ": ")
-	namesMessage := strings.HasPrefix(about, fmt.Sprintf("message %d ", c.seq)) ||
+	namesMessage := strings.HasPrefix(about, fmt.Sprintf("message %d ", o.seq)) ||
 		strings.HasPrefix(about, "a message ")
 	return found && namesMessage && shown == text
 }
+
+// withoutNames removes the mentions from a text, because an item's text follows a renamed user group.
+func withoutNames(text string) string { return mentionPattern.ReplaceAllString(text, "@") }
+
+var mentionPattern = regexp.MustCompile(`(@[\w.-]+ ?[._-]*)+ ?`)
 
 // An item is a cell of the state. Steps change a copy, and store it with setItem.
 type item struct {
@@ -139,6 +158,8 @@ func (s *state) setItem(no int32, it *item) {
 	s.items[no] = it
 }
 
+func (it *item) repeatsInRoom() bool { return it.repeats && it.room != nobody }
+
 // setTime makes an item wait again.
 func (it *item) setTime(st *step) {
 	it.stage = waiting
@@ -164,7 +185,7 @@ func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 		case other == nil || other.made.ok():
 		case other.id == st.seq:
 			return *other, true
-		case other.id == 0 && (st.byServers() || other.writer == s.devices[st.dev].account):
+		case other.id == 0 && (st.byServers() || st.cancelsForRoom() || other.writer == s.devices[st.dev].account):
 			unknown = append(unknown, other)
 		}
 	}
@@ -205,8 +226,12 @@ func (sp *spec) handleItem(s *state, st *step) outcome {
 	if st.makesItem() {
 		return sp.schedule(s, st)
 	}
+	if st.tellsNews() {
+		return sp.tellNews(s, st)
+	}
 	it, found := sp.findItem(s, st)
-	if !found || sp.overtakes(s, st) || (!st.byServers() && it.writer != s.devices[st.dev].account) {
+	mayAct := st.byServers() || it.writer == s.devices[st.dev].account || (st.cancelsForRoom() && it.repeatsInRoom())
+	if !found || sp.overtakes(s, st) || !mayAct {
 		return outcome{code: codeGone}
 	}
 	out := sp.itemOutcome(s, st, st.seq)
@@ -260,12 +285,31 @@ func (sp *spec) schedule(s *state, st *step) outcome {
 	default:
 		it.key = sp.signups[it.writer].key
 	}
+	if st.verb == RoomRemind && st.seq != 0 && !sp.replaceItem(s, st) {
+		return outcome{code: codeGone}
+	}
 	if _, numbered := sp.itemNos[st.ID]; !numbered {
 		sp.itemNos[st.ID] = int32(len(sp.itemNos))
 	}
 	it.no = sp.itemNos[st.ID]
 	s.setItem(it.no, &it)
 	return sp.itemOutcome(s, st, it.id)
+}
+
+// replaceItem ends the reminder that a step takes over, if that is possible. One whose id no answer has shown stays.
+func (sp *spec) replaceItem(s *state, st *step) bool {
+	known := st.in.scheduled.byID[st.seq]
+	if known == nil {
+		return true
+	}
+	stored := sp.stored(s, known)
+	if stored == nil || stored.stage == gone || !stored.repeatsInRoom() {
+		return false
+	}
+	old := *stored
+	old.stage = gone
+	s.setItem(old.no, &old)
+	return true
 }
 
 // accountsNamed spells the accounts that have some names now.
@@ -360,7 +404,7 @@ func (sp *spec) refuseDelivery(s *state, st *step, it *item) string {
 // recorder's clock.
 func (it *item) mayBeDueAgain(st *step) bool {
 	if st.After != 0 {
-		return st.After > it.lastDue
+		return st.After > it.lastDue || st.repeats
 	}
 	return st.in.mayHavePassed(it.sent*leastPeriodSec, instant{t: it.timed.call}, instant{t: st.ret})
 }
@@ -376,6 +420,14 @@ func (sp *spec) tell(s *state, st *step, it *item) outcome {
 		send.says = isNoticeText
 	}
 	return sp.sendAs(s, send, it.writer)
+}
+
+func (sp *spec) tellNews(s *state, st *step) outcome {
+	reader := s.names[st.key]
+	if reader == nobody {
+		return outcome{code: "no notice"}
+	}
+	return sp.sendAs(s, st.asSend(st.operation, st.key), reader)
 }
 
 func isNoticeText(message string) bool { return strings.HasPrefix(message, noticePrefix) }

@@ -121,11 +121,13 @@ var everyCall = map[string]struct {
 	"change_user_group": {command: chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall"}, admin: true},
 	"list_user_groups":  {query: replica.ListUserGroups{}},
 
-	"offboard":        {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
-	"take_hook":       {command: chat.TakeHook{ID: 1}},
-	"set_hook_option": {command: chat.SetHookOption{ID: 1}},
-	"hold_scheduled":  {command: chat.HoldScheduled{}},
-	"list_belongings": {query: replica.ListBelongings{Name: "root"}, admin: true},
+	"offboard":            {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
+	"take_hook":           {command: chat.TakeHook{ID: 1}},
+	"set_hook_option":     {command: chat.SetHookOption{ID: 1}},
+	"manage_reminder":     {command: chat.ManageReminder{ID: 1, Op: chat.CancelReminder}},
+	"list_room_reminders": {query: replica.ListRoomReminders{}},
+	"hold_scheduled":      {command: chat.HoldScheduled{}},
+	"list_belongings":     {query: replica.ListBelongings{Name: "root"}, admin: true},
 
 	"create_hook": {command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts",
 		Hash: chat.InviteHash{3}}},

@@ -45,7 +45,7 @@ func wantPlaces(t *testing.T) {
 		{ofClients, "sim/internal/workload sim/internal/world", "chat.%s{", ``},
 		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe
-			CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar
+			CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar ManageReminder
 			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors`},
 		{ofClients, "cmd/parley cmd/internal/departure cmd/internal/overview realnet/trust", "chat.%s{",
 			`Void LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
@@ -124,6 +124,7 @@ var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe 
 	CreateReset.LifeNs SetNotifyLevel.Level SetRoomOption.Option ReportMessage.Reason SetRetention.Seconds SignIn.Token SignIn.Label
 	Schedule.Kind Schedule.Due Schedule.ToUID Schedule.Files Schedule.About Schedule.AboutSeq ChangeScheduled.Body ChangeScheduled.Due
 	ChangeScheduled.Files ManageScheduled.Due ChangeUserGroup.ID ChangeUserGroup.NewName
+	ManageReminder.Op ManageReminder.Room ManageReminder.Due ManageReminder.Body
 	ChangeUserGroup.Description ChangeUserGroup.People ChangeUserGroup.MembersManage`)
 
 // wantJudged demands that a history has a word for a command and for its fields, and that the judge reads these as they

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 
 	"parley/core/chat"
@@ -66,6 +67,27 @@ func (g *Gateway) OptionsOf(ctx context.Context, token chat.InviteHash) (chat.Bo
 		owner, _ := s.Posted(token, chat.PostKey{})
 		return g.server.machine.BotOptions(owner.UID)
 	})
+}
+
+// MissedByPost is chat.State.MissedByPost for a text that was just posted with a token. It reads this server's state
+// without a barrier, and returns an empty string on failure, because the post must still be reported as stored.
+func (g *Gateway) MissedByPost(ctx context.Context, token chat.InviteHash, in chat.ConversationID, body string) string {
+	if !strings.Contains(body, "@") {
+		return ""
+	}
+	missed := make(chan string, 1)
+	g.server.post(happening{reached: func() {
+		s := g.server.machine.Chat()
+		sender, _ := s.Posted(token, chat.PostKey{})
+		missed <- s.MissedByPost(sender.UID, in, body)
+	}})
+	select {
+	case text := <-missed:
+		return text
+	case <-ctx.Done():
+	case <-g.server.over:
+	}
+	return ""
 }
 
 // postUntilDecided gives the last reply.

@@ -104,7 +104,7 @@ func countMet(met map[string]int, m *chatmodel.Model, r *Result) {
 // worlds have those.
 var beyondTheCrowd = strings.Fields(`ReserveFile StoreFiles LoseFiles ExpireFiles DropFile SetPhoto SetBucket
 	AddEmoji RemoveEmoji
-	SetDomain BeginOrder UpdateOrder RenewCertificates ConfirmRestore CloseIdle`)
+	SetDomain BeginOrder UpdateOrder RenewCertificates ConfirmRestore CloseIdle Rewind`)
 
 // wantedRefusals are those that the crowd must meet, by command.
 var wantedRefusals = map[string][]chat.Code{
@@ -161,6 +161,7 @@ var wantedRefusals = map[string][]chat.Code{
 	"ChangeScheduled": {chat.Gone, chat.BadSchedule, chat.BadTime},
 	"HoldScheduled":   {chat.NotAdmin, chat.NoSuchUser},
 	"ManageScheduled": {chat.Gone, chat.BadSchedule, chat.NoSuchRoom},
+	"ManageReminder":  {chat.Gone, chat.BadSchedule, chat.BadTime},
 	"Fire":            {chat.Suspended, chat.NoSuchUser, chat.NoSuchRoom, chat.Blocked, chat.NotAllowed},
 
 	"Signup":   {chat.FactorNeeded, chat.CompanySignIn},
@@ -203,7 +204,7 @@ func unmet(met map[string]int) []string {
 		coverage.ReminderHidesTarget, coverage.StatusEnded} {
 		wanted = append(wanted, string(mark))
 	}
-	for _, mark := range append(coverage.SignInMarks(), coverage.UserGroupMarks()...) {
+	for _, mark := range slices.Concat(coverage.SignInMarks(), coverage.UserGroupMarks(), coverage.AudienceMarks()) {
 		wanted = append(wanted, string(mark))
 	}
 	return slices.DeleteFunc(wanted, func(what string) bool { return met[what] > 0 })

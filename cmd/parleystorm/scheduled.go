@@ -63,6 +63,8 @@ type agenda struct {
 	overdue     map[string]string              // by writer: what it still waits for at the end
 	wrongClocks bool                           // most clocks were ahead at some time, so an item may have come early
 	restores    []restoration
+
+	announcesNotes bool // the cluster is at level chat.Safeguards
 }
 
 // restoration is a restore or a recovery, after which the cluster holds back the items that it has inherited.
@@ -234,9 +236,16 @@ func (p *person) hasNothingDue() bool {
 				it.id, p.name, dateText(v.due))
 		} else if it.listed.State == chat.Failed && !mayBeDropped && !a.isTold(p.name, it) {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s has failed, and nobody has said so", it.id, p.name)
+		} else if a.announcesNotes && it.isDeliveredNote(p.name) && !a.isTold(p.name, it) {
+			a.overdue[p.name] = fmt.Sprintf("item %d of %s is a note to self, and has arrived unnoticed", it.id, p.name)
 		}
 	}
 	return a.overdue[p.name] == ""
+}
+
+// isDeliveredNote says that the servers have sent the item to its own writer. The final read must wait for the notice.
+func (it *item) isDeliveredNote(writer string) bool {
+	return it.to == writer && it.listed.ID == 0 && it.ended == 0 && len(it.sentNow) == 0
 }
 
 func dateText(date int64) string { return time.UnixMilli(date).Format("15:04:05.000") }

@@ -178,6 +178,7 @@ func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) e
 		s.team.workload = slices.Concat(s.team.workload, erasingWorkload)
 		s.team.fileWorkload = fileWorkload
 		s.team.isEveryday = s.level >= chat.Everyday
+		s.team.agenda.announcesNotes = s.level >= chat.Safeguards
 	}
 	if err := s.team.start(s.servers[0].dir, s.seed, recorder); err != nil {
 		return err

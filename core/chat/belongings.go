@@ -30,6 +30,9 @@ type Belongings struct {
 	WithTo, WithoutTo []string
 
 	UserGroups []string // of which it is a member or a manager
+	// EmptiedGroups are those UserGroups that have no other member. Only for administrators and operators.
+	EmptiedGroups []string
+	Reminders     []LeftReminder
 }
 
 // maxBelongings bounds each list of Belongings.
@@ -79,6 +82,12 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 		if viewer.seesGroup(g) {
 			b.UserGroups = appendBelonging(b, b.UserGroups, g.name)
 		}
+		if seesAll && slices.Equal(g.members.list(), []uint64{uint64(a.uid)}) {
+			b.EmptiedGroups = appendBelonging(b, b.EmptiedGroups, g.name)
+		}
+	}
+	for _, left := range s.Schedules().leftBy(a, by) {
+		b.Reminders = appendBelonging(b, b.Reminders, left)
 	}
 	return b, OK
 }

@@ -220,7 +220,7 @@ var impersonalTables = strings.Fields(`
 	stretch limit_value team_setting contact team_name provider domain certificate bucket backup_recipient web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
-	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url
+	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url missed_mention
 	import_calendar import_continued import_update import_note imported_message restored_room`)
 
 func (w *world) stores(t *row.Table, column string, v row.Value) bool {
@@ -283,6 +283,8 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "bot_delivery")       // see TestNoteDelivery
 	delete(byName, "scheduled_interval") // see TestIntervalIsStoredWithItsItem
 	delete(byName, "restored_member")    // see TestRestoredMembersReadNoMore
+	delete(byName, "scheduled_news")     // see TestBotHolderLearnsOfAFailure
+	delete(byName, "scheduled_leap")     // see TestRewindAfterAClockJump
 	for name, table := range byName {
 		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool {
 			return c.Name == "account" || c.Name == "maker" || c.Name == "owner"

@@ -46,6 +46,7 @@ var commands = []Command{
 	RecordImport{}, ImportAccount{}, BeginImport{}, ImportMessage{}, FinishImport{}, RecordExport{},
 	UpdateImport{}, NoteImport{}, AdjustImport{}, RematchImport{}, FinishRestore{},
 	Schedule{}, ChangeScheduled{}, ManageScheduled{}, HoldScheduled{}, Fire{}, TellWriter{},
+	ManageReminder{}, Rewind{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

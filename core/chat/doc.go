@@ -108,11 +108,12 @@
 //	import.go import_account.go import_message.go import_finish.go import_site.go
 //	import_update.go import_read.go import_note.go import_adjust.go import_restore.go
 //
-// Scheduling covers scheduled messages, reminders and status expiry. It may use accounts, rooms, messages, files and
-// programs.
+// Scheduling covers scheduled messages, reminders and status expiry. It may use accounts, rooms, messages, files, user
+// groups and programs. User groups and programs call it to report mentions that notify nobody.
 //
 //	scheduled.go scheduled_fire.go scheduled_due.go scheduled_hold.go scheduled_rows.go repeat.go
 //	scheduled_interval.go
+//	scheduled_manage.go scheduled_list.go scheduled_room.go scheduled_news.go scheduled_audience.go scheduled_rewind.go
 //
 // The remaining files manage the cluster's domain and certificates, and confirm restores. Only the confirmation may use
 // other features: buckets, notifications, SSO and scheduling.

@@ -77,6 +77,8 @@ func examples() []Command {
 		ManageScheduled{300, PutOffReminder, 400},
 		Fire{12, 300, 301, 400, 500, 200, "evidence"},
 		TellWriter{12},
+		ManageReminder{300, TakeOverReminder, "#ops", 400, "hi"},
+		Rewind{12, 300, 301, 500, 400},
 		SetRoomOption{Room: Where{"#ops", 300}, Option: AutoJoin, On: true},
 		AskPushKey{},
 		Subscribe{Endpoint: "https://push.example.com/a", PublicKey: "\x04key", Auth: "auth", ServerKey: "public", Page: "https://chat.example.com"},

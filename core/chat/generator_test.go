@@ -213,6 +213,7 @@ func (g *generator) later(from DeviceID) {
 	switch it := pick(g, items...); g.draw(4) {
 	case 0:
 		g.give(from, pick[Command](g, ManageScheduled{it.ID, ScheduledOp(1 + g.draw(4)), due},
+			ManageReminder{it.ID, ReminderOp(1 + g.draw(3)), it.To, it.Due + dayMs, g.text("Body")},
 			ChangeScheduled{ID: it.ID, Parts: ScheduledParts(1 + g.draw(3)), Body: g.text("Body"), Due: due}))
 	case 1:
 		g.give(from, TellWriter{g.who.uid})

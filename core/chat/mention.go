@@ -25,6 +25,13 @@ func mentionsAt(level uint8, body, name string) bool {
 // From level Teams on it leaves out code and links, and from Continuity on the beginning of a longer word.
 func mentioned(body string, level uint8) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
+		mentionedAt(body, level)(func(_ int, name string) bool { return yield(name) })
+	}
+}
+
+// mentionedAt is mentioned with the offset of each name.
+func mentionedAt(body string, level uint8) func(yield func(int, string) bool) {
+	return func(yield func(int, string) bool) {
 		for at, last := 0, strings.LastIndexByte(body, '@'); at <= last; {
 			if body[at] != '@' || (at > 0 && alphanumeric(body[at-1])) {
 				at += max(unmentioning(body, at, level), 1)
@@ -37,7 +44,7 @@ func mentioned(body string, level uint8) func(yield func(string) bool) {
 			name := body[at+1 : end]
 			short := strings.TrimRight(name, ".-_")
 			isName := short != "" && (level < Continuity || !ContinuesWord(body[end:]))
-			if isName && (!yield(name) || (short != name && !yield(short))) {
+			if isName && (!yield(at+1, name) || (short != name && !yield(at+1, short))) {
 				return
 			}
 			at = end

@@ -201,6 +201,7 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 func (s *State) keepPost(x execution, p *program, c *Post) {
 	keepLayout(x, c.AttachmentsLine)
 	noteReferences(x.at, x.out)
+	s.Schedules().checkPost(x.at, p, x.out)
 	p.posts = append(p.posts, post{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key})
 	p.lastDate = c.Date
 	s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})

@@ -8,8 +8,9 @@ import (
 )
 
 // An item is a message, a reminder or the end of a status that waits for its time (rules/later.md). Only its writer
-// sees it. This file has the writer's commands. scheduled_fire.go has the leader's, scheduled_due.go tells the leader
-// what is due, and scheduled_rows.go keeps the items.
+// sees it, unless it is a room's reminder (scheduled_room.go). This file and scheduled_manage.go have the writer's
+// commands. scheduled_fire.go has the leader's, scheduled_due.go tells the leader what is due, and scheduled_rows.go
+// keeps the items.
 
 // ScheduledID names an item: a scheduled message, a reminder or the end of a status. It is the log index of the entry
 // that made it.
@@ -67,6 +68,8 @@ type Scheduled struct {
 	LastDue int64          // of the last occurrence that was sent, has failed or was held
 	SentIn  ConversationID // the last message that it has made
 	SentSeq uint64
+
+	Author string // the writer's name. It is set only by State.RoomReminders
 }
 
 // The limits of items, beside the settings max-scheduled and cluster-scheduled.
@@ -216,6 +219,7 @@ func (it *item) setTime(x execution, due int64, repeat Repeat) Result {
 	it.Due = due
 	it.Repeat = repeat
 	it.Repeat.Zone = strings.Clone(repeat.Zone)
+	it.leap = leap{}
 	it.setState(Pending)
 	return Result{}
 }
@@ -462,143 +466,4 @@ func (l Schedules) reschedule(x execution, it item) {
 	it.untold = 0
 	l.put(it, x.out)
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
-}
-
-// ManageScheduled cancels an item, sends it now, puts it off or marks it as done. The result of SendScheduledNow is
-// that of a Send. Otherwise Result.Seq is the id.
-type ManageScheduled struct {
-	ID  ScheduledID
-	Op  ScheduledOp
-	Due int64 // for PutOffReminder
-}
-
-// ScheduledOp is what a ManageScheduled does.
-type ScheduledOp uint8
-
-// The operations.
-const (
-	CancelScheduled  ScheduledOp = iota + 1 // the item goes, with its files and its repetitions
-	SendScheduledNow                        // one that repeats keeps its next time
-	PutOffReminder                          // the caller's own reminder comes at Due, and repeats from there on
-	ReminderDone                            // it goes, unless it repeats
-)
-
-func (c ManageScheduled) info() Info {
-	return Info{
-		Kind: 228, Name: "managescheduled", Level: Everyday, From: FromAccounts, Rate: Writing,
-		WhenDiskIsShort: c.Op == CancelScheduled,
-	}
-}
-
-func (c ManageScheduled) appendTo(b []byte) []byte {
-	return appendNumber(append(appendNumber(b, uint64(c.ID)), byte(c.Op)), zigzag(c.Due))
-}
-
-func (ManageScheduled) decode(r *reader) Command {
-	return ManageScheduled{ScheduledID(r.number()), ScheduledOp(r.byte()), unzigzag(r.number())}
-}
-
-func (c ManageScheduled) apply(s *State, x execution) {
-	l := s.Schedules()
-	found := l.find(x.caller().uid, c.ID)
-	x.out.Result.Code = c.refusal(found)
-	if x.out.Result.Code != OK {
-		return
-	}
-	it := *found
-	it.untold = 0
-	switch {
-	case c.Op == SendScheduledNow:
-		l.deliver(x, &it)
-		if x.out.Result.Code == OK {
-			l.keepSent(it, x.out)
-		}
-	case c.Op == PutOffReminder:
-		x.out.Result = it.setTime(x, c.Due, it.Repeat)
-		if x.out.Result.Code == OK {
-			l.reschedule(x, it)
-		}
-	case c.Op == ReminderDone && it.repeats() && it.Due != 0:
-		it.setState(Pending)
-		l.put(it, x.out)
-		x.out.Result.Seq = uint64(c.ID)
-	default:
-		l.erase(x.at, found, x.out)
-		x.out.Result.Seq = uint64(c.ID)
-	}
-}
-
-func (c ManageScheduled) refusal(it *item) Code {
-	if it == nil || it.State == SentLate {
-		return Gone
-	}
-	fits := false
-	switch c.Op {
-	case CancelScheduled, SendScheduledNow:
-		if it.hasGone() {
-			return Gone
-		}
-		fits = c.Op == CancelScheduled || it.Kind != StatusEnd
-	case PutOffReminder:
-		fits = it.isOwnReminder()
-	case ReminderDone:
-		fits = it.isOwnReminder() || it.repeats()
-	}
-	if !fits {
-		return BadSchedule
-	}
-	return OK
-}
-
-// erase removes an item with its files, and has the servers purge its text.
-func (l Schedules) erase(at Stamp, it *item, out *Outcome) {
-	for _, id := range it.files.List() {
-		if f := l.fileOf(it, id); f != nil {
-			l.s.removeFile(f, out)
-		}
-	}
-	if it.Kind != StatusEnd {
-		l.s.noteErasure(at)
-	}
-	l.remove(it, out)
-}
-
-// MaxScheduledPage is about how many bytes of texts a page of items has.
-const MaxScheduledPage = 256 << 10
-
-// ScheduledOf gives a page of an account's items, by id.
-func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
-	l := s.Schedules()
-	bytes := 0
-	for _, it := range following(l.agenda(uid).items, after, compareItem) {
-		if len(list) == limit || bytes >= MaxScheduledPage {
-			return list, true
-		}
-		list = append(list, l.show(it))
-		bytes += len(it.Body)
-	}
-	return list, false
-}
-
-func (l Schedules) show(it *item) Scheduled {
-	shown := it.Scheduled
-	a := l.s.byUID(it.account)
-	if r := l.roomOf(it); r != nil && r.readableBy(a) {
-		shown.To = r.name
-	}
-	if it.AboutSeq != 0 {
-		if v, code := l.s.view(a, it.About); code == OK && v.has(it.AboutSeq) {
-			shown.About.Name = l.s.summary(v).Name
-		}
-	}
-	var files []File
-	for _, id := range it.files.List() {
-		if f := l.fileOf(it, id); f != nil {
-			files = append(files, f.File)
-		}
-	}
-	if files != nil {
-		shown.Files = &Attachments{files}
-	}
-	return shown
 }

@@ -69,6 +69,7 @@ func (c Fire) apply(s *State, x execution) {
 		return
 	}
 	it := *found
+	it.leap = found.leapAfter(x.at)
 	it.LastDue = c.Due
 	it.Due = 0
 	if it.repeats() {
@@ -91,9 +92,11 @@ func (c Fire) apply(s *State, x execution) {
 		if x.at.Date-c.Due > int64(s.sizes.LateAfterMs) {
 			it.noteUntold(a, SentLate)
 		}
+		l.checkAudience(x.at, &it, x.out)
 		l.keepSent(it, x.out)
 		noteReferences(x.at, x.out)
 	default:
+		l.tellOthers(x.at, &it, result)
 		l.keepFailed(it, result, x.out)
 	}
 }
@@ -101,7 +104,7 @@ func (c Fire) apply(s *State, x execution) {
 // keepFailed stores an item that was refused. If the cause passes by itself, one that repeats keeps its next time. Its
 // writer then hears only of the first failure in a row, because notices are written even into a full feed.
 func (l Schedules) keepFailed(it item, refusal Result, out *Outcome) {
-	passes := refusal.Code == QueueFull || refusal.Code == DailyLimit
+	passes := isTemporary(refusal.Code)
 	if !passes {
 		it.Due = 0
 	}
@@ -112,6 +115,22 @@ func (l Schedules) keepFailed(it item, refusal Result, out *Outcome) {
 	it.Cause = refusal.Code
 	it.Label = refusal.Label
 	l.put(it, out)
+}
+
+func isTemporary(cause Code) bool { return cause == QueueFull || cause == DailyLimit }
+
+// tellOthers reports a refused item to those who are responsible for it, if its writer may never read a notice.
+func (l Schedules) tellOthers(at Stamp, it *item, refusal Result) {
+	writer := l.s.byUID(it.account)
+	isOldNews := isTemporary(refusal.Code) && it.State == Failed
+	if at.Level >= Safeguards && writer.program && !isOldNews {
+		cause := strings.TrimSpace(string(refusal.Code) + " " + refusal.Label)
+		l.addNews(l.s.answerable(writer), fmt.Sprintf("%swas not sent (%s).", l.heading(it, it.LastDue), cause))
+	}
+	if !isTemporary(refusal.Code) {
+		l.tellRoom(at, it, fmt.Sprintf("it can no longer be posted in that name. "+
+			"To keep it, take it over under Later in the web app, or run `parley later take %d`.", it.ID))
+	}
 }
 
 // deliver sends an item as if one of its writer's devices had asked for it, but takes no lease.
@@ -294,7 +313,7 @@ func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) 
 	out.Result = Result{Conversation: c.id, Members: c.uids(), Seq: c.last, Date: at.Date, Chain: c.chain}
 }
 
-// noteUntold notes what the writer has to be told. A bot reads its list instead.
+// noteUntold notes what the writer has to be told. A bot reads its list instead, and see tellOthers.
 func (it *item) noteUntold(writer *account, news ScheduledState) {
 	if !writer.program {
 		it.untold = news
@@ -302,10 +321,10 @@ func (it *item) noteUntold(writer *account, news ScheduledState) {
 }
 
 // TellWriter is the leader's command that tells an account, in one message, of all its items that have failed, are
-// held, or were sent late. It is an entry of its own, because an entry writes only one message.
+// held, or were sent late, and of its oldest news. It is an entry of its own, because an entry writes only one message.
 type TellWriter struct{ Account UID }
 
-// maxToldItems is how many items the message of a TellWriter names.
+// maxToldItems is how many items the message of a TellWriter names, and how many lines of news it contains.
 const maxToldItems = 5
 
 func (TellWriter) info() Info {
@@ -317,10 +336,11 @@ func (TellWriter) decode(r *reader) Command   { return TellWriter{UID(r.number()
 func (c TellWriter) apply(s *State, x execution) {
 	l := s.Schedules()
 	untold := slices.Clone(l.agenda(c.Account).untold)
-	if len(untold) == 0 {
+	lines := append(l.notice(untold), l.takeNews(c.Account, maxToldItems)...)
+	if len(lines) == 0 {
 		return
 	}
-	l.writeToSelf(x.at, s.byUID(c.Account), l.notice(untold), x.out)
+	l.writeToSelf(x.at, s.byUID(c.Account), strings.Join(lines, "\n"), x.out)
 	x.out.Result = Result{}
 	for _, it := range untold {
 		if it.State == SentLate {
@@ -333,8 +353,7 @@ func (c TellWriter) apply(s *State, x execution) {
 	}
 }
 
-func (l Schedules) notice(untold []*item) string {
-	var lines []string
+func (l Schedules) notice(untold []*item) (lines []string) {
 	for _, it := range untold[:min(len(untold), maxToldItems)] {
 		lines = append(lines, l.describe(it))
 	}
@@ -345,10 +364,11 @@ func (l Schedules) notice(untold []*item) string {
 		lines = append(lines,
 			"What was not sent keeps its text. Find it under Later in the page, or with `parley later`.")
 	}
-	return strings.Join(lines, "\n")
+	return lines
 }
 
-func (l Schedules) describe(it *item) string {
+// heading begins a line about an item's occurrence at a date, which may be 0. Clients recognize this form.
+func (l Schedules) heading(it *item, due int64) string {
 	text := fmt.Sprint("Scheduled message ", it.ID)
 	if it.Kind == Reminder {
 		text = fmt.Sprint("Scheduled reminder ", it.ID)
@@ -356,7 +376,17 @@ func (l Schedules) describe(it *item) string {
 	if it.To != "" {
 		text += " to " + l.show(it).To
 	}
-	text += time.UnixMilli(it.LastDue).UTC().Format(", due 2006-01-02 15:04 UTC, ")
+	if writer := l.s.byUID(it.account); writer.program {
+		text += ", set by " + writer.name
+	}
+	if due == 0 {
+		return text + " "
+	}
+	return text + time.UnixMilli(due).UTC().Format(", due 2006-01-02 15:04 UTC, ")
+}
+
+func (l Schedules) describe(it *item) string {
+	text := l.heading(it, it.LastDue)
 	switch it.untold {
 	case SentLate:
 		return text + "was sent late."

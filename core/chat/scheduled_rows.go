@@ -16,6 +16,7 @@ type item struct {
 	people  numberSet // of a group that had no message yet
 	files   FileIDs
 	untold  ScheduledState // Failed, Held or SentLate, until its writer is told
+	leap    leap
 }
 
 func (it *item) isOwnReminder() bool { return it.Kind == Reminder && it.To == "" }
@@ -41,12 +42,18 @@ type agenda struct {
 }
 
 // agendas are those of all accounts that have items. They are in memory, and sorted so that nothing has to search for
-// what is due. Only index and unindex change them.
+// what is due. Only index and unindex change the lists of items.
 type agendas struct {
 	all    []*agenda // by account
 	byDue  []*agenda // those with a time, by their first one and their account
-	untold []UID     // sorted
+	untold []UID     // sorted: those who have untold items or news. See listUntold
 	totals ScheduledTotals
+
+	ofRooms []*item // those that belong to a room, by id
+	leapt   []*item // those that may be rewound, by leapKey
+
+	news   rowSet[newsLine]
+	misses rowSet[toldMiss]
 
 	confirmed confirmation
 }
@@ -84,6 +91,7 @@ func (l Schedules) find(uid UID, id ScheduledID) *item {
 // put stores a new item, or a new value of one.
 func (l Schedules) put(it item, out *Outcome) {
 	if old := l.find(it.account, it.ID); old != nil {
+		l.touchLeap(old)
 		l.unindex(old)
 		l.touchInterval(old)
 	}
@@ -97,6 +105,7 @@ func (l Schedules) remove(it *item, out *Outcome) {
 }
 
 func (l Schedules) touch(it *item, out *Outcome) {
+	l.touchLeap(it)
 	l.s.touchRow(scheduledTable, rowKey{uint64(it.account), uint64(it.ID)})
 	l.touchInterval(it)
 	if !slices.Contains(out.NotifyChanged, it.account) {
@@ -105,6 +114,13 @@ func (l Schedules) touch(it *item, out *Outcome) {
 }
 
 func (l Schedules) index(it *item) {
+	all := &l.s.agendas
+	if it.belongsToRoom() {
+		all.ofRooms = insert(all.ofRooms, it, it.ID, compareItem)
+	}
+	if it.mayRewind() {
+		all.leapt = insert(all.leapt, it, it.leapKey(), compareLeap)
+	}
 	l.changeAgenda(it, 1, func(g *agenda) {
 		g.items = insert(g.items, it, it.ID, compareItem)
 		if it.Due != 0 {
@@ -117,6 +133,13 @@ func (l Schedules) index(it *item) {
 }
 
 func (l Schedules) unindex(it *item) {
+	all := &l.s.agendas
+	if it.belongsToRoom() {
+		all.ofRooms = without(all.ofRooms, it.ID, compareItem)
+	}
+	if it.mayRewind() {
+		all.leapt = without(all.leapt, it.leapKey(), compareLeap)
+	}
 	l.changeAgenda(it, -1, func(g *agenda) {
 		g.items = without(g.items, it.ID, compareItem)
 		if it.Due != 0 {
@@ -139,9 +162,6 @@ func (l Schedules) changeAgenda(it *item, sign int, change func(*agenda)) {
 	if len(g.due) > 0 {
 		all.byDue = without(all.byDue, g.dueKey(), compareFirstDue)
 	}
-	if len(g.untold) > 0 {
-		all.untold = without(all.untold, g.account, cmp.Compare[UID])
-	}
 	change(g)
 	g.bytes += int64(sign * len(it.Body))
 	all.totals.count(it, sign)
@@ -151,9 +171,7 @@ func (l Schedules) changeAgenda(it *item, sign int, change func(*agenda)) {
 	if len(g.due) > 0 {
 		all.byDue = insert(all.byDue, g, g.dueKey(), compareFirstDue)
 	}
-	if len(g.untold) > 0 {
-		all.untold = insert(all.untold, g.account, g.account, cmp.Compare[UID])
-	}
+	l.listUntold(g.account)
 }
 
 var scheduledTable = &row.Table{Name: "scheduled", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(item))}
@@ -280,6 +298,7 @@ func (l Schedules) forget(d deletion) {
 	}
 	told := len(d.out.NotifyChanged)
 	for _, it := range slices.Backward(items) {
+		l.tellRoom(d.at, it, "that account was deleted. To keep the reminder, set a new one.")
 		l.erase(d.at, it, d.out)
 	}
 	d.out.NotifyChanged = d.out.NotifyChanged[:told] // its feeds end

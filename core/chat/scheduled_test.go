@@ -94,6 +94,7 @@ func TestScheduledMessageIsSentOnce(t *testing.T) {
 		equal(t, "a millisecond early", w.written(), "")
 		w.internal(c)
 		equal(t, to, w.written(), "ada: hi @bob")
+		equal(t, "a notice for a note to self", w.tellAda() != "", to == "ada")
 		w.internal(c)
 		equal(t, "a second entry", w.written()+w.items()+w.tellAda(), "")
 		w.refused(dev("ada"), ManageScheduled{ID: id, Op: CancelScheduled}, Gone)

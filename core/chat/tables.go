@@ -42,6 +42,7 @@ var tables = []*table{
 	layoutKeys.state(), groupMentionKeys.state(),
 	intervalState,
 	sectionState, sectionPlaceState, callURLState,
+	leapState, newsState, toldMissState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -104,10 +104,14 @@ func (c ChangeUserGroup) apply(s *State, x execution) {
 	x.out.Result = Result{Seq: uint64(g.id), Label: g.name}
 	switch {
 	case c.Op == DeleteUserGroup:
+		s.Schedules().followGroup(x.at, old, "", x.out)
 		s.userGroups.remove(s, old, x.out)
 	case g == *old:
 		return
 	default:
+		if c.Op == RenameUserGroup {
+			s.Schedules().followGroup(x.at, old, g.name, x.out)
+		}
 		s.userGroups.put(s, x.at, g, x.out)
 	}
 	x.out.Name = c.describe(s, old, &g)

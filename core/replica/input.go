@@ -292,7 +292,7 @@ type Reply struct {
 	Belongings *chat.Belongings // ListBelongings
 	Factors    *chat.FactorList // ListFactors
 
-	Scheduled *ScheduledList // ListScheduled
+	Scheduled *ScheduledList // ListScheduled, ListRoomReminders
 
 	UserGroups *UserGroupList // ListUserGroups
 

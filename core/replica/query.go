@@ -24,7 +24,7 @@ var queries = []Query{
 	ListConversations{}, ListRooms{}, ListMembers{}, ListInvites{},
 	ListDevices{}, ListFactors{}, ListAccounts{}, ListAllRooms{}, ListSettings{}, ListBelongings{},
 	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{}, ListChoices{},
-	ListScheduled{},
+	ListScheduled{}, ListRoomReminders{},
 	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ListActions{},
 	ListUserGroups{},
 	ListHooks{}, Post{}, ImportMessages{}, FindAttachments{},

@@ -40,7 +40,8 @@ func (r *Reply) lines() int {
 		return len(r.Rooms.Rooms)
 	case r.Belongings != nil:
 		b := r.Belongings
-		return len(b.Rooms) + len(b.Hooks) + len(b.Bots) + len(b.OtherBots) + len(b.Invites) + len(b.Devices)
+		return len(b.Rooms) + len(b.Hooks) + len(b.Bots) + len(b.OtherBots) + len(b.Invites) + len(b.Devices) +
+			len(b.Reminders)
 	case r.Settings != nil:
 		return len(r.Settings.Settings)
 	case r.Actions != nil:

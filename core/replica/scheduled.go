@@ -43,3 +43,29 @@ func (l *ScheduledList) size() (n int) {
 	}
 	return n
 }
+
+// ListRoomReminders asks for a page of the recurring reminders in the rooms that the account manages: see
+// chat.State.RoomReminders. The response is a ScheduledList. No push announces changes.
+type ListRoomReminders struct {
+	Room  chat.Where // zero: all rooms
+	After chat.ScheduledID
+	Limit int // as in ListScheduled
+}
+
+func (q ListRoomReminders) limit() int { return ListScheduled{Limit: q.Limit}.limit() }
+
+func (ListRoomReminders) level() uint8 { return chat.Safeguards }
+
+func (q ListRoomReminders) price(*Machine) (messages, bytes int) { return 0, q.limit() * perScheduled }
+
+func (q ListRoomReminders) answer(m *Machine, a asking) {
+	list, more, code := m.chat.RoomReminders(a.uid, q.Room, q.After, q.limit())
+	if code != chat.OK {
+		m.rejectQuery(a.call, code, a.out)
+		return
+	}
+	l := ScheduledList{List: list, More: more}
+	searching := time.Duration(m.chat.CountRoomReminders()) * costOfName
+	m.charge(&m.turns.people[a.fetch.place], reading, searching+time.Duration(l.size())*costOfReading)
+	m.answerNow(a, Reply{Scheduled: &l})
+}

@@ -16,7 +16,8 @@ import (
 // An item must not be sent early because one clock is wrong, and must be neither lost nor duplicated when the leader
 // changes (G23). Cluster time is unsuitable, because it stops during outages. The scheduler therefore uses the date
 // that the wall clocks of a majority of the voters have reached. It proposes a chat.Fire for each item that is due by
-// that date, and a chat.TellWriter for each author who must be notified of a failed, held or late item.
+// that date, and a chat.TellWriter for each account that must be notified, for example of a failed item. If the clocks
+// return from a jump, it proposes a chat.Rewind for the reminders that have followed them.
 //
 // The scheduler keeps nothing that the next leader needs. An item stays in the replicated state until its Fire is
 // applied, so a new leader finds all remaining work there. Apply ignores a Fire that is duplicated or out of date (see
@@ -115,6 +116,27 @@ func (s *scheduler) takeUp(m *Machine, date int64) {
 		if !busy[uid] {
 			s.fire(m, uid, date, &room)
 		}
+	}
+	s.rewind(m, busy, &room)
+}
+
+// rewind uses the upper bound of the majority's date, so that a slow clock in a minority repeats nothing.
+func (s *scheduler) rewind(m *Machine, busy map[chat.UID]bool, room *flightRoom) {
+	date := m.wall.MajorityDateAtMost(m.clockHost())
+	for c, repeat := range m.chat.Schedules().Rewinds(date) {
+		zone, known := m.wall.Zone(repeat.Zone, date)
+		if room.isFull() {
+			return
+		}
+		if !known || busy[c.Account] {
+			continue
+		}
+		if zone != nil {
+			c.Next = repeat.Next(date, func(at int64) int { return wallclock.OffsetSec(zone, at) })
+		}
+		w := waiting{own: ownEntry{c, date}}
+		w.call.DSeq = uint64(c.ID)
+		room.take(s.putInLine(m, c.Account, w, 1))
 	}
 }
 
@@ -222,7 +244,7 @@ func (*scheduler) entryOf(m *Machine, w *waiting) []byte {
 
 // applied has the items looked at again if the entry may have changed one, or ended a flight.
 func (s *scheduler) applied(m *Machine) {
-	if len(m.outcome.NotifyChanged) > 0 || len(s.flights) > 0 {
+	if len(m.outcome.NotifyChanged) > 0 || len(s.flights) > 0 || len(m.chat.Schedules().Untold()) > 0 {
 		s.lookAt = 0
 	}
 }

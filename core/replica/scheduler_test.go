@@ -273,3 +273,30 @@ func TestBotSchedules(t *testing.T) {
 	c.pass(2 * time.Second)
 	c.wantMessages("in the end", "robo", 1)
 }
+
+// A daily reminder resumes after all clocks were a year ahead. One slow clock beside a missing server rewinds nothing.
+func TestReminderResumesAfterAClockJump(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	c := newScheduling(t, 2)
+	c.do(0, chat.Schedule{Kind: chat.Reminder, Due: c.date(time.Hour), To: "u1", Body: "hi",
+		Repeat: chat.Repeat{Zone: "Summer", Minute: 9 * 60, Days: chat.EveryDay}})
+	dueIn := func() time.Duration {
+		return time.Duration(c.machines[c.leader].Chat().Schedules().FirstDue()-c.date(0)) * time.Millisecond
+	}
+	c.ahead = [3]time.Duration{year, year, year}
+	c.pass(11 * time.Second)
+	c.wantMessages("during the jump", "u1", 1)
+
+	c.isolate(raft.ID(c.other(2) + 1))
+	c.ahead[c.other(1)] = 0
+	c.pass(11 * time.Second)
+	if dueIn() < year {
+		t.Fatalf("one clock has rewound the reminder, which is due in %v", dueIn())
+	}
+	c.ahead = [3]time.Duration{}
+	c.pass(11 * time.Second)
+	if in := dueIn(); in < 0 || in > 24*time.Hour {
+		t.Errorf("the reminder is due in %v", in)
+	}
+	c.wantMessages("after the correction", "u1", 1)
+}

@@ -23,6 +23,7 @@ type conversations struct {
 	named   map[string][]uint64 // by name: the rooms that it has led to
 	items   []*scheduled
 	seesLog bool // the history has a call for each delivery of an item
+	renames bool // it may rename a user group
 
 	onlyName map[uint64]string // by id: the name of a room that surely never had another
 }
@@ -162,6 +163,8 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	case c.refused():
 	case c.isSend():
 		return operation{kind: send, number: c.answer.Seq, messages: text, unanswered: c.unknown()}, true
+	case c.inRoom(lin.RoomTell) && c.Name != "":
+		return operation{kind: send, number: c.answer.Seq, messages: []message{{author: servers, text: c.Body}}}, true
 	case c.inRoom(lin.RoomTell):
 		return operation{kind: send, number: c.answer.Seq, messages: []message{notice}, unanswered: c.unknown()}, true
 	case c.inRoom(lin.RoomCreate, lin.RoomCreatePrivate, lin.RoomTopic, lin.RoomArchive, lin.RoomCreateHook),

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"regexp"
 	"strings"
 )
 
@@ -56,6 +57,7 @@ type message struct {
 	prefix  string // if there is one, the server has put words between it and the text
 	edited  bool
 	anyText bool // the server has worded it, or has erased it with its author
+	renamed bool // it was scheduled, and the user groups in its text may have been renamed since
 }
 
 // A state is that of one object. Porcupine goes back to earlier states, so a step changes nothing that they share.
@@ -231,7 +233,14 @@ func (m message) matches(want message) bool {
 	return authorFits && textFits
 }
 
+// mentions matches a run of names, with the spaces and punctuation that a rename may change.
+var mentions = regexp.MustCompile(`(@[\w.-]+ ?[._-]*)+ ?`)
+
 func (m message) hasText(text string) bool {
+	if m.renamed {
+		m.text = mentions.ReplaceAllString(m.text, "@")
+		text = mentions.ReplaceAllString(text, "@")
+	}
 	return strings.HasPrefix(text, m.prefix) && strings.HasSuffix(text, m.text) && (m.prefix != "" || text == m.text)
 }
 

@@ -53,6 +53,7 @@ func (v *conversations) findScheduled(calls []*call) {
 		}
 	}
 	for _, c := range calls {
+		v.renames = v.renames || (c.isAdmin(lin.AdminRenameUserGroup) && !c.refused())
 		if c.inRoom(lin.RoomDeliver, lin.RoomTell) {
 			v.seesLog = true
 			v.identify(c.answer.Room, cmp.Or(between(c.Conv...), object{room: c.answer.Room}))
@@ -136,9 +137,9 @@ func (v *conversations) mayGoInto(it *scheduled, o object) bool {
 func (v *conversations) message(it *scheduled, text string) message {
 	switch {
 	case it.inRoom(lin.RoomSchedule):
-		return message{author: v.uids[it.Dev], text: text}
+		return message{author: v.uids[it.Dev], text: text, renamed: v.renames}
 	case it.inRoom(lin.RoomRemind):
-		return message{author: v.uids[it.Dev], text: "Reminder: " + text}
+		return message{author: v.uids[it.Dev], text: "Reminder: " + text, renamed: v.renames}
 	case it.Seq == 0:
 		return message{author: servers, text: "Reminder: " + text}
 	case text != "":

@@ -22,6 +22,8 @@ func everyday(cmd chat.Command) lin.Event {
 			chat.ReminderDone:   lin.RoomDone}
 		// the judge believes the refusal of an unknown operation
 		return aboutItem(cmp.Or(kinds[c.Op], lin.RoomCancel), c.ID)
+	case chat.ManageReminder:
+		return manageReminder(c)
 	case chat.ChangeUserGroup:
 		return changeUserGroup(c)
 	case chat.AddEmoji:
@@ -57,6 +59,20 @@ func changeScheduled(c chat.ChangeScheduled) lin.Event {
 		c.ID)
 	e.Body = either(changesText, c.Body, "")
 	e.Repeats = changesTime && c.Repeat != chat.Repeat{}
+	return e
+}
+
+func manageReminder(c chat.ManageReminder) lin.Event {
+	e := aboutItem(lin.RoomCancel, c.ID)
+	e.To = either(chat.IsRoom(c.Room), c.Room, "#") // no other name can succeed
+	switch c.Op {
+	case chat.SkipReminder: // histories have no dates
+		return other("skip-reminder")
+	case chat.TakeOverReminder:
+		e.Kind = lin.RoomRemind
+		e.Body = c.Body
+		e.Repeats = true
+	}
 	return e
 }
 

@@ -45,7 +45,7 @@ func boundToHistory(cmd chat.Command) bool {
 		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook,
 		chat.TakeHook, chat.Offboard,
 		chat.SetHookOption, chat.ChangeSidebar,
-		chat.RemoveFactor, chat.ChangeScheduled, chat.ManageScheduled:
+		chat.RemoveFactor, chat.ChangeScheduled, chat.ManageScheduled, chat.ManageReminder:
 		return true
 	}
 	return false

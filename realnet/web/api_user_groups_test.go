@@ -74,6 +74,22 @@ func TestAPIMentionsAUserGroup(t *testing.T) {
 	s.next().has("payload.event.type", "app_mention", eventText, "<!subteam^"+id+"|@oncall> help")
 }
 
+// A bot and a webhook get a warning if a mention misses somebody. The webhook's body stays "ok".
+func TestAPIWarnsOfAMissedMention(t *testing.T) {
+	room, b := botInOps(t, 1)
+	id := oncall(t, room, b)
+	operateOn(t, room.c, chat.CreateBot{Name: "outsider", Hash: chat.InviteHash{7}})
+	for people, want := range map[string]string{"ada": "", "ada,outsider": "mention_missed", "": "mention_missed"} {
+		operateOn(t, room.c, chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: "oncall", People: people})
+		text := "<!subteam^" + id + "> for " + people
+		b.ok("chat.postMessage", "channel", "ops", "text", text).has("warning", want)
+		answer, said := sender(t, room.c, 0).request("POST", room.path, fmt.Sprintf(`{"text": %q}`, text))
+		if got := answer.Header.Get("Parley-Warning"); said != "ok" || got != want {
+			t.Errorf("with the members %q: %s with the warning %q, want %q", people, said, got, want)
+		}
+	}
+}
+
 // A bot lists the custom emoji, fetches a picture with its token, and reacts with one.
 func TestAPIListsEmoji(t *testing.T) {
 	room, b := botInOps(t, 1)

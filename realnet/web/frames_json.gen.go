@@ -707,6 +707,16 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 		b = append(appendText(b, v), ',')
 	}
 	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"emptiedGroups":[`...)
+	for _, v := range m.GetEmptiedGroups() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"reminders":[`...)
+	for _, v := range m.GetReminders() {
+		b = append(appendLeftReminderJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
 	return closeJSON(b, '}')
 }
 
@@ -1007,6 +1017,13 @@ func appendHookJSON(b []byte, m *wire.Hook) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendLeftReminderJSON(b []byte, m *wire.LeftReminder) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	b = append(appendText(append(b, `"room":`...), m.GetRoom()), ',')
+	return closeJSON(b, '}')
+}
+
 func appendScheduledJSON(b []byte, m *wire.Scheduled) []byte {
 	b = append(b, '{')
 	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
@@ -1036,6 +1053,7 @@ func appendScheduledJSON(b []byte, m *wire.Scheduled) []byte {
 	b = append(strconv.AppendInt(append(b, `"lastDue":`...), m.GetLastDue(), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"sentIn":`...), m.GetSentIn(), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"sentSeq":`...), m.GetSentSeq(), 10), ',')
+	b = append(appendText(append(b, `"author":`...), m.GetAuthor()), ',')
 	return closeJSON(b, '}')
 }
 

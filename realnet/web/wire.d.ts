@@ -141,6 +141,8 @@ declare namespace Sent {
     changeScheduled: ChangeScheduled;
     manageScheduled: ManageScheduled;
     listScheduled: ListScheduled;
+    manageReminder: ManageReminder;
+    listRoomReminders: ListRoomReminders;
     holdScheduled: HoldScheduled;
     changeUserGroup: ChangeUserGroup;
     listUserGroups: ListUserGroups;
@@ -757,6 +759,26 @@ declare namespace Sent {
     | 'SCHEDULED_OP_DONE';
 
   type ListScheduled = {
+    after?: number | `${bigint}`;
+    limit?: number;
+  };
+
+  type ManageReminder = {
+    id?: number | `${bigint}`;
+    op?: ReminderOp;
+    room?: string;
+    due?: number | `${bigint}`;
+    body?: string;
+  };
+
+  type ReminderOp =
+    | 'REMINDER_OP_UNSPECIFIED'
+    | 'REMINDER_OP_SKIP'
+    | 'REMINDER_OP_CANCEL'
+    | 'REMINDER_OP_TAKE_OVER';
+
+  type ListRoomReminders = {
+    room?: Where;
     after?: number | `${bigint}`;
     limit?: number;
   };
@@ -1470,6 +1492,13 @@ declare namespace Received {
     withTo: Array<string>;
     withoutTo: Array<string>;
     userGroups: Array<string>;
+    emptiedGroups: Array<string>;
+    reminders: Array<LeftReminder>;
+  };
+
+  type LeftReminder = {
+    id: number;
+    room: string;
   };
 
   type ScheduledList = {
@@ -1497,6 +1526,7 @@ declare namespace Received {
     lastDue: number;
     sentIn: number;
     sentSeq: number;
+    author: string;
   };
 
   type ScheduledKind =

@@ -62,6 +62,7 @@ func encodeBelongings(b *chat.Belongings) *Belongings {
 		Bots:    clone(b.Bots), OtherBots: clone(b.OtherBots), More: b.More,
 		ResetLinks: uint32(b.ResetLinks), Groups: uint32(b.Groups), Reports: uint32(b.Reports),
 		WithTo: clone(b.WithTo), WithoutTo: clone(b.WithoutTo), UserGroups: clone(b.UserGroups),
+		EmptiedGroups: clone(b.EmptiedGroups), Reminders: encodeLeftReminders(b.Reminders),
 	}
 }
 
@@ -70,8 +71,9 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 	hooks, badHooks := decodeHooks(&HookList{Hooks: w.GetHooks()})
 	invites, badInvites := DecodeInvites(&InviteList{Open: w.GetInvites()})
 	devices, badDevices := decodeDevices(&DeviceList{Name: w.GetName(), Devices: w.GetDevices()})
+	reminders, badReminders := decodeEach("reminders", w.GetReminders(), decodeLeftReminder)
 	badNames := errors.Join(texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()),
-		texts("user groups", w.GetUserGroups()))
+		texts("user groups", w.GetUserGroups()), texts("user groups", w.GetEmptiedGroups()), badReminders)
 	return &chat.Belongings{
 			UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(),
 			Suspended: w.GetSuspended(), Deleted: w.GetDeleted(),
@@ -79,6 +81,7 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 			Bots: clone(w.GetBots()), OtherBots: clone(w.GetOtherBots()), More: w.GetMore(),
 			ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
 			WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()), UserGroups: clone(w.GetUserGroups()),
+			EmptiedGroups: clone(w.GetEmptiedGroups()), Reminders: reminders,
 		}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()),
 			texts("bots", w.GetOtherBots()))
 }

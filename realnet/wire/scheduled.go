@@ -85,6 +85,32 @@ var scheduledRows = []*callRow{
 		},
 		noTexts[replica.ListScheduled],
 	),
+	call(
+		func(c chat.ManageReminder) *Call_ManageReminder {
+			return &Call_ManageReminder{&ManageReminder{Id: uint64(c.ID), Op: ReminderOp(c.Op), Room: c.Room,
+				Due: c.Due, Body: []byte(c.Body)}}
+		},
+		func(w *Call) (chat.ManageReminder, error) {
+			m := w.GetManageReminder()
+			return chat.ManageReminder{ID: chat.ScheduledID(m.GetId()), Op: chat.ReminderOp(enumByte(m.GetOp())),
+				Room: NormalRoomName(m.GetRoom()), Due: m.GetDue(), Body: string(m.GetBody())}, nil
+		},
+		func(c chat.ManageReminder) error {
+			return errors.Join(text("room", c.Room), checkScheduled(c.Body, "", chat.Repeat{}))
+		},
+	),
+	call(
+		func(q replica.ListRoomReminders) *Call_ListRoomReminders {
+			return &Call_ListRoomReminders{&ListRoomReminders{Room: encodeAbout(q.Room), After: uint64(q.After),
+				Limit: encodeLimit(q.Limit)}}
+		},
+		func(w *Call) (replica.ListRoomReminders, error) {
+			m := w.GetListRoomReminders()
+			return replica.ListRoomReminders{Room: decodeWhere(m.GetRoom()), After: chat.ScheduledID(m.GetAfter()),
+				Limit: limit(m.GetLimit())}, nil
+		},
+		func(q replica.ListRoomReminders) error { return text("room", q.Room.Name) },
+	),
 }
 
 func checkScheduled(body string, files chat.FileIDs, repeat chat.Repeat) error {
@@ -133,6 +159,7 @@ func encodeScheduledList(l *replica.ScheduledList) *ScheduledList {
 			Placement: Placement(s.Placement), Files: encodeAttachments(s.Files), About: encodeAbout(s.About),
 			AboutSeq: s.AboutSeq,
 			Cause:    string(s.Cause), Label: s.Label, LastDue: s.LastDue, SentIn: uint64(s.SentIn), SentSeq: s.SentSeq,
+			Author: s.Author,
 		})
 	}
 	return w
@@ -155,7 +182,19 @@ func decodeScheduled(w *Scheduled) (chat.Scheduled, error) {
 		About: decodeWhere(w.GetAbout()), AboutSeq: w.GetAboutSeq(), Cause: chat.Code(w.GetCause()),
 		Label:   w.GetLabel(),
 		LastDue: w.GetLastDue(), SentIn: chat.ConversationID(w.GetSentIn()), SentSeq: w.GetSentSeq(),
+		Author: w.GetAuthor(),
 	}
-	badTexts := texts("names", []string{s.To, s.About.Name, s.Label})
+	badTexts := texts("names", []string{s.To, s.About.Name, s.Label, s.Author})
 	return s, errors.Join(badFiles, badTexts, checkScheduled(s.Body, "", s.Repeat), code(w.GetCause()))
+}
+
+func encodeLeftReminders(list []chat.LeftReminder) (w []*LeftReminder) {
+	for _, r := range list {
+		w = append(w, &LeftReminder{Id: uint64(r.ID), Room: r.Room})
+	}
+	return w
+}
+
+func decodeLeftReminder(w *LeftReminder) (chat.LeftReminder, error) {
+	return chat.LeftReminder{ID: chat.ScheduledID(w.GetId()), Room: w.GetRoom()}, text("room", w.GetRoom())
 }

@@ -79,6 +79,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos), Sections: a.listedSections(pos)}}, true
 	case replica.ListScheduled:
 		return answer{scheduled: m.listScheduled(a, q, pos)}, true
+	case replica.ListRoomReminders:
+		return m.listRoomReminders(a, q, pos), true
 	case replica.ListMessages:
 		return answer{code: m.listMessagesRefusal(a, q, pos)}, true
 	case replica.Typing: // it is never refused

@@ -76,6 +76,7 @@ func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome)
 	}
 	p.posts = append(p.posts, storedPost{c.Key, m.at.Index})
 	p.lastDate.set(m.at.Index, c.Date)
+	m.checkPost(p, got)
 	m.noteLayout(c, r)
 	m.observer.Met(coverage.BotCommanded)
 	return r

@@ -186,6 +186,12 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 		return admin && r.has(pos) && (r.by == a || r.of.Author == a.UID)
 	})
 	b.UserGroups = m.userGroupsOf(a, by, pos)
+	for _, g := range when(admin, m.UserGroups(pos)) {
+		if s := g.state.at(pos); len(s.members) == 1 && s.members[0] == a {
+			b.EmptiedGroups = append(b.EmptiedGroups, s.name)
+		}
+	}
+	b.Reminders = m.leftReminders(a, by, pos)
 	return answer{belongings: b}
 }
 

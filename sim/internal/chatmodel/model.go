@@ -137,6 +137,8 @@ type entry struct {
 
 	delivers     *Item      // the scheduled item that it sends, or tries to
 	itemsChanged []*Account // whose scheduled items it has changed
+	afterRewind  bool       // see SentAfterRewind
+	onlyDebts    bool       // see ToldOnlyDebts
 }
 
 // counter names the unread count of an account in a conversation.
@@ -328,7 +330,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.ConfirmRestore:
 		m.confirmRestore(c)
 		m.confirmItems(c.Epoch)
-	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.HoldScheduled, chat.Fire, chat.TellWriter:
+	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.HoldScheduled, chat.Fire, chat.TellWriter,
+		chat.ManageReminder, chat.Rewind:
 		return m.laterCommand(e, by, c, got)
 	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe,
 		chat.Unsubscribe, chat.Notified:

@@ -26,6 +26,8 @@ type Program struct {
 	refusal  past[chat.BotRefusal]
 	delivery delivery
 	posts    []storedPost // all that have taken effect, also those whose keys are forgotten
+
+	toldMiss toldMiss
 }
 
 type storedPost struct {
@@ -310,6 +312,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	m.observer.Met(cmp.Or(when(p.Room != nil, coverage.HookPosted), coverage.BotPosted))
 	p.posts = append(p.posts, storedPost{c.Key, m.at.Index})
 	p.lastDate.set(m.at.Index, c.Date)
+	m.checkPost(p, outcome)
 	m.noteLayout(c, m.PostResult(m.want.message))
 	return m.PostResult(m.want.message)
 }

@@ -33,6 +33,9 @@ type Item struct {
 	terms     past[Terms]
 	untold    news     // what its writer is yet to be told
 	sentTexts []string // that have become messages
+
+	groups  []*UserGroup // that its writer has mentioned
+	rewound bool         // since it was last sent
 }
 
 // Terms are the parts of an item that change.
@@ -49,11 +52,14 @@ type Terms struct {
 	lastDue int64
 	sentIn  chat.ConversationID
 	sentSeq uint64
+	leap    leap
 }
 
 // schedule is the cluster's part of scheduled items.
 type schedule struct {
-	items []*Item // by id
+	items    []*Item // by id
+	debts    []*debt // the oldest first
+	hadDebts bool
 
 	confirmedAt    uint64 // the entry of the last restore's confirmation …
 	confirmedDate  int64  // … its date …
@@ -116,8 +122,10 @@ func (m *Model) endItem(it *Item) {
 
 // endItemsOf follows the deletion of an account.
 func (m *Model) endItemsOf(a *Account) {
-	for _, it := range m.itemsOf(a, Now) {
+	m.later.debts = filter(m.later.debts, func(d *debt) bool { return d.to != a })
+	for _, it := range slices.Backward(m.itemsOf(a, Now)) {
 		m.observer.Met(coverage.ItemErased)
+		m.tellRoom(it)
 		it.until = m.at.Index
 		m.noteItemsChanged(a)
 	}
@@ -147,6 +155,10 @@ func (m *Model) laterCommand(e *Entry, by *Account, cmd chat.Command, got *chat.
 		return m.manageItem(e, by, c, got)
 	case chat.HoldScheduled:
 		return m.holdScheduled(by, c)
+	case chat.ManageReminder:
+		return m.manageReminder(e, by, c)
+	case chat.Rewind:
+		m.rewind(c)
 	case chat.Fire:
 		return m.fire(e, c, got)
 	case chat.TellWriter:
@@ -247,6 +259,7 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	m.observer.Met(coverage.ItemScheduled)
 	m.metIf(by.IsProgram(), coverage.ItemScheduledByBot)
 	m.later.items = append(m.later.items, it)
+	it.groups = m.groupsNamed(c.Body)
 	m.holdFiles(it, c.Files)
 	m.setTerms(it, Terms{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
 		Version: m.at.Index})
@@ -359,6 +372,7 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 		r = m.refuseTime(e, it.Kind, c.Due, c.Repeat)
 		t = t.pendingAt(c.Due)
 		t.Repeat = c.Repeat
+		t.leap = leap{}
 	}
 	if newText {
 		_, code := m.filesOf(by, chat.Send{Body: c.Body, Files: c.Files}, it)
@@ -371,6 +385,9 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 		return r
 	}
 	m.observer.Met(coverage.ItemChanged)
+	if newText {
+		it.groups = m.groupsNamed(c.Body)
+	}
 	m.holdFiles(it, t.Files)
 	return m.reschedule(it, t)
 }
@@ -410,6 +427,7 @@ func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *c
 			return r
 		}
 		m.observer.Met(coverage.ReminderPutOff)
+		t.leap = leap{}
 		return m.reschedule(it, t.pendingAt(c.Due))
 	case c.Op != chat.ReminderDone || (!it.IsOwnReminder() && !t.Repeats()):
 		return refusal(chat.BadSchedule)

@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// What a writer sees of scheduled items, and which of their texts must be gone. Nobody else sees anything of them.
+// What a writer sees of scheduled items, and which of their texts must be gone. scheduled_rooms.go has what others see.
 
 // listScheduled leaves out the limit on a page's bytes, which no world reaches.
 func (m *Model) listScheduled(a *Account, q replica.ListScheduled, pos uint64) *replica.ScheduledList {
@@ -74,6 +74,7 @@ func (m *Model) CompareItems(s *chat.State) bool {
 	for _, a := range m.want.itemsChanged {
 		m.compareItemsOf(a, s)
 	}
+	m.compareUntold(s)
 	return len(m.want.itemsChanged) > 0
 }
 
@@ -112,7 +113,8 @@ func (m *Model) erasedItemTexts() (list []ErasedText) {
 		for i, t := range it.terms {
 			gone := it.until
 			if i+1 < len(it.terms) {
-				gone = when(it.terms[i+1].value.Body != t.value.Body, it.terms[i+1].since)
+				next := it.terms[i+1] // with the same version, it differs only by the name of a user group
+				gone = when(next.value.Body != t.value.Body && next.value.Version != t.value.Version, next.since)
 			}
 			if gone != 0 && t.value.Body != "" && !slices.Contains(it.sentTexts, t.value.Body) {
 				list = append(list, ErasedText{t.value.Body, gone})

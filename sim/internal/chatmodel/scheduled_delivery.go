@@ -29,8 +29,11 @@ const (
 const linesInNotice = 5
 
 // Awaiting gives the first item on which the leader has to act at a date, or nil: it is due, or its
-// writer is yet to be told of it.
+// writer or somebody else is yet to be told of it.
 func (m *Model) Awaiting(date int64) (next *Item) {
+	if len(m.later.debts) > 0 {
+		return m.later.debts[0].about
+	}
 	since := func(it *Item) int64 { return cmp.Or(when[int64](it.untold != "", -1), it.At(Now).Due) }
 	for _, it := range m.later.items {
 		awaits := it.exists() && since(it) != 0 && since(it) <= date
@@ -72,6 +75,7 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 	released := m.later.confirmedAt > c.Fork && t.Due > m.later.confirmedDate
 	after := t.pendingAt(when(t.Repeats(), c.Next))
 	after.lastDue = t.Due
+	after.leap = m.leapOf(it)
 	e.Evidence, _ = chat.DecodeEvidence([]byte(c.Evidence))
 	switch {
 	case t.Repeats() && c.Next <= m.at.Date:
@@ -95,12 +99,55 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 		m.observer.Met(coverage.ItemSent)
 		m.metIf(inherited, coverage.InheritedItemSent)
 		m.metIf(t.Repeats() && t.sentSeq != 0, coverage.ReminderRepeated)
+		m.want.afterRewind = it.rewound
+		it.rewound = false
+		m.checkAudience(it, got)
 		m.sent(it, after, r, m.at.Date-t.Due > int64(m.sizes.LateAfterMs))
 	default:
 		m.failed(it, after, r)
 	}
 	return r
 }
+
+// halfDayMs is the least jump of the clocks that a repeating reminder undoes.
+const halfDayMs = dayMs / 2
+
+// leap is the range of dates over which the clocks may have jumped while a reminder has followed them. Zero: none.
+type leap struct{ from, to int64 }
+
+// leapOf returns the leap of an item after the entry has handled its present time.
+func (m *Model) leapOf(it *Item) leap {
+	t := it.At(Now)
+	if t.leap == (leap{}) {
+		isLeap := m.at.Level >= chat.Safeguards && t.Repeats() && m.at.Date >= t.Due+halfDayMs
+		return when(isLeap, leap{max(it.created, when(t.lastDue < t.Due, t.lastDue)), m.at.Date})
+	}
+	return leap{t.leap.from, m.at.Date}
+}
+
+// rewind takes the date and the next time from the leader, as fire does.
+func (m *Model) rewind(c chat.Rewind) {
+	it := m.Item(c.ID)
+	if !it.exists() || it.Writer.UID != c.Account {
+		return
+	}
+	t := it.At(Now)
+	isCurrent := t.Version == c.Version && t.Due == c.Due && t.Due != 0
+	isBack := t.leap != leap{} && t.leap.from <= m.at.Date+halfDayMs && m.at.Date+halfDayMs <= t.leap.to
+	if isCurrent && isBack {
+		m.observer.Met(coverage.ReminderRewound)
+		t.leap = leap{}
+		t.Due = min(t.Due, max(c.Next, m.at.Date))
+		it.rewound = true
+		m.setTerms(it, t)
+	}
+}
+
+// SentAfterRewind says that the last entry has sent a reminder for the first time since it was rewound.
+func (m *Model) SentAfterRewind() bool { return m.want.afterRewind }
+
+// ToldOnlyDebts says that the last entry has written a notice which names no failed, held or late item of its reader.
+func (m *Model) ToldOnlyDebts() bool { return m.want.onlyDebts }
 
 func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
 	a, code := m.devicesOf(c.Name, by, Now)
@@ -152,6 +199,10 @@ func (m *Model) failed(it *Item, t Terms, r chat.Result) {
 	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit
 	if isOldNews := passes && it.At(Now).State == chat.Failed; !isOldNews {
 		it.report(wasNotSent)
+		m.owe(when(it.Writer.IsProgram(), responsibleFor(it.Writer)), it, it.title(), string(wasNotSent), string(r.Code))
+	}
+	if !passes {
+		m.tellRoom(it)
 	}
 	t.State = chat.Failed
 	t.Due = when(passes, t.Due)
@@ -289,12 +340,15 @@ func (m *Model) ownerOf(msg *Message) *Account {
 // tellWriter takes the words of a notice from core, if they say all that they must.
 func (m *Model) tellWriter(a *Account, got *chat.Outcome) {
 	untold := filter(m.itemsOf(a, Now), func(it *Item) bool { return it.untold != "" })
-	if len(untold) == 0 {
+	debts := m.takeDebts(a)
+	if len(untold)+len(debts) == 0 {
 		return
 	}
+	m.want.onlyDebts = len(untold) == 0
 	m.observer.Met(coverage.WriterTold)
 	text := cmp.Or(got.Message, &chat.Message{}).Body
 	lines := strings.Split(text, "\n")
+	m.checkPaid(debts, lines)
 	for i, it := range untold {
 		want := fmt.Sprintf("Scheduled %s %d", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
 		isNamed := i < len(lines) && (strings.HasPrefix(lines[i], want+" ") || strings.HasPrefix(lines[i], want+","))

@@ -244,6 +244,8 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		text = c.Body
 	case chat.ChangeScheduled:
 		text = c.Body
+	case chat.ManageReminder:
+		text = c.Body
 	case chat.Subscribe:
 		text = c.Endpoint + c.PublicKey + c.Auth + c.ServerKey + c.Page
 	case chat.CreateHook:

@@ -90,6 +90,9 @@ func (m *Model) changeUserGroup(by *Account, c chat.ChangeUserGroup) chat.Result
 		m.userGroups = append(m.userGroups, g)
 	}
 	old := g.state.now()
+	if c.Op == chat.DeleteUserGroup || c.Op == chat.RenameUserGroup {
+		m.followGroup(g, when(c.Op == chat.RenameUserGroup, next.name))
+	}
 	if c.Op == chat.DeleteUserGroup {
 		g.until = m.at.Index
 		m.want.regroups = true

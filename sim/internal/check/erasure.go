@@ -131,6 +131,8 @@ func textOf(cmd chat.Command) string {
 		return c.Body
 	case chat.ChangeScheduled:
 		return c.Body
+	case chat.ManageReminder:
+		return c.Body
 	case chat.Post:
 		return c.Body + textOf(c.Carried())
 	case chat.ImportMessage:

@@ -118,8 +118,14 @@ func (l *laterCheck) stepped(step view.Step) {
 			continue
 		}
 		req, _ := replica.DecodeRequest(list[0].Data)
-		if c, ok := req.Command.(chat.Fire); ok {
+		switch c := req.Command.(type) {
+		case chat.Fire:
 			l.proposed(s, c, stampOf(&list[0]).Date)
+		case chat.Rewind:
+			if it := l.k.Ledger.Model.Item(c.ID); it != nil {
+				next := chat.Fire{ID: c.ID, Due: c.Due, Next: c.Next}
+				l.checkNext(s, it.At(c.Version).Repeat, next, stampOf(&list[0]).Date)
+			}
 		}
 	}
 }
@@ -241,12 +247,12 @@ func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, da
 func (l *laterCheck) applied(a Applied) {
 	k := l.k
 	m := k.Ledger.Model
-	if len(m.EverItems()) == 0 || k.found.Failed() {
+	if !m.UsesScheduler() || k.found.Failed() {
 		return
 	}
 	k.Looked(ofLater)
 	k.noteDelivery(a)
-	if !m.CompareItems(k.Ledger.Chat) {
+	if !m.CompareItems(k.Ledger.Chat) && !m.ToldOnlyDebts() {
 		return
 	}
 	switch c := a.Command.(type) {
@@ -272,12 +278,16 @@ func (k *Checks) noteDelivery(a Applied) {
 		call.Kind = lin.RoomDeliver
 		call.Seq = uint64(c.ID)
 		call.After = uint64(c.Due)
+		call.Repeats = k.Ledger.Model.SentAfterRewind()
 		if pair := a.Outcome.Result.Members; pair != [2]chat.UID{} {
 			call.Conv = slices.Compact([]uint64{uint64(min(pair[0], pair[1])), uint64(max(pair[0], pair[1]))})
 		}
 	case chat.TellWriter:
 		call.Kind = lin.RoomTell
 		call.Conv = []uint64{uint64(c.Account)}
+		if k.Ledger.Model.ToldOnlyDebts() {
+			call.Name = k.Ledger.Model.Account(c.Account).Name
+		}
 	default:
 		return
 	}
@@ -336,7 +346,7 @@ func (l *laterCheck) followClocks() {
 // since a time.
 func (l *laterCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.Item {
 	k := l.k
-	if len(k.Ledger.Model.EverItems()) == 0 {
+	if !k.Ledger.Model.UsesScheduler() {
 		return nil
 	}
 	lead, healthy := k.healthy(since)

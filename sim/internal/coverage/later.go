@@ -30,13 +30,30 @@ const (
 	ReminderDone        plan.Mark = "reminder marked done"
 	ReminderHidesTarget plan.Mark = "reminder about a message that its owner may no longer read"
 	StatusEnded         plan.Mark = "status ends as scheduled"
+
+	ItemMissedSomebody  plan.Mark = "scheduled item cannot alert somebody whom it addresses"
+	ItemAddressedWriter plan.Mark = "scheduled item addresses its own writer"
+	ItemFollowedGroup   plan.Mark = "scheduled item follows a renamed user group"
+	ItemLostGroup       plan.Mark = "scheduled item loses its user group"
+	PostMissedSomebody  plan.Mark = "program's post cannot alert a member of a user group"
+	RoomReminderListed  plan.Mark = "room's reminder listed by a manager"
+	RoomReminderTaken   plan.Mark = "room's reminder taken over"
+	RoomReminderStopped plan.Mark = "room's reminder stops with its writer"
+	ReminderSkipped     plan.Mark = "repeating reminder skips a time on request"
+	ReminderRewound     plan.Mark = "repeating reminder rewound after a jump of the clocks"
 )
 
-var laterMarks = []plan.Mark{
+// AudienceMarks lists those of the audience rule and of rooms' reminders, which a crowd must meet.
+func AudienceMarks() []plan.Mark {
+	return []plan.Mark{ItemMissedSomebody, ItemAddressedWriter, ItemFollowedGroup, ItemLostGroup, PostMissedSomebody,
+		RoomReminderListed, RoomReminderTaken, RoomReminderStopped, ReminderSkipped}
+}
+
+var laterMarks = append([]plan.Mark{
 	ItemScheduled, ItemScheduledByBot, ItemChanged, ItemCancelled, ItemGone, ItemOvertaken, ItemSent,
 	ItemSentNow, ItemSentToThread,
 	ItemSentWithFiles, ItemSentLate, ItemFailed, ItemOfLeaver, ItemHeld, InheritedItemSent, ItemErased,
 	ItemListed, WriterTold,
 	OwnReminderSent, ReminderRepeated, ReminderPutOff, ReminderDone, ReminderHidesTarget, StatusEnded,
-	ItemHeldForReview, LeaversItemHeld,
-}
+	ItemHeldForReview, LeaversItemHeld, ReminderRewound,
+}, AudienceMarks()...)

@@ -18,7 +18,7 @@ const dayMs = 24 * 3600 * 1000
 func (c *crowd) useLater(name string) {
 	if c.model.Level() >= chat.Everyday {
 		pick(c, c.scheduleAnything, c.scheduleAnything, c.loseRights, c.loseRights, c.keepReminder, c.fillSchedule,
-			c.scheduleAsBot, c.scheduleAsBot)(name)
+			c.scheduleAsBot, c.scheduleAsBot, c.changeAudience, c.changeAudience, c.shareReminder, c.shareReminder)(name)
 	}
 }
 

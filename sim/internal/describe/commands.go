@@ -62,7 +62,8 @@ func Command(c chat.Command) string {
 	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport,
 		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport, chat.FinishRestore:
 		return importCommand(c)
-	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.Fire, chat.TellWriter:
+	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.Fire, chat.TellWriter,
+		chat.ManageReminder, chat.Rewind:
 		return laterCommand(c)
 	case chat.SetProfile:
 		return fmt.Sprintf("set %s of the profile, from %.30q",
@@ -380,6 +381,8 @@ func Query(q replica.Query) string {
 		return "list the user groups"
 	case replica.ListScheduled:
 		return "list its scheduled messages and reminders"
+	case replica.ListRoomReminders:
+		return "list the reminders of the rooms that it manages"
 	case replica.ListChoices:
 		return "list its choices"
 	case replica.ListEmoji:

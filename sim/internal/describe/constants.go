@@ -52,6 +52,8 @@ func constantNames(t reflect.Type) []string {
 		return []string{chat.CancelScheduled: "cancel", chat.SendScheduledNow: "send now",
 			chat.PutOffReminder: "put off",
 			chat.ReminderDone:   "done"}
+	case reflect.TypeFor[chat.ReminderOp]():
+		return []string{chat.SkipReminder: "skip", chat.CancelReminder: "cancel", chat.TakeOverReminder: "take over"}
 	case reflect.TypeFor[chat.ScheduledParts]():
 		return combinations("text", "time")
 	case reflect.TypeFor[chat.Reach]():

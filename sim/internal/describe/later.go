@@ -25,6 +25,17 @@ func laterCommand(cmd chat.Command) string {
 		if c.Op != 0 && int(c.Op) < len(forms) {
 			return fmt.Sprintf(forms[c.Op], c.ID)
 		}
+	case chat.ManageReminder:
+		switch what := fmt.Sprintf("reminder %d of %q", c.ID, c.Room); c.Op {
+		case chat.SkipReminder:
+			return "skip " + what + " until " + date(c.Due)
+		case chat.CancelReminder:
+			return "cancel " + what
+		case chat.TakeOverReminder:
+			return fmt.Sprintf("take over %s with the text %q, from %s", what, c.Body, date(c.Due))
+		}
+	case chat.Rewind:
+		return fmt.Sprintf("rewind reminder %d from %s to %s", c.ID, date(c.Due), date(c.Next))
 	case chat.Fire:
 		next := either(c.Next == 0, "", ", and is next due at "+date(c.Next))
 		return fmt.Sprintf("send scheduled item %d, which is due at %s%s", c.ID, date(c.Due), next)

@@ -83,7 +83,7 @@ func scheduleOf(c *world.Client, r *plan.Roll, s chat.Send) chat.Schedule {
 // drawSend makes a message for a room, a thread, a group or one person. It may quote another.
 func drawSend(c *world.Client, r *plan.Roll, op plan.Op, i int) chat.Send {
 	v, root := meetingPlace(c, r)
-	cmd := chat.Send{To: address(c, r, v), Body: text(c, r, op, i)}
+	cmd := chat.Send{To: address(c, r, v), Body: text(c, r, op, i) + drawAudience(c, r)}
 	switch kind := r.UpTo(10); {
 	case kind < 4 && root != 0:
 		cmd.ReplyTo = root
@@ -135,7 +135,7 @@ func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
 
 func remind(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, seq := meetingPlace(c, r)
-	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDue(c, r), Body: text(c, r, op, 0)}
+	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDue(c, r), Body: text(c, r, op, 0) + drawAudience(c, r)}
 	if r.UpTo(5) < 2 {
 		cmd.Repeat = model(c).DrawRepeat(r.UpTo)
 	}
@@ -198,6 +198,9 @@ const longestWaitMs = 700
 
 // revisit often waits until the item is due, so that the command and the leader's entry meet.
 func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
+	if r.UpTo(3) == 0 && manageReminder(c, r, op) {
+		return
+	}
 	it := someItem(c, r, account(c))
 	if it == nil {
 		pick(r, schedule, remind)(c, r, op)
@@ -223,6 +226,8 @@ func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
 	switch kind := r.UpTo(12); {
 	case it == nil:
 		schedule(c, r, op)
+	case kind%2 == 0 && slices.ContainsFunc(model(c).UserGroups(chatmodel.Now), it.MeansUserGroup):
+		changeAudience(c, r, it)
 	case kind == 0:
 		w.AskServer(r, chat.Set{Name: pick(r, "max-scheduled", "cluster-scheduled"),
 			Value: pick(r, "6", "1000", "1000")})

@@ -52,7 +52,7 @@ func (w *World) awaitItems(within, limit time.Duration, since string) {
 
 // settleItems comes before the final reads, which should see every message.
 func (w *World) settleItems() {
-	if len(w.model().EverItems()) > 0 {
+	if w.model().UsesScheduler() {
 		w.awaitItems(3*time.Second, settleLimit, "all has healed")
 	}
 }
@@ -93,7 +93,7 @@ type laterDrill struct {
 	writer *chatmodel.Device
 }
 
-// drillLater plays two of four scenarios.
+// drillLater plays two of five scenarios.
 func (w *World) drillLater() {
 	d := laterDrill{World: w, r: w.Roll("later drill", 0)}
 	for _, open := range w.Checks.Ledger.Open(0) {
@@ -120,7 +120,7 @@ func (w *World) drillLater() {
 	}
 	w.commitForDrill(orders)
 	w.awaitItems(0, settleLimit, "the clocks are set right")
-	scenarios := []func(){d.killWhenDue, d.passSeasons, d.setMinorityWrong, d.changeWhenDue}
+	scenarios := []func(){d.killWhenDue, d.passSeasons, d.setMinorityWrong, d.changeWhenDue, d.returnFromFuture}
 	for i, first := 0, d.r.UpTo(len(scenarios)); i < 2 && w.failure == nil; i++ {
 		scenarios[(first+i)%len(scenarios)]()
 	}
@@ -229,4 +229,32 @@ func (d laterDrill) changeWhenDue() {
 			[]crowd.Order{{Device: d.writer.ID, Command: commands[d.r.UpTo(len(commands))]}})
 		d.awaitItems(time.Second, plainLimit, "its writer has come back to it")
 	}
+}
+
+// returnFromFuture sets all clocks far beyond the next time of a repeating reminder, and then corrects them. The
+// reminder must return to its first time after the true date.
+func (d laterDrill) returnFromFuture() {
+	if d.Checks.Level() < chat.Safeguards {
+		return
+	}
+	it := d.schedule(chat.Schedule{Kind: chat.Reminder, Repeat: d.model().DrawRepeat(d.r.UpTo)})
+	d.awaitItems(time.Second, failoverLimit, "it was scheduled")
+	if it == nil || it.At(chatmodel.Now).Due == 0 {
+		return
+	}
+	before := it.At(chatmodel.Now).Due
+	by := time.Duration(before-d.Date())*time.Millisecond + d.r.Between(check.Day, 400*check.Day)
+	d.announce("all clocks are %d days ahead", by/check.Day)
+	for _, s := range d.Servers {
+		s.wall.ahead = by
+	}
+	d.awaitItems(0, settleLimit, "the clocks have jumped")
+	d.announce("the clocks are corrected")
+	d.setClocksRight()
+	hasResumed := func() bool { return it.At(chatmodel.Now).Due <= before }
+	if !d.runUntil(settleLimit, hasResumed) && d.isWhole() {
+		d.fail("later", "a repeating reminder stays in the future after the clocks are corrected\nthe item is %s",
+			d.model().ItemText(it))
+	}
+	d.awaitItems(time.Second, settleLimit, "the clocks are corrected")
 }

@@ -305,6 +305,19 @@ func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 	return date, max(r.began+roundWait-h.Now(), 0)
 }
 
+// MajorityDateAtMost returns the lowest date that a quorum's clocks had not passed in the last round, or 0. It is later
+// than MajorityDate if voters are missing, and a minority of slow clocks cannot lower it.
+func (c *Clock) MajorityDateAtMost(h Host) (date int64) {
+	r := &c.round
+	for _, a := range r.answers {
+		isBehind := func(id raft.ID) bool { return r.hasAnswered(id) && !r.hasReached(id, a.date+1) }
+		if (date == 0 || a.date < date) && h.Members().Quorum(isBehind) {
+			date = a.date
+		}
+	}
+	return date
+}
+
 // NextRoundAt returns when to ask again whether the majority has reached a date. For date 0, it returns when the last
 // round expires.
 func (c *Clock) NextRoundAt(h Host, date int64) time.Duration {

@@ -38,7 +38,13 @@ func (c *apiCall) givePost(key string, post replica.Post, refusal error) (replic
 		copy(post.Key[:], sum[:])
 	}
 	if refusal == nil {
-		return c.ask(post)
+		r, err := c.ask(post)
+		if send, sends := post.Command.(chat.Send); sends && err == nil {
+			if missed := c.cfg.Gateway.MissedByPost(c.ctx, post.Hash, r.Result.Conversation, send.Body); missed != "" {
+				c.warn(mentionMissed, "not everyone was notified: "+missed)
+			}
+		}
+		return r, err
 	}
 	post.Command = nil
 	post.CheckOnly = true

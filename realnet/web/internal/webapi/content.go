@@ -18,6 +18,7 @@ const (
 	partsLeftOut     = "parts_left_out" // buttons and the like
 	messageTruncated = "message_truncated"
 	noSuchSubteam    = "no_such_subteam" // <!subteam^ID> names no user group
+	mentionMissed    = "mention_missed"  // a user group is empty, or a member is suspended or not in the conversation
 )
 
 // turnsMentionsOff reads a message's arguments link_names and parse. A bare @name mentions, unless they turn that off.

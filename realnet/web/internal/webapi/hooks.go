@@ -116,12 +116,14 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	}
 	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postWithin)
 	defer cancel()
+	var postedIn chat.ConversationID
 	send := func(q replica.Post) hookAnswer {
 		q.Hash = trust.TokenHash(token)
 		reply, err := a.cfg.Gateway.Post(ctx, httpbase.ConnOf(r), a.cfg.ClientAddr(r), q)
 		if err != nil {
 			return undecided(reply)
 		}
+		postedIn = reply.Result.Conversation
 		return answerOf(reply, q.To)
 	}
 	if len(body) > LargePayload { // a stranger must not take the turn of those who have a token
@@ -173,6 +175,9 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	answer.to = to
 	if answer.status == http.StatusOK {
 		answer.warning = a.warningFor(text, post.Body, ids)
+		if a.cfg.Gateway.MissedByPost(ctx, post.Hash, postedIn, post.Body) != "" {
+			answer.warning = strings.TrimPrefix(answer.warning+","+mentionMissed, ",")
+		}
 	}
 	return answer
 }

@@ -1,0 +1,242 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/checksum"
+	"parley/core/row"
+)
+
+// Nobody watches when a scheduled message or a program's post is sent. From level Safeguards on, either everyone whom
+// it addresses is alerted as their settings allow, or someone responsible is told why not (rules/later.md).
+
+// maxMissed is how many reasons one line of news spells out.
+const maxMissed = 10
+
+// checkAudience follows an item that a Fire has sent.
+func (l Schedules) checkAudience(at Stamp, it *item, out *Outcome) {
+	if at.Level < Safeguards || it.isOwnReminder() {
+		return
+	}
+	s := l.s
+	v, _ := s.view(s.byUID(it.account), Where{ID: out.Message.Conversation})
+	heading := l.heading(it, it.LastDue)
+	missed := missedInGroups(s, v, out.Message.Body)
+	missed = append(missed, missedByName(s, v, out.Message.Body)...)
+	for name := range strings.SplitSeq(out.Result.Label, ",") { // see noteSuspended
+		if name != "" {
+			missed = append(missed, name+" is suspended")
+		}
+	}
+	if len(missed) > 0 {
+		l.addNews(s.answerableIn(v), heading+"was sent, but did not notify everyone: "+listMissed(missed)+".")
+	}
+	// A message never alerts its own author, and released clients rely on that, so a notice does it instead.
+	switch writer := []*account{v.viewer}; {
+	case v.viewer.program:
+	case v.room == nil && v.thread.partner(v.viewer) == v.viewer:
+		l.addNews(writer, heading+"has arrived.")
+	case v.viewer.notifyLevel(v.thread.id) != NotifyNothing && it.mentionsWriter(s, v):
+		l.addNews(writer, heading+"was sent and mentions you.")
+	}
+}
+
+// mentionsWriter counts only the writer's own name in a message, because an announcement with @channel is for others.
+func (it *item) mentionsWriter(s *State, v view) bool {
+	if it.Kind != Reminder {
+		return Mentions(it.Body, v.viewer.name)
+	}
+	for name := range mentioned(it.Body, Safeguards) {
+		g := s.userGroups.named(fold(name))
+		if fold(name) == v.viewer.key || (g != nil && g.members.has(uint64(it.account))) {
+			return true
+		}
+	}
+	reach := ReachOf(it.Body)
+	return v.room != nil && (reach == ReachesEveryone || (reach == ReachesOnline && v.viewer.holder() != nil))
+}
+
+// missedInGroups says why the user groups in the viewer's text do not reach everyone, as far as the viewer may know.
+func missedInGroups(s *State, v view, body string) (reasons []string) {
+	viewer := newUserGroupViewer(s, v.viewer.uid)
+	var seen []*userGroup
+	for name := range mentioned(body, Safeguards) {
+		g := s.userGroups.named(fold(name))
+		if g == nil || slices.Contains(seen, g) {
+			continue
+		}
+		seen = append(seen, g)
+		if len(seen) > maxMentionedUserGroups {
+			return append(reasons, fmt.Sprintf("only the first %d user groups count", maxMentionedUserGroups))
+		}
+		if g.members == "" && viewer.seesGroup(g) {
+			reasons = append(reasons, "@"+g.name+" has no members")
+		}
+		_, missed := g.reach(s, v)
+		for _, p := range viewer.people(missed) {
+			reasons = append(reasons, whyMissed(s.byUID(p.UID)))
+		}
+	}
+	return reasons
+}
+
+// missedByName is only for rooms. Elsewhere, the name of an outsider is a reference and not a call.
+func missedByName(s *State, v view, body string) (reasons []string) {
+	if v.room == nil || v.room.isGroup() {
+		return nil
+	}
+	for name := range mentioned(body, Safeguards) {
+		_, wasDeleted := s.deleted[fold(name)]
+		switch a := s.seen(v.viewer, name); {
+		case a != nil && (a.suspended || v.room.member(a) == nil):
+			reasons = append(reasons, whyMissed(a))
+		case wasDeleted && !s.isTaken(name) && !v.viewer.isGuest():
+			reasons = append(reasons, "the account "+fold(name)+" was deleted")
+		}
+	}
+	return reasons
+}
+
+func whyMissed(a *account) string {
+	if a.suspended {
+		return a.name + " is suspended"
+	}
+	return a.name + " is not in the conversation"
+}
+
+func listMissed(reasons []string) string {
+	slices.Sort(reasons)
+	reasons = slices.Compact(reasons)
+	if more := len(reasons) - maxMissed; more > 0 {
+		reasons = append(reasons[:maxMissed], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// MissedByPost says why the user groups in a program's text do not reach all their members in a conversation. It is
+// empty if they do. Names are not checked, because programs relay texts from other systems that contain unrelated ones.
+func (s *State) MissedByPost(program UID, in ConversationID, body string) string {
+	if v, found := s.viewOfPost(program, in); found {
+		return listMissed(missedInGroups(s, v, body))
+	}
+	return ""
+}
+
+// viewOfPost needs no membership, because a webhook has none.
+func (s *State) viewOfPost(program UID, in ConversationID) (_ view, found bool) {
+	v := view{viewer: s.byUID(program), thread: s.threadOf(in), room: s.roomByID(in)}
+	return v, v.viewer != nil && v.thread != nil
+}
+
+// checkPost follows a Post that has succeeded. The same news about one program is repeated at most once a day.
+func (l Schedules) checkPost(at Stamp, p *program, out *Outcome) {
+	if at.Level < Safeguards || out.Message == nil || len(out.Mentions.userGroups()) == 0 {
+		return
+	}
+	s := l.s
+	v, _ := s.viewOfPost(p.account.uid, out.Message.Conversation)
+	missed := listMissed(missedInGroups(s, v, out.Message.Body))
+	if missed == "" {
+		return
+	}
+	text := "The bot " + p.account.name
+	if p.isHook() {
+		text = "The webhook " + p.account.name
+	}
+	text += " mentioned a user group"
+	if v.room != nil {
+		text += " in " + v.room.name
+	}
+	text += ", but did not notify everyone: " + missed + "."
+	sum := checksum.Of([]byte(text)).Bytes()
+	told := toldMiss{p.account.uid, at.Time, string(sum[:])}
+	if last, _ := s.agendas.misses.find(told.key()); last.sum != told.sum || at.Time-last.time >= dayNs {
+		s.agendas.misses.put(s, told)
+		l.addNews(s.answerableIn(v), text)
+	}
+}
+
+// toldMiss is the last news about a program's mention.
+type toldMiss struct {
+	program UID
+	time    int64  // cluster time
+	sum     string // the checksum of its text
+}
+
+func (v *toldMiss) columns(c *columns) {
+	numberColumn(c, "program", &v.program)
+	numberColumn(c, "time", &v.time)
+	c.blob("news_checksum", &v.sum)
+}
+
+func (v toldMiss) key() rowKey  { return rowKey{uint64(v.program)} }
+func (v toldMiss) row() row.Row { return rowOf(toldMissTable, &v) }
+
+var toldMissTable = &row.Table{Name: "missed_mention", Key: 1, Hot: true, Later: true,
+	Columns: columnsOf(new(toldMiss))}
+
+var toldMissState = unownedRowSetTable(toldMissTable, Safeguards,
+	func(s *State) *rowSet[toldMiss] { return &s.agendas.misses },
+	func(s *State, values []row.Value) (v toldMiss, ok bool) {
+		readRow(values, &v)
+		return v, s.IsProgram(v.program)
+	})
+
+// followGroup updates the items that mention a user group which is being renamed, or with an empty name deleted. If an
+// item cannot follow, its writer is told now, because nothing marks the old name as a group's when the item is due.
+func (l Schedules) followGroup(at Stamp, g *userGroup, name string, out *Outcome) {
+	if at.Level < Safeguards || fold(name) == g.key {
+		return
+	}
+	var affected []*item
+	for _, agenda := range l.s.agendas.all {
+		for _, it := range agenda.items {
+			if it.To != "" && Mentions(it.Body, g.key) && newUserGroupViewer(l.s, it.account).seesGroup(g) {
+				affected = append(affected, it)
+			}
+		}
+	}
+	for _, old := range affected {
+		it := *old
+		it.Body = it.renamed(l.s, g.key, name)
+		what := "renamed to @" + name + ". The text is too long for the new name, so"
+		if name == "" {
+			what = "deleted, so"
+		} else if l.refuseText(&it).Code == OK {
+			l.put(it, out)
+			continue
+		}
+		l.addNews(l.s.answerable(l.s.byUID(it.account)), fmt.Sprintf(
+			"%smentions @%s, which was %s the mention will notify nobody.", l.heading(old, old.Due), g.name, what))
+	}
+}
+
+// renamed returns the item's body with another name in each mention of key. The lines that name files stay.
+func (it *item) renamed(s *State, key, name string) string {
+	text := it.Body
+	for range it.files.List() {
+		text = text[:max(strings.LastIndexByte(text, '\n'), 0)]
+	}
+	var b strings.Builder
+	copied := 0
+	for at, word := range mentionedAt(text, Safeguards) {
+		if fold(word) != key {
+			continue
+		}
+		// "@dev." has two readings: see mentioned
+		end := len(text) - len(strings.TrimLeft(text[at+len(word):], ".-_"))
+		whole := text[at:end]
+		switch short := strings.TrimRight(whole, ".-_"); {
+		case s.isTaken(whole) && s.isTaken(short) && whole != short:
+			b.WriteString(text[copied:end] + " @" + name)
+		case word != whole && strings.TrimRight(name, ".-_") != name:
+			b.WriteString(text[copied:at] + name + " " + whole[len(word):])
+		default:
+			b.WriteString(text[copied:at] + name + whole[len(word):])
+		}
+		copied = end
+	}
+	return b.String() + it.Body[copied:]
+}

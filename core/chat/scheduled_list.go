@@ -1,0 +1,106 @@
+package chat
+
+// MaxScheduledPage is about how many bytes of texts a page of items has.
+const MaxScheduledPage = 256 << 10
+
+// ScheduledOf gives a page of an account's items, by id.
+func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
+	l := s.Schedules()
+	bytes := 0
+	for _, it := range following(l.agenda(uid).items, after, compareItem) {
+		if len(list) == limit || bytes >= MaxScheduledPage {
+			return list, true
+		}
+		list = append(list, l.show(it))
+		bytes += len(it.Body)
+	}
+	return list, false
+}
+
+func (l Schedules) show(it *item) Scheduled {
+	shown := it.Scheduled
+	a := l.s.byUID(it.account)
+	if r := l.roomOf(it); r != nil && r.readableBy(a) {
+		shown.To = r.name
+	}
+	if it.AboutSeq != 0 {
+		if v, code := l.s.view(a, it.About); code == OK && v.has(it.AboutSeq) {
+			shown.About.Name = l.s.summary(v).Name
+		}
+	}
+	var files []File
+	for _, id := range it.files.List() {
+		if f := l.fileOf(it, id); f != nil {
+			files = append(files, f.File)
+		}
+	}
+	if files != nil {
+		shown.Files = &Attachments{files}
+	}
+	return shown
+}
+
+// RoomReminders returns a page of the room reminders that an account manages, by id: those of one room, or with a zero
+// Where those of all rooms. The list contains no text. Clients read the message that SentIn and SentSeq name, so they
+// see only what was posted, and follow edits and deletions. Both fields are 0 if the account may not read that message.
+func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (list []Scheduled, more bool, _ Code) {
+	l := s.Schedules()
+	a := s.byUID(uid)
+	only := s.room(in)
+	if in != (Where{}) && (only == nil || (!only.readableBy(a) && !s.manages(a, only))) {
+		return nil, false, NoSuchRoom
+	}
+	for _, it := range following(s.agendas.ofRooms, after, compareItem) {
+		if (only != nil && it.ToUID != UID(only.thread.id)) || !l.isManagedBy(it, a) {
+			continue
+		}
+		if len(list) == limit {
+			return list, true, OK
+		}
+		list = append(list, l.showToManager(it, a))
+	}
+	return list, false, OK
+}
+
+// showToManager hides why a reminder has stopped, because the cause concerns its writer's account.
+func (l Schedules) showToManager(it *item, a *account) Scheduled {
+	r := l.roomOf(it)
+	shown := Scheduled{ID: it.ID, Kind: it.Kind, State: Pending, Due: it.Due, Repeat: it.Repeat, Created: it.Created,
+		To: r.name, ToUID: it.ToUID, LastDue: it.LastDue, Author: l.s.byUID(it.account).name}
+	if it.Due == 0 {
+		shown.State = Failed
+	}
+	if r.readableBy(a) && r.view(a).has(it.SentSeq) {
+		shown.SentIn = it.SentIn
+		shown.SentSeq = it.SentSeq
+	}
+	return shown
+}
+
+// CountRoomReminders returns how many items RoomReminders has to examine.
+func (s *State) CountRoomReminders() int { return len(s.agendas.ofRooms) }
+
+// LeftReminder is a recurring reminder in a room that stops when its writer leaves.
+type LeftReminder struct {
+	ID   ScheduledID // 0: it has not posted yet, so it is private and nobody can take it over
+	Room string      // empty: a private room, in which the asker may not know that the writer is a member
+}
+
+// leftBy lists an account's reminders for Belongings. asker is nil for an operator.
+func (l Schedules) leftBy(a, asker *account) (list []LeftReminder) {
+	for _, it := range l.agenda(a.uid).items {
+		r := l.roomOf(it)
+		if !it.repeatsInRoom() || r == nil || r.archived {
+			continue
+		}
+		var left LeftReminder
+		if it.belongsToRoom() {
+			left.ID = it.ID
+		}
+		if r.ownedBy(a) || (asker == nil && !r.private) || (asker != nil && r.readableBy(asker)) {
+			left.Room = r.name
+		}
+		list = append(list, left)
+	}
+	return list
+}

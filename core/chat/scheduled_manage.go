@@ -1,0 +1,100 @@
+package chat
+
+// ManageScheduled cancels an item, sends it now, puts it off or marks it as done. The result of SendScheduledNow is
+// that of a Send. Otherwise Result.Seq is the id.
+type ManageScheduled struct {
+	ID  ScheduledID
+	Op  ScheduledOp
+	Due int64 // for PutOffReminder
+}
+
+// ScheduledOp is what a ManageScheduled does.
+type ScheduledOp uint8
+
+// The operations.
+const (
+	CancelScheduled  ScheduledOp = iota + 1 // the item goes, with its files and its repetitions
+	SendScheduledNow                        // one that repeats keeps its next time
+	PutOffReminder                          // the caller's own reminder comes at Due, and repeats from there on
+	ReminderDone                            // it goes, unless it repeats
+)
+
+func (c ManageScheduled) info() Info {
+	return Info{
+		Kind: 228, Name: "managescheduled", Level: Everyday, From: FromAccounts, Rate: Writing,
+		WhenDiskIsShort: c.Op == CancelScheduled,
+	}
+}
+
+func (c ManageScheduled) appendTo(b []byte) []byte {
+	return appendNumber(append(appendNumber(b, uint64(c.ID)), byte(c.Op)), zigzag(c.Due))
+}
+
+func (ManageScheduled) decode(r *reader) Command {
+	return ManageScheduled{ScheduledID(r.number()), ScheduledOp(r.byte()), unzigzag(r.number())}
+}
+
+func (c ManageScheduled) apply(s *State, x execution) {
+	l := s.Schedules()
+	found := l.find(x.caller().uid, c.ID)
+	x.out.Result.Code = c.refusal(found)
+	if x.out.Result.Code != OK {
+		return
+	}
+	it := *found
+	it.untold = 0
+	switch {
+	case c.Op == SendScheduledNow:
+		l.deliver(x, &it)
+		if x.out.Result.Code == OK {
+			l.keepSent(it, x.out)
+		}
+	case c.Op == PutOffReminder:
+		x.out.Result = it.setTime(x, c.Due, it.Repeat)
+		if x.out.Result.Code == OK {
+			l.reschedule(x, it)
+		}
+	case c.Op == ReminderDone && it.repeats() && it.Due != 0:
+		it.setState(Pending)
+		l.put(it, x.out)
+		x.out.Result.Seq = uint64(c.ID)
+	default:
+		l.erase(x.at, found, x.out)
+		x.out.Result.Seq = uint64(c.ID)
+	}
+}
+
+func (c ManageScheduled) refusal(it *item) Code {
+	if it == nil || it.State == SentLate {
+		return Gone
+	}
+	fits := false
+	switch c.Op {
+	case CancelScheduled, SendScheduledNow:
+		if it.hasGone() {
+			return Gone
+		}
+		fits = c.Op == CancelScheduled || it.Kind != StatusEnd
+	case PutOffReminder:
+		fits = it.isOwnReminder()
+	case ReminderDone:
+		fits = it.isOwnReminder() || it.repeats()
+	}
+	if !fits {
+		return BadSchedule
+	}
+	return OK
+}
+
+// erase removes an item with its files, and has the servers purge its text.
+func (l Schedules) erase(at Stamp, it *item, out *Outcome) {
+	for _, id := range it.files.List() {
+		if f := l.fileOf(it, id); f != nil {
+			l.s.removeFile(f, out)
+		}
+	}
+	if it.Kind != StatusEnd {
+		l.s.noteErasure(at)
+	}
+	l.remove(it, out)
+}

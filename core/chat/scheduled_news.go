@@ -1,0 +1,132 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// From level Safeguards on, a TellWriter also delivers news: lines for whoever is responsible for something unattended
+// that did not go as planned. Unlike item.untold, news does not depend on an item in the recipient's list.
+
+// maxToldManagers bounds how many of a room's managers receive the same news.
+const maxToldManagers = 10
+
+// newsLine waits for the next TellWriter of its account. It contains names, but no text that anybody has written.
+type newsLine struct {
+	account UID
+	n       uint64 // orders the lines of an account
+	text    string
+}
+
+func (l Schedules) addNews(to []*account, text string) {
+	all := &l.s.agendas.news
+	for _, a := range to {
+		line := newsLine{a.uid, 1, text}
+		if earlier := all.of(a); len(earlier) > 0 {
+			line.n = earlier[len(earlier)-1].n + 1
+		}
+		all.put(l.s, line)
+		l.listUntold(a.uid)
+	}
+}
+
+// takeNews removes an account's oldest lines, and returns their texts.
+func (l Schedules) takeNews(uid UID, most int) (texts []string) {
+	all := &l.s.agendas.news
+	lines := all.under(uint64(uid))
+	for _, line := range slices.Clone(lines[:min(len(lines), most)]) {
+		texts = append(texts, line.text)
+		all.remove(l.s, line.key())
+	}
+	l.listUntold(uid)
+	return texts
+}
+
+// listUntold updates agendas.untold for one account.
+func (l Schedules) listUntold(uid UID) {
+	all := &l.s.agendas
+	waits := len(l.agenda(uid).untold)+len(all.news.under(uint64(uid))) > 0
+	switch _, isListed := slices.BinarySearch(all.untold, uid); {
+	case waits && !isListed:
+		all.untold = insert(all.untold, uid, uid, cmp.Compare[UID])
+	case !waits && isListed:
+		all.untold = without(all.untold, uid, cmp.Compare[UID])
+	}
+}
+
+// answerable returns who is told about what an account has scheduled or posted: the person, or whoever holds the token
+// of a bot or webhook. The list is empty if no active person does.
+func (s *State) answerable(a *account) []*account {
+	if !a.program {
+		return []*account{a}
+	}
+	p := s.program(a.uid)
+	if p == nil {
+		return nil
+	}
+	holder := s.byUID(p.maker)
+	if !holder.isLiving() || !holder.mayTakeOver() || (p.isHook() && !s.roomByID(p.room).readableBy(holder)) {
+		return nil
+	}
+	return []*account{holder}
+}
+
+// answerableIn is answerable for a message that was posted. A room's managers stand in for a missing token holder.
+func (s *State) answerableIn(v view) []*account {
+	if list := s.answerable(v.viewer); list != nil || v.room == nil {
+		return list
+	}
+	return s.managersOf(v.room, nil)
+}
+
+// managersOf returns the people who own a room, or else the administrators if it has no owner. except may be nil.
+func (s *State) managersOf(r *room, except *account) (list []*account) {
+	hasOwner := s.hasOwner(r)
+	for _, a := range s.accounts {
+		manages := r.ownedBy(a) || (a.admin && !hasOwner && !r.isGroup())
+		if manages && a != except && a.mayTakeOver() && len(list) < maxToldManagers {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+func (v *newsLine) columns(c *columns) {
+	numberColumn(c, "account", &v.account)
+	numberColumn(c, "n", &v.n)
+	c.blob("line", &v.text)
+}
+
+func (v newsLine) key() rowKey  { return rowKey{uint64(v.account), v.n} }
+func (v newsLine) row() row.Row { return rowOf(newsTable, &v) }
+
+var newsTable = &row.Table{Name: "scheduled_news", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(newsLine))}
+
+var newsState = &table{
+	Table: newsTable, check: checkedElsewhere, // when they are loaded
+	loadRow: loadNews, salvage: salvagedAt(Safeguards, loadNews),
+	forget: func(s *State, d deletion) { s.Schedules().takeNews(d.account.uid, len(s.agendas.news)) },
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		line, found := s.agendas.news.find(key)
+		return line.row(), found
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, line := range s.agendas.news {
+			each(line.row())
+		}
+	},
+}
+
+func loadNews(s *State, values []row.Value) error {
+	var line newsLine
+	readRow(values, &line)
+	if !s.byUID(line.account).isLiving() || line.text == "" || !validText(line.text) {
+		return fmt.Errorf("account %d cannot wait for the news %q", line.account, line.text)
+	}
+	s.agendas.news.set(line)
+	s.Schedules().listUntold(line.account)
+	return nil
+}

@@ -1,0 +1,141 @@
+package chat
+
+import "fmt"
+
+// A recurring reminder belongs to its room once it has posted there (rules/later.md). The room's managers can then list
+// it, cancel it, skip an occurrence or take it over. They never see its Body, which the writer may have changed since.
+
+// maxSkipMs bounds repeated skips. It allows for the occurrence after the next of a yearly reminder.
+const maxSkipMs = 3 * maxAheadMs
+
+// ManageReminder acts on a recurring reminder, and notifies its writer if that is somebody else. It is refused with
+// Gone unless the reminder is in the caller's State.RoomReminders. Writers can also skip any of their own.
+//
+// Result.Seq is the reminder's id, which changes with a takeover. Result.Date is its next time.
+type ManageReminder struct {
+	ID ScheduledID
+	Op ReminderOp
+	// Room is the name of the reminder's room. It is ignored when writers skip their own reminder.
+	Room string
+	// Due is the next time after a skip or a takeover. The caller calculates it with Repeat.Next.
+	Due int64
+	// Body is the text after a takeover, so nothing is posted in the caller's name that the caller has not seen.
+	Body string
+}
+
+// ReminderOp is what a ManageReminder does.
+type ReminderOp uint8
+
+// The operations.
+const (
+	SkipReminder     ReminderOp = iota + 1 // it is next due at Due, which must be later than its current time
+	CancelReminder                         // it is deleted
+	TakeOverReminder                       // it is replaced by a reminder of the caller with the same recurrence
+)
+
+func (c ManageReminder) info() Info {
+	return Info{Kind: 230, Name: "managereminder", Level: Safeguards, From: FromAccounts, Rate: Writing,
+		Bytes: len(c.Body), WhenDiskIsShort: c.Op == CancelReminder}
+}
+
+func (c ManageReminder) appendTo(b []byte) []byte {
+	b = appendText(append(appendNumber(b, uint64(c.ID)), byte(c.Op)), c.Room)
+	return appendText(appendNumber(b, zigzag(c.Due)), c.Body)
+}
+
+func (ManageReminder) decode(r *reader) Command {
+	return ManageReminder{ScheduledID(r.number()), ReminderOp(r.byte()), r.text(), unzigzag(r.number()), r.text()}
+}
+
+func (c ManageReminder) apply(s *State, x execution) {
+	l := s.Schedules()
+	by := x.caller()
+	it := c.target(l, by)
+	if it == nil {
+		x.out.Result.Code = Gone
+		return
+	}
+	var news string
+	switch c.Op {
+	case SkipReminder:
+		c.skip(l, x, *it)
+		news = fmt.Sprintf("was skipped by %s. It comes again at its next time.", by.name)
+	case CancelReminder:
+		l.erase(x.at, it, x.out)
+		x.out.Result.Seq = uint64(it.ID)
+		news = fmt.Sprintf("was cancelled by %s, who manages the room.", by.name)
+	case TakeOverReminder:
+		c.takeOver(l, x, it)
+		news = fmt.Sprintf("was taken over by %s, who manages the room.", by.name)
+	default:
+		x.out.Result.Code = BadSchedule
+	}
+	if writer := s.byUID(it.account); x.out.Result.Code == OK && writer != by {
+		l.addNews(s.answerable(writer), l.heading(it, it.Due)+news)
+	}
+}
+
+// target returns the reminder that c names, or nil if the caller may not act on it.
+func (c ManageReminder) target(l Schedules, by *account) *item {
+	if own := l.find(by.uid, c.ID); own != nil && c.Op == SkipReminder {
+		return own
+	}
+	it := lookup(l.s.agendas.ofRooms, c.ID, compareItem)
+	if it == nil || !l.isManagedBy(it, by) || l.s.room(Where{Name: c.Room}) != l.roomOf(it) {
+		return nil
+	}
+	return it
+}
+
+// skip keeps the item's version, so a restored cluster still holds it. The new time invalidates a Fire in flight.
+func (c ManageReminder) skip(l Schedules, x execution, it item) {
+	switch {
+	case !it.repeats() || it.Due == 0:
+		x.out.Result.Code = BadSchedule
+	case c.Due <= max(it.Due, x.at.Date): // it has been posted or skipped since the caller saw it
+		x.out.Result = Result{Code: BadTime, Label: "past", Date: x.at.Date}
+	case c.Due-maxSkipMs > x.at.Date:
+		x.out.Result = Result{Code: BadTime, Label: fmt.Sprintf("max-ahead=%dd", maxSkipMs/dayMs), Date: x.at.Date}
+	default:
+		it.Due = c.Due
+		l.put(it, x.out)
+		x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
+	}
+}
+
+// takeOver gives the new reminder the old one's last message, so that it belongs to the room from the start.
+func (c ManageReminder) takeOver(l Schedules, x execution, old *item) {
+	Schedule{Kind: Reminder, Due: c.Due, Repeat: old.Repeat, To: l.roomOf(old).name, Body: c.Body}.apply(l.s, x)
+	if x.out.Result.Code != OK {
+		return
+	}
+	it := *l.find(x.caller().uid, ScheduledID(x.at.Index))
+	it.SentIn = old.SentIn
+	it.SentSeq = old.SentSeq
+	l.put(it, x.out)
+	l.erase(x.at, old, x.out)
+}
+
+func (it *item) repeatsInRoom() bool { return it.repeats() && IsRoom(it.To) }
+func (it *item) belongsToRoom() bool { return it.repeatsInRoom() && it.SentSeq != 0 }
+
+// isManagedBy is for an item that belongsToRoom. Administrators also manage what a suspended writer has left in the
+// rooms that they can read, so that whoever offboards somebody can keep the reminders going.
+func (l Schedules) isManagedBy(it *item, a *account) bool {
+	r := l.roomOf(it)
+	if r == nil || r.archived {
+		return false
+	}
+	return l.s.manages(a, r) || (a.admin && l.s.byUID(it.account).suspended && r.readableBy(a))
+}
+
+// tellRoom notifies a room's managers that one of its reminders has stopped, which its writer may never read.
+func (l Schedules) tellRoom(at Stamp, it *item, why string) {
+	r := l.roomOf(it)
+	if at.Level < Safeguards || !it.belongsToRoom() || r == nil || r.archived {
+		return
+	}
+	writer := l.s.byUID(it.account)
+	text := fmt.Sprintf("Scheduled reminder %d to %s, set by %s, has stopped: %s", it.ID, r.name, writer.name, why)
+	l.addNews(l.s.managersOf(r, writer), text)
+}

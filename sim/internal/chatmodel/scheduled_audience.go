@@ -1,0 +1,273 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// The audience rule of core/chat/rules/later.md: when a scheduled item is due, either everyone whom it addresses is
+// alerted as their settings allow, or someone responsible is told why not.
+//
+// The model decides whom an item addresses from the user groups that its writer meant, whatever they are called now.
+// Each of those people must either be mentioned in core's own outcome, or be explained by a debt. A debt must be paid
+// by a notice, and the deadlines of the checker "later" apply to it.
+
+// debt is a line that the servers owe somebody.
+type debt struct {
+	to    *Account
+	about *Item    // for a program's post, an item that only describes it
+	says  []string // what the line must contain
+}
+
+// toldMiss is the last debt for a program's post.
+type toldMiss struct {
+	text string
+	time int64
+}
+
+func (m *Model) owe(to []*Account, about *Item, says ...string) {
+	for _, a := range when(m.at.Level >= chat.Safeguards, to) {
+		m.later.debts = append(m.later.debts, &debt{a, about, says})
+		m.later.hadDebts = true
+	}
+}
+
+// UsesScheduler says that the leader has had an item or a notice to look after.
+func (m *Model) UsesScheduler() bool { return len(m.later.items) > 0 || m.later.hadDebts }
+
+// takeDebts removes the debts that the next notice for an account must pay.
+func (m *Model) takeDebts(a *Account) []*debt {
+	own := filter(m.later.debts, func(d *debt) bool { return d.to == a })
+	own = own[:min(len(own), linesInNotice)]
+	m.later.debts = filter(m.later.debts, func(d *debt) bool { return !slices.Contains(own, d) })
+	return own
+}
+
+// checkPaid takes the lines of a notice, which must end with one for each debt.
+func (m *Model) checkPaid(debts []*debt, lines []string) {
+	for i, d := range debts {
+		line := lines[max(len(lines)-len(debts)+i, 0)]
+		if slices.ContainsFunc(d.says, func(words string) bool { return !strings.Contains(line, words) }) {
+			m.broken(ofLater, "a notice does not say what has become of something unattended",
+				"entry", m.entryText(m.at.Index), "item", m.ItemText(d.about),
+				"got", fmt.Sprintf("%q", line), "expected", fmt.Sprintf("a line with %q", d.says))
+		}
+	}
+}
+
+// compareUntold demands that core intends to notify exactly those who are owed a notice.
+func (m *Model) compareUntold(s *chat.State) {
+	var want []chat.UID
+	about := m.Awaiting(0)
+	for _, a := range when(about != nil, m.accounts) {
+		hasUntold := first(m.later.items, func(it *Item) bool { return it.Writer == a && it.exists() && it.untold != "" })
+		if hasUntold != nil || first(m.later.debts, func(d *debt) bool { return d.to == a }) != nil {
+			want = append(want, a.UID)
+		}
+	}
+	got := s.Schedules().Untold()
+	if slices.Equal(got, want) {
+		return
+	}
+	why := ""
+	if d := first(m.later.debts, func(d *debt) bool { return !slices.Contains(got, d.to.UID) }); d != nil {
+		why = fmt.Sprintf("%s must read %q about %s", m.accountText(d.to.UID), d.says, m.ItemText(d.about))
+	}
+	m.broken(ofLater, "other people are to be told of scheduled items than are responsible",
+		"entry", m.entryText(m.at.Index), "got", fmt.Sprint(got), "expected", fmt.Sprint(want), "because", why)
+}
+
+func (a *Account) isActiveMember() bool {
+	return a.Lives() && !a.Suspended && !a.Guest() && !a.IsProgram()
+}
+
+// responsibleFor lists who hears about what an account schedules or posts.
+func responsibleFor(a *Account) []*Account {
+	if !a.IsProgram() {
+		return []*Account{a}
+	}
+	holder := a.program.Maker()
+	if holder == nil || !holder.isActiveMember() {
+		return nil
+	}
+	return when(a.program.Room == nil || a.program.Room.readableBy(holder, Now), []*Account{holder})
+}
+
+// responsibleIn is responsibleFor for a message that was posted in a conversation.
+func (m *Model) responsibleIn(v *Conversation, author *Account) []*Account {
+	if list := responsibleFor(author); list != nil || v.IsDirect() {
+		return list
+	}
+	return m.managers(v)
+}
+
+// managers lists the people who manage a room. No world has more than ten.
+func (m *Model) managers(v *Conversation) []*Account {
+	return filter(m.accounts, func(a *Account) bool { return a.isActiveMember() && v.ManagedBy(a, Now) })
+}
+
+// groupsNamed lists the user groups that a text mentions now.
+func (m *Model) groupsNamed(text string) []*UserGroup {
+	names := m.namesIn(text)
+	return filter(m.UserGroups(Now), func(g *UserGroup) bool { return slices.Contains(names, lower(g.Name())) })
+}
+
+// MeansUserGroup says that the item's writer has mentioned a user group that still exists.
+func (it *Item) MeansUserGroup(g *UserGroup) bool { return g.has(Now) && slices.Contains(it.groups, g) }
+
+// explainMissed checks the entry's message for the members of some groups and for some other people. It returns the
+// reasons why some are not alerted, as far as the author may know them.
+func (m *Model) explainMissed(groups []*UserGroup, people []*Account, got *chat.Outcome) (why []string) {
+	v := m.Conversation(m.want.message.Conversation)
+	author := m.Account(m.want.message.Author)
+	for _, g := range groups {
+		people = append(people, g.state.now().members...)
+		if len(g.state.now().members) == 0 && !author.Guest() {
+			why = append(why, "@"+g.Name()+" has no members")
+		}
+	}
+	for _, a := range people {
+		switch mention, _ := got.Mentions.For(a.UID, cmp.Or(got.Message, &chat.Message{})); {
+		case a == author || !m.sees(author, a, Now):
+		case a.Suspended:
+			why = append(why, a.Name+" is suspended")
+		case v.Member(a, Now) == nil:
+			why = append(why, a.Name+" is not in the conversation")
+		case mention != chat.Mentioned && !a.Blocks(author, Now):
+			m.broken(ofLater, "an unattended message does not alert somebody whom it addresses, and nobody is told",
+				"entry", m.entryText(m.at.Index), "message", m.messageText(cmp.Or(got.Message, &chat.Message{})),
+				"missed", m.accountText(a.UID))
+		}
+	}
+	return why
+}
+
+// spelledOut returns the reasons that one line must contain: the first ten in alphabetical order.
+func spelledOut(why []string) []string {
+	why = slices.Compact(slices.Sorted(slices.Values(why)))
+	return why[:min(len(why), 10)]
+}
+
+// checkAudience follows the message of an item that was due.
+func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
+	if m.at.Level < chat.Safeguards || it.IsOwnReminder() {
+		return
+	}
+	msg := m.want.message
+	v := m.Conversation(msg.Conversation)
+	isRoom := !v.IsDirect() && !v.IsGroup()
+	groups := append(m.groupsNamed(msg.Body), filter(m.userGroups, it.MeansUserGroup)...)
+	var named []*Account
+	var why []string
+	for _, name := range when(isRoom, m.namesIn(msg.Body)) {
+		if a := m.Named(name, Now); a != nil {
+			named = append(named, a)
+		} else if len(m.bearers(name)) > 0 && m.userGroup(name) == nil && !it.Writer.Guest() {
+			why = append(why, "the account "+name+" was deleted")
+		}
+	}
+	for _, member := range when(!isRoom, v.Members) {
+		if member.Account.Suspended {
+			why = append(why, member.Account.Name+" is suspended")
+		}
+	}
+	if why = append(why, m.explainMissed(groups, named, got)...); len(why) > 0 {
+		m.observer.Met(coverage.ItemMissedSomebody)
+		m.owe(m.responsibleIn(v, it.Writer), it, append(spelledOut(why), it.title())...)
+	}
+	if !it.Writer.IsProgram() && m.addressesWriter(it, v, groups) {
+		m.observer.Met(coverage.ItemAddressedWriter)
+		m.owe([]*Account{it.Writer}, it, it.title())
+	}
+}
+
+func (m *Model) addressesWriter(it *Item, v *Conversation, groups []*UserGroup) bool {
+	a := it.Writer
+	names := m.namesIn(m.want.message.Body)
+	says := func(name string) bool { return slices.Contains(names, name) }
+	switch {
+	case v.IsDirect() && v.Partner(a) == a:
+		return true
+	case v.Member(a, Now).level.now() == chat.NotifyNothing:
+		return false
+	case it.Kind != chat.Reminder || says(a.key):
+		return says(a.key)
+	}
+	isInGroup := first(groups, func(g *UserGroup) bool { return slices.Contains(g.state.now().members, a) }) != nil
+	isCalled := says("channel") || says("everyone") || (says("here") && a.leaseHolder() != nil)
+	return isInGroup || (isCalled && !v.IsDirect())
+}
+
+// title is how a notice names the item.
+func (it *Item) title() string {
+	return fmt.Sprintf("Scheduled %s %d ", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
+}
+
+// checkPost follows a program's post that has succeeded. Only user groups count, and the same news comes once a day.
+func (m *Model) checkPost(p *Program, got *chat.Outcome) {
+	msg := m.want.message
+	if m.at.Level < chat.Safeguards || msg == nil || msg.Notice {
+		return
+	}
+	why := m.explainMissed(m.groupsNamed(msg.Body), nil, got)
+	if len(why) == 0 {
+		return
+	}
+	v := m.Conversation(msg.Conversation)
+	says := append(spelledOut(why), p.Account.Name, v.Name)
+	if text := fmt.Sprint(says); text != p.toldMiss.text || m.at.Time-p.toldMiss.time >= day {
+		m.observer.Met(coverage.PostMissedSomebody)
+		p.toldMiss = toldMiss{text, m.at.Time}
+		post := &Item{ID: chat.ScheduledID(m.at.Index), Kind: chat.ScheduledMessage, Writer: p.Account, to: v.Name}
+		m.owe(m.responsibleIn(v, p.Account), post, says...)
+	}
+}
+
+// followGroup comes before a user group gets another name, or with an empty name is deleted.
+func (m *Model) followGroup(g *UserGroup, name string) {
+	items := m.Items()
+	slices.SortStableFunc(items, func(x, y *Item) int { return cmp.Compare(x.Writer.UID, y.Writer.UID) })
+	for _, it := range when(lower(name) != lower(g.Name()), items) {
+		t := it.At(Now)
+		isAffected := it.to != "" && slices.Contains(m.groupsNamed(t.Body), g)
+		mayFollow := isAffected && m.at.Level >= chat.Safeguards && m.shownGroup(it.Writer, g, Now) != nil
+		t.Body = m.withNewName(t.Body, lower(g.Name()), name)
+		if mayFollow && name != "" && m.refuseItemText(it, t.Body).Code == chat.OK {
+			m.observer.Met(coverage.ItemFollowedGroup)
+			m.setTerms(it, t)
+			continue
+		}
+		it.groups = filter(it.groups, func(other *UserGroup) bool { return other != g })
+		if mayFollow {
+			m.observer.Met(coverage.ItemLostGroup)
+			m.owe(responsibleFor(it.Writer), it, it.title(), "@"+g.Name(), "will notify nobody")
+		}
+	}
+}
+
+// withNewName replaces the mentions of old. One that also names somebody else, such as "@dev.", stays and gets the new
+// name after it.
+func (m *Model) withNewName(text, old, name string) string {
+	exists := func(name string) bool { return m.Named(name, Now) != nil || m.userGroup(name) != nil }
+	for i := strings.LastIndexByte(text, '@'); i >= 0; i = strings.LastIndexByte(text[:i], '@') {
+		before := text[:i+1]
+		after := strings.TrimLeft(text[i+1:], alphanumeric+punctuation)
+		word := strings.TrimSuffix(text[i+1:], after)
+		short := strings.TrimRight(word, punctuation)
+		switch isMention := slices.Contains(m.namesIn(before+"probe"+after), "probe"); {
+		case !isMention || (lower(word) != old && lower(short) != old):
+		case word != short && exists(word) && exists(short):
+			text = before + word + " @" + name + after
+		case lower(word) == old:
+			text = before + name + after
+		default:
+			text = before + name + when(strings.TrimRight(name, punctuation) != name, " ") + word[len(short):] + after
+		}
+	}
+	return text
+}

@@ -1,0 +1,142 @@
+package chatmodel
+
+import (
+	"fmt"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// The repeating reminders that belong to a room, by core/chat/rules/later.md.
+
+// repeatsInRoom is false once the room is archived or deleted.
+func (it *Item) repeatsInRoom(pos uint64) bool {
+	v := it.Room
+	isInRoom := v != nil && !v.IsGroup() && v.Active(pos) && !v.Deleted(pos)
+	return isInRoom && it.has(pos) && it.At(pos).Repeats()
+}
+
+// BelongsToRoom says that the item is a repeating reminder that has posted in its room, at a position.
+func (it *Item) BelongsToRoom(pos uint64) bool {
+	return it.repeatsInRoom(pos) && it.At(pos).sentSeq != 0
+}
+
+func (it *Item) isManagedBy(a *Account, pos uint64) bool {
+	if !it.BelongsToRoom(pos) {
+		return false
+	}
+	isLeftBehind := it.Writer.suspended.at(pos) && a.admin.at(pos) && it.Room.readableBy(a, pos)
+	return isLeftBehind || it.Room.ManagedBy(a, pos)
+}
+
+// listRoomReminders shows no text, and names the last message only to those who may read it.
+func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos uint64) answer {
+	only := m.room(q.Room, pos)
+	if q.Room != (chat.Where{}) && (only == nil || (!only.readableBy(a, pos) && !only.ManagedBy(a, pos))) {
+		return answer{code: chat.NoSuchRoom}
+	}
+	items, more := pageOf(filter(m.later.items, func(it *Item) bool {
+		return it.ID > q.After && (only == nil || it.Room == only) && it.isManagedBy(a, pos)
+	}), q.Limit, 100, 500)
+	list := &replica.ScheduledList{More: more}
+	for _, it := range items {
+		t := it.At(pos)
+		v := it.Room
+		s := chat.Scheduled{ID: it.ID, Kind: chat.Reminder, State: chat.Failed, Due: t.Due, Repeat: t.Repeat,
+			Created: it.created, To: v.name.at(pos), ToUID: chat.UID(v.ID), LastDue: t.lastDue, Author: it.Writer.Name}
+		if t.Due != 0 {
+			s.State = chat.Pending
+		}
+		if v.readableBy(a, pos) && t.sentSeq >= v.FirstFor(a, pos) {
+			s.SentIn = t.sentIn
+			s.SentSeq = t.sentSeq
+		}
+		m.observer.Met(coverage.RoomReminderListed)
+		list.List = append(list.List, s)
+	}
+	return answer{scheduled: list}
+}
+
+func (m *Model) manageReminder(e *Entry, by *Account, c chat.ManageReminder) (r chat.Result) {
+	it := m.Item(c.ID)
+	if !it.exists() {
+		return refusal(chat.Gone)
+	}
+	skipsOwn := it.Writer == by && c.Op == chat.SkipReminder
+	if !skipsOwn && (!it.isManagedBy(by, Now) || m.room(chat.Where{Name: c.Room}, Now) != it.Room) {
+		return refusal(chat.Gone)
+	}
+	var did string
+	switch c.Op {
+	case chat.SkipReminder:
+		r = m.skip(it, c.Due)
+		did = "was skipped by "
+	case chat.CancelReminder:
+		m.endItem(it)
+		r.Seq = uint64(it.ID)
+		did = "was cancelled by "
+	case chat.TakeOverReminder:
+		r = m.takeOver(e, by, it, c)
+		did = "was taken over by "
+	default:
+		return refusal(chat.BadSchedule)
+	}
+	if r.Code == chat.OK && it.Writer != by {
+		m.owe(responsibleFor(it.Writer), it, it.title(), did+by.Name)
+	}
+	return r
+}
+
+func (m *Model) skip(it *Item, next int64) chat.Result {
+	switch t := it.At(Now); {
+	case !t.Repeats() || t.Due == 0:
+		return refusal(chat.BadSchedule)
+	case next <= t.Due || next <= m.at.Date:
+		return chat.Result{Code: chat.BadTime, Label: "past", Date: m.at.Date}
+	case next > m.at.Date+3*furthestAhead:
+		return chat.Result{Code: chat.BadTime, Label: "max-ahead=1098d", Date: m.at.Date}
+	default:
+		m.observer.Met(coverage.ReminderSkipped)
+		t.Due = next
+		m.setTerms(it, t)
+		return chat.Result{Seq: uint64(it.ID), Date: next}
+	}
+}
+
+func (m *Model) takeOver(e *Entry, by *Account, old *Item, c chat.ManageReminder) chat.Result {
+	was := old.At(Now)
+	r := m.scheduleItem(e, by,
+		chat.Schedule{Kind: chat.Reminder, Due: c.Due, Repeat: was.Repeat, To: old.Room.Name, Body: c.Body})
+	if r.Code == chat.OK {
+		m.observer.Met(coverage.RoomReminderTaken)
+		it := m.Item(chat.ScheduledID(r.Seq))
+		t := it.At(Now)
+		t.sentIn = was.sentIn
+		t.sentSeq = was.sentSeq
+		m.setTerms(it, t)
+		m.endItem(old)
+	}
+	return r
+}
+
+// tellRoom follows the end of a reminder that its writer has not chosen.
+func (m *Model) tellRoom(it *Item) {
+	if it.BelongsToRoom(Now) {
+		m.metIf(m.at.Level >= chat.Safeguards, coverage.RoomReminderStopped)
+		others := filter(m.managers(it.Room), func(a *Account) bool { return a != it.Writer })
+		m.owe(others, it, it.title(), fmt.Sprintf("%s, set by %s, has stopped", it.Room.Name, it.Writer.Name))
+	}
+}
+
+// leftReminders lists an account's reminders for its belongings, as another account sees them.
+func (m *Model) leftReminders(a, by *Account, pos uint64) (list []chat.LeftReminder) {
+	for _, it := range m.itemsOf(a, pos) {
+		if it.repeatsInRoom(pos) {
+			isKnown := it.Room.readableBy(by, pos) || it.Room.ownedBy(a, pos)
+			list = append(list,
+				chat.LeftReminder{ID: when(it.BelongsToRoom(pos), it.ID), Room: when(isKnown, it.Room.name.at(pos))})
+		}
+	}
+	return list
+}

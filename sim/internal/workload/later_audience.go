@@ -1,0 +1,57 @@
+package workload
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Scheduled items mention user groups, which change while the items wait. People manage the reminders of rooms.
+
+// drawAudience returns the mention of a user group for a quarter of the texts. It asks for a group if there is none.
+func drawAudience(c *world.Client, r *plan.Roll) string {
+	switch groups := model(c).UserGroups(chatmodel.Now); {
+	case model(c).Level() < chat.Everyday || r.UpTo(4) > 0:
+	case len(groups) > 0:
+		return " @" + pick(r, groups...).Name()
+	default:
+		c.World.AskServer(r,
+			chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: drawGroupName(r), People: drawPeople(c, r)})
+	}
+	return ""
+}
+
+// changeAudience renames, changes or deletes a user group that an item mentions.
+func changeAudience(c *world.Client, r *plan.Roll, it *chatmodel.Item) {
+	groups := model(c).UserGroups(chatmodel.Now)
+	c.World.AskServer(r, chat.ChangeUserGroup{
+		Op:   pick(r, chat.RenameUserGroup, chat.RenameUserGroup, chat.SetUserGroupMembers, chat.DeleteUserGroup),
+		Name: groups[slices.IndexFunc(groups, it.MeansUserGroup)].Name(), NewName: drawGroupName(r),
+		People: drawPeople(c, r),
+	})
+}
+
+// manageReminder acts on any reminder that belongs to a room, and reports whether there is one.
+func manageReminder(c *world.Client, r *plan.Roll, op plan.Op) bool {
+	items := slices.DeleteFunc(model(c).Items(), func(it *chatmodel.Item) bool {
+		return !it.BelongsToRoom(chatmodel.Now)
+	})
+	if len(items) == 0 || model(c).Level() < chat.Safeguards {
+		return false
+	}
+	it := pick(r, items...)
+	cmd := chat.ManageReminder{ID: it.ID, Op: chat.ReminderOp(1 + r.UpTo(3)), Room: it.Room.Name, Due: drawDue(c, r)}
+	switch cmd.Op {
+	case chat.SkipReminder:
+		cmd.Due = max(cmd.Due, it.At(chatmodel.Now).Due+1)
+	case chat.TakeOverReminder:
+		cmd.Body = text(c, r, op, 0)
+	}
+	c.AskAside(r, replica.ListRoomReminders{})
+	c.Send(cmd)
+	return true
+}
