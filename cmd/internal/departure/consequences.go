@@ -61,6 +61,11 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 		b.Name, list(b.UserGroups))
 	say(change >= Deletion && len(b.UserGroups) > 0, "these user groups go on without %s: %s",
 		b.Name, list(b.UserGroups))
+	say(change >= Suspension && len(b.Reminders) > 0, "these recurring reminders stop: %s",
+		list(each(b.Reminders, reminderName)))
+	if change >= Suspension {
+		lines = append(lines, emptiedGroups(b)...)
+	}
 	say(len(b.Invites) > 0, "this ends %s that %s has made", overview.Count(len(b.Invites), "invite"), b.Name)
 	say(b.ResetLinks > 0, "this ends %s that %s has made", overview.Count(b.ResetLinks, "reset link"), b.Name)
 	say(change >= Deletion && b.Groups > 0, "this closes %s with %s; the others can still read them",

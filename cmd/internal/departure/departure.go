@@ -26,6 +26,8 @@ confirmation, and then makes all these changes atomically:
   webhooks  Webhooks are transferred to the --to user and keep their URLs.
   bots      Bot tokens that were issued to NAME are revoked. From feature level
             11, those bots' scheduled messages are held for review.
+  reminders NAME's recurring reminders in rooms stop. Room owners and
+            administrators can keep them with parley later take.
 
 The command also lists other people's active invites, which NAME could use to
 rejoin. Pass --end-invites to revoke them afterwards. With SSO, use
@@ -80,6 +82,8 @@ func PlanForPipe(b *chat.Belongings, c chat.Offboard) []string {
 	plain := *b
 	plain.WithTo = nil
 	plain.WithoutTo = nil
+	plain.Reminders = nil
+	plain.EmptiedGroups = nil
 	return Plan(&plain, c)
 }
 
@@ -102,7 +106,10 @@ func Plan(b *chat.Belongings, c chat.Offboard) []string {
 		add("bot", name, "keeps its token; it is not known who got that")
 	}
 	for _, name := range b.UserGroups {
-		add("user group", name, "goes on without "+b.Name)
+		add("user group", name, groupFate(b, name))
+	}
+	for _, r := range b.Reminders {
+		add("reminder", reminderName(r), reminderFate(r))
 	}
 	for _, v := range b.Invites {
 		add("invite", v.Hash.ID(), "ends, with "+overview.Count(v.Uses, "use")+" left")
@@ -167,6 +174,7 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 		lines = append(lines, fmt.Sprintf("only those bots own these rooms now: %s. To hand them to a person: %s",
 			rooms, command("user offboard BOT --to NAME")))
 	}
+	lines = append(lines, unattended(before)...)
 	if mayBeOffboarded(before) {
 		lines = append(lines,
 			fmt.Sprintf("if %s was offboarded before, bots may still need new tokens, and webhooks new URLs. To see them: %s, and parley hook list",
@@ -224,6 +232,9 @@ type Listed struct {
 	OtherInvites   []invites.Listed `json:"other_invites"`
 	RoomsWithTo    []string         `json:"rooms_with_to"`
 	RoomsWithoutTo []string         `json:"rooms_without_to"`
+
+	Reminders     []listedReminder `json:"reminders"`
+	EmptiedGroups []string         `json:"emptied_groups"`
 }
 
 type listedHook struct {
@@ -249,6 +260,7 @@ func Describe(b *chat.Belongings, ofBots BotHooks, back WaysBack) Listed {
 		BotHooks: each(ofBots.hooks, describeHook), UncheckedBots: append([]string{}, ofBots.unchecked...),
 		OtherInvites: each(back.Invites, invites.Describe),
 		RoomsWithTo:  append([]string{}, b.WithTo...), RoomsWithoutTo: append([]string{}, b.WithoutTo...),
+		Reminders: each(b.Reminders, describeReminder), EmptiedGroups: append([]string{}, b.EmptiedGroups...),
 	}
 }
 

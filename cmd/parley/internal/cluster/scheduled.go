@@ -21,7 +21,7 @@ import (
 // the next one due.
 func (s *Session) Scheduled(ctx context.Context) (all []chat.Scheduled, _ error) {
 	for q := (replica.ListScheduled{}); ; q.After = all[len(all)-1].ID {
-		page, err := s.scheduledPage(ctx, q)
+		page, err := s.scheduledPage(ctx, q, problem.Details{})
 		if err != nil {
 			return nil, err
 		}
@@ -39,7 +39,7 @@ func (s *Session) Scheduled(ctx context.Context) (all []chat.Scheduled, _ error)
 
 // ScheduledItem reads one of them, and fails with E_GONE if there is none.
 func (s *Session) ScheduledItem(ctx context.Context, id chat.ScheduledID) (chat.Scheduled, error) {
-	page, err := s.scheduledPage(ctx, replica.ListScheduled{After: id - 1, Limit: 1})
+	page, err := s.scheduledPage(ctx, replica.ListScheduled{After: id - 1, Limit: 1}, problem.Details{})
 	if err != nil {
 		return chat.Scheduled{}, err
 	}
@@ -49,8 +49,8 @@ func (s *Session) ScheduledItem(ctx context.Context, id chat.ScheduledID) (chat.
 	return page.List[0], nil
 }
 
-func (s *Session) scheduledPage(ctx context.Context, q replica.ListScheduled) (*replica.ScheduledList, error) {
-	reply, err := s.Query(ctx, q, problem.Details{})
+func (s *Session) scheduledPage(ctx context.Context, q replica.Query, d problem.Details) (*replica.ScheduledList, error) {
+	reply, err := s.Query(ctx, q, d)
 	if err == nil && reply.Scheduled == nil {
 		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer has no list"}
 	}

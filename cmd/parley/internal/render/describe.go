@@ -55,6 +55,8 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return aboutSchedule(c)
 	case chat.ChangeScheduled:
 		return fmt.Sprint("later ", word(c.Parts == chat.ScheduledText, "edit ", "move "), c.ID), problem.Details{}
+	case chat.ManageReminder:
+		return fmt.Sprintf("later %s %d", cmp.Or(reminderOps[c.Op], "change"), c.ID), problem.Details{Name: c.Room}
 	case chat.ManageScheduled:
 		return fmt.Sprintf("later %s %d", cmp.Or(scheduledOps[c.Op], "change"), c.ID), problem.Details{}
 	case chat.Block:

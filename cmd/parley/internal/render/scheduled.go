@@ -101,6 +101,8 @@ func (s Scheduled) What(me string) string {
 			s.AboutSeq, safe.Text(format.Address(format.WithoutMe(s.About.Name, me))))
 	case s.IsOwnReminder():
 		return "reminder"
+	case s.Author != "":
+		return "reminder for " + to + " by " + safe.Text(s.Author)
 	case s.Kind == chat.Reminder:
 		return "reminder for " + to
 	case s.Placement != chat.InConversation:
@@ -118,6 +120,8 @@ func (s Scheduled) Why() string {
 		return "the cluster was restored from a backup, so it may have been sent or cancelled before"
 	case s.State != chat.Failed:
 		return ""
+	case s.Author != "":
+		return "it has stopped, so take it over or cancel it"
 	case s.Cause == "E_SUSPENDED":
 		return "your account could not write at that time"
 	case s.Cause == chat.NoSuchFile:
@@ -179,6 +183,7 @@ type ScheduledJSON struct {
 	Repeat  *repeatJSON `json:"repeat,omitempty"`
 
 	Conv   string       `json:"conv,omitempty"`
+	Author string       `json:"author,omitempty"` // of a room's reminder
 	Reply  uint64       `json:"reply,omitempty"`
 	Thread uint64       `json:"thread,omitempty"`
 	Also   bool         `json:"also,omitempty"`
@@ -210,7 +215,7 @@ type repeatJSON struct {
 // Object is the item as JSON, in a state.
 func (s Scheduled) Object(state string) ScheduledJSON {
 	o := ScheduledJSON{V: 1, T: "scheduled", ID: s.ID, Kind: cmp.Or(scheduledKinds[s.Kind], "unknown"),
-		State: state, Reply: s.ReplyTo,
+		State: state, Reply: s.ReplyTo, Author: s.Author,
 		Also: s.Placement == chat.InBoth, Body: s.Body, Files: s.FileList(), AboutSeq: s.AboutSeq, Quote: s.Quote}
 	if state == s.StateWord() {
 		o.Code = string(s.Cause)
@@ -266,6 +271,10 @@ var scheduledOps = map[chat.ScheduledOp]string{
 	chat.ReminderDone: "done",
 }
 
+var reminderOps = map[chat.ReminderOp]string{
+	chat.SkipReminder: "skip", chat.CancelReminder: "cancel", chat.TakeOverReminder: "take",
+}
+
 // BodyOf is the text that would be lost with a command of the outbox. Most have none.
 func BodyOf(cmd chat.Command) string {
 	switch c := cmd.(type) {
@@ -274,6 +283,8 @@ func BodyOf(cmd chat.Command) string {
 	case chat.Schedule:
 		return c.Body
 	case chat.ChangeScheduled:
+		return c.Body
+	case chat.ManageReminder:
 		return c.Body
 	}
 	return ""

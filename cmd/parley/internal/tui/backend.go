@@ -44,6 +44,7 @@ type backend interface {
 	site() (site, error)
 	originals([]event.MessageID) ([]event.Event, error)
 	savedMessages() ([]event.Event, error)
+	roomReminders() ([]chat.Scheduled, error)
 	people(names []string) ([]chat.Person, error)
 	facts([]attention.MentionCheck, []attention.Gap) (facts, error)
 	markShown(attention.Batch) ([]attention.Stop, error)

@@ -27,11 +27,15 @@ type later struct {
 	items   []chat.Scheduled
 	failure error // why there is no list: the servers are too old
 	list    *dialog
+	ofRooms []chat.Scheduled // see loadRoomReminders
 
 	zone    func() (*time.Location, error) // this machine's; with an error, UTC
 	shownIn *time.Location                 // what zone gave when the list came; nil before that
 	onFault map[string]func()              // by the line of a command: gives its text back
 }
+
+// listed returns the rows of the list.
+func (l *later) listed() []chat.Scheduled { return slices.Concat(l.items, l.ofRooms) }
 
 func (m *model) scheduled(item chat.Scheduled) render.Scheduled {
 	return render.Scheduled{Scheduled: item, Zone: m.later.shownIn, HidesNumbers: true}
@@ -40,7 +44,7 @@ func (m *model) scheduled(item chat.Scheduled) render.Scheduled {
 // takeScheduled keeps the chosen row of the open list on its item, because the person may be about to press Enter.
 func (m *model) takeScheduled(items []chat.Scheduled, failure error) {
 	l := &m.later
-	before := l.items
+	before := l.listed()
 	l.items = items
 	l.failure = failure
 	l.shownIn, _ = l.zone()
@@ -50,7 +54,7 @@ func (m *model) takeScheduled(items []chat.Scheduled, failure error) {
 	}
 	if d.chosen < len(before) {
 		id := before[d.chosen].ID
-		d.chosen = max(0, slices.IndexFunc(items, func(item chat.Scheduled) bool { return item.ID == id }))
+		d.chosen = max(0, slices.IndexFunc(l.listed(), func(item chat.Scheduled) bool { return item.ID == id }))
 	}
 	m.fillLater(d)
 }
@@ -240,13 +244,14 @@ func (m *model) laterEntry() []item {
 func (m *model) showLater() {
 	m.list.stale.choices = m.list.stale.choices || m.later.failure != nil // no event tells of an upgrade
 	m.later.list = &dialog{kind: choice, title: "Later"}
+	m.loadRoomReminders(m.later.list)
 	m.fillLater(m.later.list)
 	m.push(m.later.list)
 }
 
 func (m *model) fillLater(d *dialog) {
 	d.items = nil
-	d.height = min(len(m.later.items), longList)
+	d.height = min(len(m.later.listed()), longList)
 	d.note = "Nothing is scheduled. " + m.keys.spelled("send-later") +
 		" sends a draft later, and /remind sets a reminder."
 	switch {
@@ -255,7 +260,7 @@ func (m *model) fillLater(d *dialog) {
 	case m.later.shownIn == nil:
 		d.note = faint("Loading…")
 	}
-	for _, one := range m.later.items {
+	for _, one := range m.later.listed() {
 		s := m.scheduled(one)
 		right := faint(m.timeOf(s.Due).Format("Mon 2 Jan 15:04"))
 		if s.Repeats() {
@@ -271,6 +276,10 @@ func (m *model) fillLater(d *dialog) {
 
 // offerActions shows all about an item, and what can be done to it. The first choice loses nothing and sends nothing.
 func (m *model) offerActions(one chat.Scheduled) {
+	if one.Author != "" {
+		m.offerRoomActions(one)
+		return
+	}
 	s := m.scheduled(one)
 	d := &dialog{kind: choice, title: capitalized(s.What(m.paint.Me)), header: []string{s.When()}}
 	if s.IsStuck() {
@@ -305,6 +314,7 @@ func (m *model) offerActions(one chat.Scheduled) {
 	})
 	offer(!isOver && s.Kind != chat.StatusEnd, "change the text", func() { m.askForText(one, s.Text()) })
 	offer(!hasCome && s.Kind != chat.StatusEnd, "send it now", func() { verb("send", "") })
+	offer(s.Repeats() && s.Due != 0, "skip the next time", func() { verb("skip", "") })
 	offer(!isOver, "cancel it", func() {
 		m.confirm("Delete it, including its text and files?", func() { verb("cancel", "") })
 	})

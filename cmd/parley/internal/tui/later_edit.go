@@ -12,14 +12,20 @@ import (
 	"parley/core/replica"
 )
 
-// askForText edits the text of an item. If that is refused, it asks again, so that the new text is not lost.
+// askForText edits the text of an item, or takes over somebody else's reminder with a text. If that is refused, it asks
+// again, so that the new text is not lost.
 func (m *model) askForText(one chat.Scheduled, text string) {
 	const rows = 5
 	d := &dialog{title: "New text", fieldRows: rows, enterDoes: "save"}
+	action := "edit"
+	if one.Author != "" {
+		action = "take"
+		d.title = "Post it in your name, with this text"
+	}
 	d.field.Set(text)
 	d.entered = func(text string) {
 		m.close(d)
-		c := linemode.Command{Place: m.active.forShell(), Line: fmt.Sprintf("/later edit %d -- %s", one.ID, text)}
+		c := linemode.Command{Place: m.active.forShell(), Line: fmt.Sprintf("/later %s %d -- %s", action, one.ID, text)}
 		m.commandWithText(c, func() {
 			m.askForText(one, text)
 			m.offerToEditSent(one, m.dialog())

@@ -148,3 +148,21 @@ func TestLaterWithOlderServers(t *testing.T) {
 	w.press("left enter")
 	w.sees("restored from a backup", 1)
 }
+
+// The list ends with other people's reminders in the rooms that one manages, which can be taken, skipped or cancelled.
+func TestRoomRemindersInLater(t *testing.T) {
+	w := newTeam(t).start(100, 30)
+	daily := chat.Scheduled{ID: 7, Kind: chat.Reminder, State: chat.Pending, Due: tomorrow, To: "#ops", Body: "stand-up",
+		Repeat: chat.Repeat{Zone: "UTC", Days: chat.EveryDay}, Author: "bob"}
+	w.ofRooms = []chat.Scheduled{daily}
+	w.press("alt+a")
+	w.sees("reminder for #ops by bob", 1)
+	w.press("enter enter ! enter alt+a enter down enter y alt+a enter pgdown enter y")
+	w.hasDone("#general 0 /later take 7 -- stand-up!", "#general 0 /later skip 7", "#general 0 /later cancel 7")
+
+	daily.Author = ""
+	w.ofRooms = nil
+	w.hasScheduled(daily)
+	w.press("alt+a enter pgdown up enter")
+	w.hasDone("#general 0 /later skip 7")
+}

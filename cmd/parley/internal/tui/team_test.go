@@ -45,6 +45,7 @@ type team struct {
 	fakeDesktop
 
 	scheduled []chat.Scheduled
+	ofRooms   []chat.Scheduled
 }
 
 type fakeRoom struct {
@@ -366,6 +367,8 @@ func (w *team) message(id event.MessageID) (event.Event, error) {
 	}
 	return event.Event{}, nil
 }
+
+func (w *team) roomReminders() ([]chat.Scheduled, error) { return slices.Clone(w.ofRooms), nil }
 
 func (w *team) savedMessages() (list []event.Event, _ error) {
 	for _, id := range attention.ChoicesOf(w.choices).Saved {

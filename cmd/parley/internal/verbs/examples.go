@@ -32,9 +32,10 @@ var exampleUsage = map[string][]string{
 	"invite":        {"parley invite", "parley invite --uses 10 --expires 30d", "parley invite --guest"},
 	"invite revoke": {"parley invite revoke 8c41d07e"},
 	"join":          {"parley join", "parley join --name bot --password-file password.txt < invite.txt"},
-	"later":         {"parley later", "parley later move 57 friday 16:00", "parley later put-off last 20m"},
-	"later cancel":  {"parley later cancel 57"},
-	"later done":    {"parley later done last"},
+	"later": {"parley later", "parley later move 57 friday 16:00", "parley later put-off last 20m",
+		"parley later --rooms"},
+	"later cancel": {"parley later cancel 57"},
+	"later done":   {"parley later done last"},
 	"later edit": {
 		"parley later edit 57 see you at ten",
 		"parley later edit 57 --remove-file plan.pdf --file plan.pdf",
@@ -44,6 +45,8 @@ var exampleUsage = map[string][]string{
 	"later move":    {"parley later move 57 friday 16:00"},
 	"later put-off": {"parley later put-off last 20m"},
 	"later send":    {"parley later send 57"},
+	"later skip":    {"parley later skip 57"},
+	"later take":    {"parley later take 57", "parley later take 57 @oncall Time for stand-up"},
 	"list":          {"parley list", "parley list ad"},
 	"login": {
 		"parley login ada",

@@ -39,12 +39,12 @@ var laterVerbs = append([]verb{
 	{line: `\status-until TIME`, help: "clear your status at TIME; add text to set it too", section: linemode.ForLater,
 		typed: typedStatusUntil},
 	{use: "later", short: "Manage scheduled messages and reminders", group: groupMessages, command: laterCommand,
-		line: `\later [ACTION ID]`, help: "list, edit, move, send, cancel, put-off or done", section: linemode.ForLater,
-		words: []string{"edit", "move", "send", "cancel", "put-off", "done", "hold", "resume"},
+		line: `\later [ACTION ID]`, help: "list or change items; --rooms lists those of rooms", section: linemode.ForLater,
+		words: []string{"edit", "move", "send", "cancel", "put-off", "done", "hold", "resume", "skip", "take"},
 		typed: typedLater, multiline: true},
 }, laterRows()...)
 
-// laterAction is a word behind later that takes an ID, and at most a time. later_edit.go has edit.
+// laterAction is a word behind later that takes an ID, and at most a time or a text. later_edit.go has edit.
 type laterAction struct {
 	word, takes, short string // takes is what follows the ID
 	aliases            []string
@@ -61,6 +61,8 @@ var laterActions = []laterAction{
 	{"put-off", " [TIME]", "Snooze a reminder until TIME, or for an hour", []string{"snooze"}, putOff},
 	{"done", "", "Mark a reminder as done; a recurring reminder continues", nil, markDone},
 	{"resume", "", "Release an item that is held for review, keeping its time", nil, resumeScheduled},
+	{"skip", "", "Skip the next occurrence of a recurring reminder", nil, skipOccurrence},
+	{"take", " [TEXT…]", "Take over a recurring reminder in a room you manage", []string{"take-over"}, takeOver},
 }
 
 func laterRows() []verb {
@@ -77,9 +79,10 @@ func laterRows() []verb {
 
 func laterCommand(a *app.App) *cobra.Command {
 	var at typedTime
+	var ofRooms bool
 	cmd := &cobra.Command{
 		Args: func(cmd *cobra.Command, list []string) error {
-			if slices.Equal(list, []string{"list"}) { // as other commands have it
+			if list = withoutList(list); len(list) == 0 || (ofRooms && len(list) == 1) {
 				return nil
 			}
 			return noArgs(cmd, list)
@@ -93,9 +96,16 @@ these states:
   failed      could not be sent for the reason shown; text and files are kept
   held        needs your review, after parley later hold or a restore
 
-Use "last" as the ID to select the most recently delivered reminder.`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listScheduled(at)) },
+Use "last" as the ID to select the most recently delivered reminder.` + roomsHelp,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			if ofRooms {
+				return runSingle(cmd.Context(), a, listRoomReminders(withoutList(list), at))
+			}
+			return runSingle(cmd.Context(), a, listScheduled(at))
+		},
 	}
+	cmd.Flags().BoolVar(&ofRooms, "rooms", false,
+		"list the recurring reminders of the rooms you manage, or of the ROOM that follows")
 	at.zoneFlag(cmd)
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if err.Error() == "unknown flag: --at" {
@@ -105,6 +115,14 @@ Use "last" as the ID to select the most recently delivered reminder.`,
 		return badFlag(cmd, err)
 	})
 	return cmd
+}
+
+// withoutList removes the word list, which other commands need.
+func withoutList(words []string) []string {
+	if len(words) > 0 && words[0] == "list" {
+		return words[1:]
+	}
+	return words
 }
 
 func (action laterAction) command(a *app.App) *cobra.Command {
@@ -122,13 +140,18 @@ func (action laterAction) command(a *app.App) *cobra.Command {
 				return err
 			}
 			at.text = strings.Join(list[1:], " ")
-			if err := at.askHalf(cmd.Context(), a, ""); err != nil {
-				return err
+			if !action.takesText() {
+				if err := at.askHalf(cmd.Context(), a, ""); err != nil {
+					return err
+				}
 			}
 			return runSingle(cmd.Context(), a, action.do.job(list[0], at))
 		},
 	}
-	if action.takes != "" {
+	if action.takesText() {
+		cmd.Long = takeHelp
+		cmd.Annotations = map[string]string{takesText: "ID"}
+	} else if action.takes != "" {
 		cmd.Long = action.short + ".\n\n" + timeHelp
 		if action.word == "move" {
 			cmd.Long += "\n\nAt a terminal, a recurring reminder keeps its time zone unless you name another."
@@ -137,6 +160,8 @@ func (action laterAction) command(a *app.App) *cobra.Command {
 	}
 	return cmd
 }
+
+func (action laterAction) takesText() bool { return strings.Contains(action.takes, "TEXT") }
 
 // fits says whether the action works with words behind the ID, or without.
 func (action laterAction) fits(hasRest bool) bool {
@@ -152,6 +177,8 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	switch {
 	case word == "", word == "list" && id == "":
 		return d.Run(listScheduled(typedTime{}))
+	case word == "--rooms" && strings.TrimSpace(rest) == "":
+		return d.Run(listRoomReminders(strings.Fields(id), typedTime{}))
 	case word == "edit":
 		return typedLaterEdit(d, c, id, rest)
 	case word == "hold" && strings.TrimSpace(rest) == "":
@@ -167,6 +194,9 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		r, err := laterActions[i].do.job(id, at)(ctx, s)
 		r.Pos = 0 // so that a message that is sent now is shown when the feed brings it
 		return r, err
+	}
+	if laterActions[i].takesText() {
+		return d.Run(job)
 	}
 	return at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(job) })
 }
@@ -214,18 +244,21 @@ func (step laterStep) job(id string, at typedTime) cluster.Job {
 		var item render.Scheduled
 		item.Zone, _ = at.location(s) // a step that reads a time says what is wrong with the zone
 		sameHistory := s.SameHistory()
-		if item.Scheduled, err = findScheduled(ctx, s, id); err != nil {
+		if item.Scheduled, err = findManaged(ctx, s, id); err != nil {
 			return r, err
 		}
 		c, state, err := step(ctx, s, &item, at)
 		if err != nil {
 			return r, err
 		}
-		if err := sameHistory(); err != nil {
+		if err := cmp.Or(refuseOthers(item.Scheduled, c), sameHistory()); err != nil {
 			return r, err
 		}
 		reply, err := s.Decide(ctx, c, problem.Details{Name: item.To})
 		s.TellUnreached(item.To, reply.Result)
+		if _, manages := c.(chat.ManageReminder); manages && err == nil { // a takeover changes the ID
+			item.ID = chat.ScheduledID(reply.Result.Seq)
+		}
 		r.Lines = []cluster.JobLine{s.ScheduledLine(item, state, reply)}
 		r.Pos = uint64(reply.Pos.Index)
 		return r, err
@@ -329,6 +362,9 @@ func cancelScheduled(
 ) (chat.Command, string, error) {
 	if item.IsOver() {
 		return markDone(ctx, s, item, at)
+	}
+	if item.Author != "" {
+		return chat.ManageReminder{ID: item.ID, Op: chat.CancelReminder, Room: item.To}, "cancelled", nil
 	}
 	return chat.ManageScheduled{ID: item.ID, Op: chat.CancelScheduled}, "cancelled", nil
 }

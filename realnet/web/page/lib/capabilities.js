@@ -79,6 +79,7 @@ const CAPABILITIES = {
   userGroups: inForce(10),
 
   excludedForms: known(11), // -word excludes a word's forms rather than a prefix
+  roomReminders: inForce(11), // owners manage a room's recurring reminders, and an occurrence can be skipped
   holds: inForce(11), // holding scheduled items for review
   legacyOptions: inForce(11), // older bots and webhooks can keep their behaviour
   repeatIntervals: inForce(11), // reminders that skip weeks or months

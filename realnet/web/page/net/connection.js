@@ -56,6 +56,7 @@ export { request } from './servers.js';
  * @property {'reports'} listReports
  * @property {'listing'} listRooms
  * @property {'scheduled'} listScheduled
+ * @property {'scheduled'} listRoomReminders
  * @property {'settings'} listSettings
  * @property {'userGroups'} listUserGroups
  * @property {'preview'} previewErasure

@@ -20,6 +20,7 @@ import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal, addRefusals } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
+import { showLater } from '../../chat/activity_lists.js';
 import { loadConversations } from '../../chat/conversations.js';
 import { grant } from '../../chat/namesake.js';
 import { askAbout, directory, everybody, headingOf, labelOf } from '../../chat/people.js';
@@ -58,6 +59,27 @@ const renderRoom = (r, none) => [
 
 /** @param {Received.Hook} hook */
 const renderHook = (hook) => [hook.name, el('small', ' in ', headingOf({ name: hook.roomName }))];
+
+/** @param {Received.LeftReminder} reminder */
+const renderReminder = ({ id, room }) => [
+  room ? headingOf({ name: room }) : 'A private room',
+  !id && el('small', ' · not posted yet, so it stays private and cannot be taken over'),
+];
+
+/** renderUnattended lists what would otherwise stop without anyone noticing. @param {Received.Belongings} b @param {Child} [action] */
+const renderUnattended = (b, action) => [
+  part(
+    'Recurring reminders',
+    b.reminders.map(renderReminder),
+    'These reminders stop. A room owner, or an administrator who is in the room, can take them over under Later.',
+    action,
+  ),
+  part(
+    'User groups without other members',
+    b.emptiedGroups.map((name) => `@${name}`),
+    'Mentioning these groups notifies nobody until you add a member.',
+  ),
+];
 
 /** @param {number} uid of who leaves */
 function handoverField(uid) {
@@ -138,6 +160,7 @@ function renderPlan(b, botHooks) {
     ),
     part('Other bots', b.otherBots, 'There is no record of who received these bots’ tokens, so they will be kept.'),
     botHooks,
+    renderUnattended(b),
     part('Invites', links, 'These will be revoked.'),
     part(
       'Devices',
@@ -146,6 +169,11 @@ function renderPlan(b, botHooks) {
     ),
     b.more && el('p.hint', 'Not everything is listed here. Unlisted items are handled the same way.'),
   ];
+}
+
+function openLater() {
+  closeDialog();
+  showLater();
 }
 
 /**
@@ -187,6 +215,7 @@ async function showDone(b, did, isShown) {
         .map((r) => renderRoom(r, '')),
       'To transfer these rooms to a person, offboard the bots too.',
     ),
+    renderUnattended(b, b.reminders.some((r) => r.id) && supports('roomReminders') && button('Open Later', openLater)),
     // the answer to the first attempt may have been lost
     b.suspended &&
       !b.admin &&

@@ -8,6 +8,7 @@
 //   new_reminder.js           the form for a reminder, and /remind
 //   sent_meanwhile.js         editing a message that was sent while its form was open
 //   list.js                   the list Later, and the buttons at a reminder
+//   room_reminders.js         the reminders of the rooms that the user manages
 //   send_later.js             what composers get
 
 import { on, state } from '../../lib/state.js';

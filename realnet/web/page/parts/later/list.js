@@ -34,6 +34,7 @@ import {
   readItems,
 } from './items.js';
 import { newReminder } from './new_reminder.js';
+import { maySkip, readRoomReminders, roomReminders, skip } from './room_reminders.js';
 import { dueText, repeatText } from './time_field.js';
 
 const ROWS = 50; // so many are added at a time
@@ -143,6 +144,7 @@ function renderActions(item) {
         agree(item, 'SEND_NOW', 'Send now', `It will be sent to ${audience} immediately.`),
       ),
     isStuck(item) && item.due > 0 && control(item, 'Skip this time', () => manage(item, 'DONE')),
+    !isStuck(item) && maySkip(item) && control(item, 'Skip next', () => skip(item)),
     isStuck(item) && textOf(item) && control(item, 'Copy text', () => copyText(textOf(item))),
     !isOver && control(item, 'Delete', () => agree(item, 'CANCEL', 'Delete', loss)),
   );
@@ -201,8 +203,9 @@ export async function showList() {
   if (!hasItems()) await readItems(askNow);
   limit = ROWS;
   drawList();
+  readRoomReminders();
   if (theDialog().querySelector('.later-panel')) leadBackHere('Later', showLater);
-  return [el('div.buttons', button('New reminder', newReminder)), rows, below];
+  return [el('div.buttons', button('New reminder', newReminder)), rows, below, roomReminders];
 }
 
 /**

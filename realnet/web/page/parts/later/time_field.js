@@ -122,6 +122,13 @@ export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
   return { due, repeat };
 }
 
+/** nextOccurrence is the first one that is after both the item's next time and now. @param {When} item */
+export function nextOccurrence(item) {
+  const there = findZone(item.repeat?.zone ?? '');
+  if (!there) throw new Error('This browser does not know the time zone of this reminder.');
+  return parseTime(asTyped(item), { now: Math.max(item.due, Date.now()), zone: there, findZone, was: item.repeat }).due;
+}
+
 /**
  * keepCurrent draws now, and again as long as node is shown, because "in 20 minutes" moves with the clock.
  * @param {Element} node @param {() => void} draw

@@ -1,0 +1,53 @@
+package departure
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+)
+
+// The recurring reminders that an account has set for rooms, and the user groups in which it is the last member.
+
+func reminderRoom(r chat.LeftReminder) string { return cmp.Or(r.Room, "a private room") }
+
+func reminderName(r chat.LeftReminder) string {
+	if r.ID == 0 {
+		return "in " + reminderRoom(r)
+	}
+	return fmt.Sprintf("%d in %s", r.ID, reminderRoom(r))
+}
+
+func reminderFate(r chat.LeftReminder) string {
+	return either(r.ID == 0, "stops; it has not posted yet, so it stays private", "stops, unless someone takes it over")
+}
+
+func groupFate(b *chat.Belongings, name string) string {
+	return "goes on without " + b.Name + either(slices.Contains(b.EmptiedGroups, name), ", and has no members left", "")
+}
+
+// unattended says what must be done so that reminders keep posting and mentions still notify someone.
+func unattended(b *chat.Belongings) (lines []string) {
+	posted := slices.DeleteFunc(slices.Clone(b.Reminders), func(r chat.LeftReminder) bool { return r.ID == 0 })
+	if len(posted) > 0 {
+		lines = append(lines, fmt.Sprintf("these recurring reminders stop: %s. To keep one, an owner of its room "+
+			"or an administrator who is a member runs: parley later take ID", list(each(posted, reminderName))))
+	}
+	return append(lines, emptiedGroups(b)...)
+}
+
+func emptiedGroups(b *chat.Belongings) []string {
+	if len(b.EmptiedGroups) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("without %s, mentions of these user groups notify nobody: %s. "+
+		"To add a member: parley usergroup add GROUP NAME", b.Name, list(b.EmptiedGroups))}
+}
+
+type listedReminder struct {
+	ID   chat.ScheduledID `json:"id,omitempty"`
+	Conv string           `json:"conv,omitempty"`
+}
+
+func describeReminder(r chat.LeftReminder) listedReminder { return listedReminder{r.ID, r.Room} }

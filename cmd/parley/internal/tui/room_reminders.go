@@ -1,0 +1,59 @@
+package tui
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// The list Later ends with other people's recurring reminders in the rooms that the account manages.
+
+func (b servers) roomReminders() ([]chat.Scheduled, error) {
+	list, err := b.Session.RoomReminders(b.ctx, "")
+	if problem.HasCode(err, string(replica.OlderServer)) {
+		return nil, nil
+	}
+	return list, err
+}
+
+// loadRoomReminders asks whenever the list is opened, because no event announces changes.
+func (m *model) loadRoomReminders(d *dialog) {
+	m.later.ofRooms = nil
+	ask(m, m.backend.roomReminders, func(list []chat.Scheduled, err error) {
+		if m.later.list != d || !slices.Contains(m.dialogs, d) {
+			return
+		}
+		m.fail(err)
+		m.later.ofRooms = slices.DeleteFunc(list, func(one chat.Scheduled) bool { return one.Author == m.paint.Me })
+		m.fillLater(d)
+	})
+}
+
+// offerRoomActions is offerActions for somebody else's reminder. Each choice asks first, because its author is told.
+func (m *model) offerRoomActions(one chat.Scheduled) {
+	s := m.scheduled(one)
+	d := &dialog{kind: choice, title: capitalized(s.What(m.paint.Me)), header: []string{s.When()}}
+	if s.IsStuck() {
+		d.header = append(d.header, urgent("Stopped."))
+	}
+	text := oneLine(s.Body)
+	if s.Body == "" {
+		text = faint("Its last message was deleted, or you cannot read it.")
+	}
+	d.header = append(d.header, text)
+	offer := func(label, question, word string) {
+		d.items = append(d.items, item{left: label, choose: func() {
+			m.confirm(question, func() { m.command(fmt.Sprintf("/later %s %d", word, s.ID)) })
+		}})
+	}
+	d.items = append(d.items, item{left: "take it over", choose: func() { m.askForText(one, s.Body) }})
+	if s.Due != 0 {
+		offer("skip the next time", "Skip it once? Its author is notified.", "skip")
+	}
+	offer("cancel it", "Delete it for the whole room? Its author is notified.", "cancel")
+	d.height = len(d.items)
+	m.push(d)
+}
