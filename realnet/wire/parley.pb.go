@@ -1038,6 +1038,58 @@ func (ScheduledOp) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{16}
 }
 
+type ReminderOp int32
+
+const (
+	ReminderOp_REMINDER_OP_UNSPECIFIED ReminderOp = 0
+	ReminderOp_REMINDER_OP_SKIP        ReminderOp = 1
+	ReminderOp_REMINDER_OP_CANCEL      ReminderOp = 2
+	ReminderOp_REMINDER_OP_TAKE_OVER   ReminderOp = 3
+)
+
+// Enum value maps for ReminderOp.
+var (
+	ReminderOp_name = map[int32]string{
+		0: "REMINDER_OP_UNSPECIFIED",
+		1: "REMINDER_OP_SKIP",
+		2: "REMINDER_OP_CANCEL",
+		3: "REMINDER_OP_TAKE_OVER",
+	}
+	ReminderOp_value = map[string]int32{
+		"REMINDER_OP_UNSPECIFIED": 0,
+		"REMINDER_OP_SKIP":        1,
+		"REMINDER_OP_CANCEL":      2,
+		"REMINDER_OP_TAKE_OVER":   3,
+	}
+)
+
+func (x ReminderOp) Enum() *ReminderOp {
+	p := new(ReminderOp)
+	*p = x
+	return p
+}
+
+func (x ReminderOp) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ReminderOp) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[17].Descriptor()
+}
+
+func (ReminderOp) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[17]
+}
+
+func (x ReminderOp) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ReminderOp.Descriptor instead.
+func (ReminderOp) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{17}
+}
+
 type NotifyLevel int32
 
 const (
@@ -1074,11 +1126,11 @@ func (x NotifyLevel) String() string {
 }
 
 func (NotifyLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[17].Descriptor()
+	return file_parley_proto_enumTypes[18].Descriptor()
 }
 
 func (NotifyLevel) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[17]
+	return &file_parley_proto_enumTypes[18]
 }
 
 func (x NotifyLevel) Number() protoreflect.EnumNumber {
@@ -1087,7 +1139,7 @@ func (x NotifyLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotifyLevel.Descriptor instead.
 func (NotifyLevel) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{17}
+	return file_parley_proto_rawDescGZIP(), []int{18}
 }
 
 type PreviewKind int32
@@ -1126,11 +1178,11 @@ func (x PreviewKind) String() string {
 }
 
 func (PreviewKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[18].Descriptor()
+	return file_parley_proto_enumTypes[19].Descriptor()
 }
 
 func (PreviewKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[18]
+	return &file_parley_proto_enumTypes[19]
 }
 
 func (x PreviewKind) Number() protoreflect.EnumNumber {
@@ -1139,7 +1191,7 @@ func (x PreviewKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PreviewKind.Descriptor instead.
 func (PreviewKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{18}
+	return file_parley_proto_rawDescGZIP(), []int{19}
 }
 
 type TunnelFrame struct {
@@ -4515,6 +4567,8 @@ type Call struct {
 	//	*Call_ChangeScheduled
 	//	*Call_ManageScheduled
 	//	*Call_ListScheduled
+	//	*Call_ManageReminder
+	//	*Call_ListRoomReminders
 	//	*Call_HoldScheduled
 	//	*Call_ChangeUserGroup
 	//	*Call_ListUserGroups
@@ -5547,6 +5601,24 @@ func (x *Call) GetListScheduled() *ListScheduled {
 	return nil
 }
 
+func (x *Call) GetManageReminder() *ManageReminder {
+	if x != nil {
+		if x, ok := x.What.(*Call_ManageReminder); ok {
+			return x.ManageReminder
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListRoomReminders() *ListRoomReminders {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListRoomReminders); ok {
+			return x.ListRoomReminders
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetHoldScheduled() *HoldScheduled {
 	if x != nil {
 		if x, ok := x.What.(*Call_HoldScheduled); ok {
@@ -5970,6 +6042,14 @@ type Call_ListScheduled struct {
 	ListScheduled *ListScheduled `protobuf:"bytes,913,opt,name=list_scheduled,json=listScheduled,proto3,oneof"`
 }
 
+type Call_ManageReminder struct {
+	ManageReminder *ManageReminder `protobuf:"bytes,914,opt,name=manage_reminder,json=manageReminder,proto3,oneof"`
+}
+
+type Call_ListRoomReminders struct {
+	ListRoomReminders *ListRoomReminders `protobuf:"bytes,915,opt,name=list_room_reminders,json=listRoomReminders,proto3,oneof"`
+}
+
 type Call_HoldScheduled struct {
 	HoldScheduled *HoldScheduled `protobuf:"bytes,971,opt,name=hold_scheduled,json=holdScheduled,proto3,oneof"`
 }
@@ -6177,6 +6257,10 @@ func (*Call_ChangeScheduled) isCall_What() {}
 func (*Call_ManageScheduled) isCall_What() {}
 
 func (*Call_ListScheduled) isCall_What() {}
+
+func (*Call_ManageReminder) isCall_What() {}
+
+func (*Call_ListRoomReminders) isCall_What() {}
 
 func (*Call_HoldScheduled) isCall_What() {}
 
@@ -12441,7 +12525,7 @@ type Reply struct {
 	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`                         // ListActions
 	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                             // ListHooks
 	Belongings    *Belongings            `protobuf:"bytes,300,opt,name=belongings,proto3" json:"belongings,omitempty"`                   // ListBelongings
-	Scheduled     *ScheduledList         `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`                     // ListScheduled
+	Scheduled     *ScheduledList         `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`                     // ListScheduled, ListRoomReminders
 	UserGroups    *UserGroupList         `protobuf:"bytes,930,opt,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"` // ListUserGroups
 	Emoji         *EmojiList             `protobuf:"bytes,950,opt,name=emoji,proto3" json:"emoji,omitempty"`                             // ListEmoji
 	Forwarded     bool                   `protobuf:"varint,980,opt,name=forwarded,proto3" json:"forwarded,omitempty"`                    // the reply is the leader's: see Call.forward_to
@@ -16100,6 +16184,146 @@ func (x *ListScheduled) GetLimit() uint32 {
 	return 0
 }
 
+// ManageReminder acts on a recurring reminder of a room that the caller manages, or skips an occurrence of the caller's
+// own. It needs feature level 11.
+type ManageReminder struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Op            ReminderOp             `protobuf:"varint,2,opt,name=op,proto3,enum=parley.v1.ReminderOp" json:"op,omitempty"`
+	Room          string                 `protobuf:"bytes,3,opt,name=room,proto3" json:"room,omitempty"`
+	Due           int64                  `protobuf:"varint,4,opt,name=due,proto3" json:"due,omitempty"`  // the next time after a skip or a takeover
+	Body          []byte                 `protobuf:"bytes,5,opt,name=body,proto3" json:"body,omitempty"` // the text after a takeover
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ManageReminder) Reset() {
+	*x = ManageReminder{}
+	mi := &file_parley_proto_msgTypes[169]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ManageReminder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ManageReminder) ProtoMessage() {}
+
+func (x *ManageReminder) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[169]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ManageReminder.ProtoReflect.Descriptor instead.
+func (*ManageReminder) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{169}
+}
+
+func (x *ManageReminder) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *ManageReminder) GetOp() ReminderOp {
+	if x != nil {
+		return x.Op
+	}
+	return ReminderOp_REMINDER_OP_UNSPECIFIED
+}
+
+func (x *ManageReminder) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *ManageReminder) GetDue() int64 {
+	if x != nil {
+		return x.Due
+	}
+	return 0
+}
+
+func (x *ManageReminder) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+// ListRoomReminders lists the recurring reminders that have posted in rooms that the caller manages. They have no body:
+// read the message that sent_in and sent_seq name. It needs feature level 11.
+type ListRoomReminders struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          *Where                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"` // none: all rooms
+	After         uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRoomReminders) Reset() {
+	*x = ListRoomReminders{}
+	mi := &file_parley_proto_msgTypes[170]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRoomReminders) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRoomReminders) ProtoMessage() {}
+
+func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[170]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRoomReminders.ProtoReflect.Descriptor instead.
+func (*ListRoomReminders) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{170}
+}
+
+func (x *ListRoomReminders) GetRoom() *Where {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
+func (x *ListRoomReminders) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *ListRoomReminders) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
 type ScheduledList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	List          []*Scheduled           `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`
@@ -16110,7 +16334,7 @@ type ScheduledList struct {
 
 func (x *ScheduledList) Reset() {
 	*x = ScheduledList{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16122,7 +16346,7 @@ func (x *ScheduledList) String() string {
 func (*ScheduledList) ProtoMessage() {}
 
 func (x *ScheduledList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16135,7 +16359,7 @@ func (x *ScheduledList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
 func (*ScheduledList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ScheduledList) GetList() []*Scheduled {
@@ -16173,13 +16397,14 @@ type Scheduled struct {
 	LastDue       int64                  `protobuf:"varint,17,opt,name=last_due,json=lastDue,proto3" json:"last_due,omitempty"`
 	SentIn        uint64                 `protobuf:"varint,18,opt,name=sent_in,json=sentIn,proto3" json:"sent_in,omitempty"`
 	SentSeq       uint64                 `protobuf:"varint,19,opt,name=sent_seq,json=sentSeq,proto3" json:"sent_seq,omitempty"`
+	Author        string                 `protobuf:"bytes,20,opt,name=author,proto3" json:"author,omitempty"` // only for ListRoomReminders
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Scheduled) Reset() {
 	*x = Scheduled{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16191,7 +16416,7 @@ func (x *Scheduled) String() string {
 func (*Scheduled) ProtoMessage() {}
 
 func (x *Scheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16204,7 +16429,7 @@ func (x *Scheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
 func (*Scheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *Scheduled) GetId() uint64 {
@@ -16340,6 +16565,13 @@ func (x *Scheduled) GetSentSeq() uint64 {
 	return 0
 }
 
+func (x *Scheduled) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
 // ScheduledStatus is replica.ScheduledStatus.
 type ScheduledStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -16354,7 +16586,7 @@ type ScheduledStatus struct {
 
 func (x *ScheduledStatus) Reset() {
 	*x = ScheduledStatus{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16366,7 +16598,7 @@ func (x *ScheduledStatus) String() string {
 func (*ScheduledStatus) ProtoMessage() {}
 
 func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16379,7 +16611,7 @@ func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
 func (*ScheduledStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ScheduledStatus) GetWaiting() int64 {
@@ -16432,7 +16664,7 @@ type LogSurvey struct {
 
 func (x *LogSurvey) Reset() {
 	*x = LogSurvey{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16444,7 +16676,7 @@ func (x *LogSurvey) String() string {
 func (*LogSurvey) ProtoMessage() {}
 
 func (x *LogSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16457,7 +16689,7 @@ func (x *LogSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogSurvey.ProtoReflect.Descriptor instead.
 func (*LogSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *LogSurvey) GetId() uint64 {
@@ -16515,7 +16747,7 @@ type HistoryCheck struct {
 
 func (x *HistoryCheck) Reset() {
 	*x = HistoryCheck{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16527,7 +16759,7 @@ func (x *HistoryCheck) String() string {
 func (*HistoryCheck) ProtoMessage() {}
 
 func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16540,7 +16772,7 @@ func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCheck.ProtoReflect.Descriptor instead.
 func (*HistoryCheck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *HistoryCheck) GetEntry() uint64 {
@@ -16583,7 +16815,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16595,7 +16827,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16608,7 +16840,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -16643,7 +16875,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16655,7 +16887,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16668,7 +16900,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -16694,7 +16926,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16706,7 +16938,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16719,7 +16951,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -16740,7 +16972,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16752,7 +16984,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16765,7 +16997,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -16800,7 +17032,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16812,7 +17044,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16825,7 +17057,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -16861,7 +17093,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16873,7 +17105,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16886,7 +17118,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -16926,7 +17158,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16938,7 +17170,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16951,7 +17183,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -16970,7 +17202,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16982,7 +17214,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16995,7 +17227,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -17019,7 +17251,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17031,7 +17263,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17044,7 +17276,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -17100,7 +17332,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17112,7 +17344,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17125,7 +17357,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -17160,7 +17392,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17172,7 +17404,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17185,7 +17417,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -17214,7 +17446,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17226,7 +17458,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17239,7 +17471,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -17282,7 +17514,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17294,7 +17526,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17307,7 +17539,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -17341,7 +17573,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17353,7 +17585,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17366,7 +17598,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -17392,7 +17624,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17404,7 +17636,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17417,7 +17649,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -17446,7 +17678,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17458,7 +17690,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17471,7 +17703,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -17554,7 +17786,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17566,7 +17798,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17579,7 +17811,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -17627,7 +17859,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17639,7 +17871,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17652,7 +17884,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -17813,7 +18045,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17825,7 +18057,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17838,7 +18070,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -17866,7 +18098,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17878,7 +18110,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17891,7 +18123,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -17924,7 +18156,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17936,7 +18168,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17949,7 +18181,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -17968,7 +18200,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17980,7 +18212,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17993,7 +18225,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -18014,7 +18246,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18026,7 +18258,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18039,7 +18271,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -18073,7 +18305,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18085,7 +18317,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18098,7 +18330,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -18124,7 +18356,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18136,7 +18368,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18149,7 +18381,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -18167,7 +18399,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18179,7 +18411,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18192,7 +18424,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 type OutsideReply struct {
@@ -18212,7 +18444,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18224,7 +18456,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18237,7 +18469,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -18319,7 +18551,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18331,7 +18563,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18344,7 +18576,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -18413,7 +18645,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18425,7 +18657,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18438,7 +18670,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -18521,7 +18753,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18533,7 +18765,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18546,7 +18778,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -18620,7 +18852,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18632,7 +18864,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18645,7 +18877,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -18707,7 +18939,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18719,7 +18951,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18732,7 +18964,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -18759,7 +18991,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18771,7 +19003,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18784,7 +19016,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -18810,7 +19042,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18822,7 +19054,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18835,7 +19067,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -18852,7 +19084,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18864,7 +19096,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18877,7 +19109,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -18923,7 +19155,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18935,7 +19167,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18948,7 +19180,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 type ShowNotify struct {
@@ -18959,7 +19191,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18971,7 +19203,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18984,7 +19216,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -18996,7 +19228,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19008,7 +19240,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19021,7 +19253,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 type NotifyState struct {
@@ -19039,7 +19271,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19051,7 +19283,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19064,7 +19296,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -19126,7 +19358,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19138,7 +19370,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19151,7 +19383,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -19180,7 +19412,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19192,7 +19424,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19205,7 +19437,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -19252,7 +19484,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19264,7 +19496,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19277,7 +19509,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -19339,7 +19571,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19351,7 +19583,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19364,7 +19596,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -19392,7 +19624,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19404,7 +19636,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19417,7 +19649,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -19451,7 +19683,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19463,7 +19695,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19476,7 +19708,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -19503,7 +19735,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19515,7 +19747,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19528,7 +19760,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -19555,7 +19787,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19567,7 +19799,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19580,7 +19812,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 type EraseUser struct {
@@ -19593,7 +19825,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19605,7 +19837,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19618,7 +19850,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *EraseUser) GetName() string {
@@ -19646,7 +19878,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19658,7 +19890,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19671,7 +19903,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -19704,7 +19936,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19716,7 +19948,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19729,7 +19961,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -19752,7 +19984,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19764,7 +19996,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19777,7 +20009,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -19825,7 +20057,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19837,7 +20069,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19850,7 +20082,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -19881,7 +20113,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19893,7 +20125,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19906,7 +20138,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -19970,7 +20202,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19982,7 +20214,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19995,7 +20227,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -20084,7 +20316,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20096,7 +20328,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20109,7 +20341,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -20130,7 +20362,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20142,7 +20374,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20155,7 +20387,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -20192,7 +20424,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20204,7 +20436,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20217,7 +20449,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -20265,7 +20497,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20277,7 +20509,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20290,7 +20522,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -20317,7 +20549,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20329,7 +20561,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20342,7 +20574,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -20372,7 +20604,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20384,7 +20616,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20397,7 +20629,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -20457,7 +20689,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20469,7 +20701,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20482,7 +20714,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -20581,7 +20813,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20593,7 +20825,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20606,7 +20838,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -20639,7 +20871,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20651,7 +20883,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20664,7 +20896,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -20683,7 +20915,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20695,7 +20927,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20708,7 +20940,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -20727,7 +20959,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20739,7 +20971,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20752,7 +20984,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -20780,7 +21012,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20792,7 +21024,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20805,7 +21037,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -20890,7 +21122,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20902,7 +21134,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20915,7 +21147,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -20950,7 +21182,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20962,7 +21194,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20975,7 +21207,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -21008,7 +21240,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21020,7 +21252,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21033,7 +21265,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *Offboard) GetName() string {
@@ -21095,7 +21327,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21107,7 +21339,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21120,7 +21352,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -21154,18 +21386,20 @@ type Belongings struct {
 	Devices       []*Device              `protobuf:"bytes,12,rep,name=devices,proto3" json:"devices,omitempty"`
 	More          bool                   `protobuf:"varint,13,opt,name=more,proto3" json:"more,omitempty"` // a list is cut short
 	ResetLinks    uint32                 `protobuf:"varint,14,opt,name=reset_links,json=resetLinks,proto3" json:"reset_links,omitempty"`
-	Groups        uint32                 `protobuf:"varint,15,opt,name=groups,proto3" json:"groups,omitempty"`                           // which its deletion closes
-	Reports       uint32                 `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"`                         // which its erasure closes
-	WithTo        []string               `protobuf:"bytes,17,rep,name=with_to,json=withTo,proto3" json:"with_to,omitempty"`              // those rooms of which ListBelongings.to is a member …
-	WithoutTo     []string               `protobuf:"bytes,18,rep,name=without_to,json=withoutTo,proto3" json:"without_to,omitempty"`     // … and is none. A private room may be in neither
-	UserGroups    []string               `protobuf:"bytes,930,rep,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"` // of which it is a member or a manager
+	Groups        uint32                 `protobuf:"varint,15,opt,name=groups,proto3" json:"groups,omitempty"`                                    // which its deletion closes
+	Reports       uint32                 `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"`                                  // which its erasure closes
+	WithTo        []string               `protobuf:"bytes,17,rep,name=with_to,json=withTo,proto3" json:"with_to,omitempty"`                       // those rooms of which ListBelongings.to is a member …
+	WithoutTo     []string               `protobuf:"bytes,18,rep,name=without_to,json=withoutTo,proto3" json:"without_to,omitempty"`              // … and is none. A private room may be in neither
+	UserGroups    []string               `protobuf:"bytes,930,rep,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"`          // of which it is a member or a manager
+	EmptiedGroups []string               `protobuf:"bytes,931,rep,name=emptied_groups,json=emptiedGroups,proto3" json:"emptied_groups,omitempty"` // of which it is the only member
+	Reminders     []*LeftReminder        `protobuf:"bytes,910,rep,name=reminders,proto3" json:"reminders,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21177,7 +21411,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21190,7 +21424,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -21326,6 +21560,73 @@ func (x *Belongings) GetUserGroups() []string {
 	return nil
 }
 
+func (x *Belongings) GetEmptiedGroups() []string {
+	if x != nil {
+		return x.EmptiedGroups
+	}
+	return nil
+}
+
+func (x *Belongings) GetReminders() []*LeftReminder {
+	if x != nil {
+		return x.Reminders
+	}
+	return nil
+}
+
+// LeftReminder is a recurring reminder in a room that stops when its author leaves.
+type LeftReminder struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`    // 0: it has not posted yet, so nobody can take it over
+	Room          string                 `protobuf:"bytes,2,opt,name=room,proto3" json:"room,omitempty"` // empty: a private room
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeftReminder) Reset() {
+	*x = LeftReminder{}
+	mi := &file_parley_proto_msgTypes[247]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeftReminder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeftReminder) ProtoMessage() {}
+
+func (x *LeftReminder) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[247]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
+func (*LeftReminder) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{247}
+}
+
+func (x *LeftReminder) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *LeftReminder) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
 // CreateBot makes an account that logs in with its token as the password.
 type CreateBot struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -21337,7 +21638,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21349,7 +21650,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21362,7 +21663,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *CreateBot) GetName() string {
@@ -21389,7 +21690,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21401,7 +21702,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21414,7 +21715,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -21442,7 +21743,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21454,7 +21755,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21467,7 +21768,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -21503,7 +21804,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21515,7 +21816,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21528,7 +21829,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -21573,7 +21874,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21585,7 +21886,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21598,7 +21899,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -21647,7 +21948,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21659,7 +21960,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21672,7 +21973,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -21697,7 +21998,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21709,7 +22010,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21722,7 +22023,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 type ImportSiteReply struct {
@@ -21734,7 +22035,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21746,7 +22047,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21759,7 +22060,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -21779,7 +22080,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21791,7 +22092,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21804,7 +22105,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -21830,7 +22131,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21842,7 +22143,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21855,7 +22156,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -21874,7 +22175,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21886,7 +22187,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21899,7 +22200,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{255}
+	return file_parley_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -21922,7 +22223,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21934,7 +22235,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21947,7 +22248,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{256}
+	return file_parley_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -22237,7 +22538,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xeb0\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\x832\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -22375,7 +22676,9 @@ const file_parley_proto_rawDesc = "" +
 	"\bschedule\x18\x8e\a \x01(\v2\x13.parley.v1.ScheduleH\x00R\bschedule\x12H\n" +
 	"\x10change_scheduled\x18\x8f\a \x01(\v2\x1a.parley.v1.ChangeScheduledH\x00R\x0fchangeScheduled\x12H\n" +
 	"\x10manage_scheduled\x18\x90\a \x01(\v2\x1a.parley.v1.ManageScheduledH\x00R\x0fmanageScheduled\x12B\n" +
-	"\x0elist_scheduled\x18\x91\a \x01(\v2\x18.parley.v1.ListScheduledH\x00R\rlistScheduled\x12B\n" +
+	"\x0elist_scheduled\x18\x91\a \x01(\v2\x18.parley.v1.ListScheduledH\x00R\rlistScheduled\x12E\n" +
+	"\x0fmanage_reminder\x18\x92\a \x01(\v2\x19.parley.v1.ManageReminderH\x00R\x0emanageReminder\x12O\n" +
+	"\x13list_room_reminders\x18\x93\a \x01(\v2\x1c.parley.v1.ListRoomRemindersH\x00R\x11listRoomReminders\x12B\n" +
 	"\x0ehold_scheduled\x18\xcb\a \x01(\v2\x18.parley.v1.HoldScheduledH\x00R\rholdScheduled\x12I\n" +
 	"\x11change_user_group\x18\xa2\a \x01(\v2\x1a.parley.v1.ChangeUserGroupH\x00R\x0fchangeUserGroup\x12F\n" +
 	"\x10list_user_groups\x18\xa3\a \x01(\v2\x19.parley.v1.ListUserGroupsH\x00R\x0elistUserGroupsB\x06\n" +
@@ -23223,10 +23526,20 @@ const file_parley_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\";\n" +
 	"\rListScheduled\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\"M\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\x81\x01\n" +
+	"\x0eManageReminder\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
+	"\x02op\x18\x02 \x01(\x0e2\x15.parley.v1.ReminderOpR\x02op\x12\x12\n" +
+	"\x04room\x18\x03 \x01(\tR\x04room\x12\x10\n" +
+	"\x03due\x18\x04 \x01(\x03R\x03due\x12\x12\n" +
+	"\x04body\x18\x05 \x01(\fR\x04body\"e\n" +
+	"\x11ListRoomReminders\x12$\n" +
+	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"M\n" +
 	"\rScheduledList\x12(\n" +
 	"\x04list\x18\x01 \x03(\v2\x14.parley.v1.ScheduledR\x04list\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xc2\x04\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xda\x04\n" +
 	"\tScheduled\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.parley.v1.ScheduledKindR\x04kind\x12/\n" +
@@ -23247,7 +23560,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05label\x18\x10 \x01(\tR\x05label\x12\x19\n" +
 	"\blast_due\x18\x11 \x01(\x03R\alastDue\x12\x17\n" +
 	"\asent_in\x18\x12 \x01(\x04R\x06sentIn\x12\x19\n" +
-	"\bsent_seq\x18\x13 \x01(\x04R\asentSeq\"\x98\x01\n" +
+	"\bsent_seq\x18\x13 \x01(\x04R\asentSeq\x12\x16\n" +
+	"\x06author\x18\x14 \x01(\tR\x06author\"\x98\x01\n" +
 	"\x0fScheduledStatus\x12\x18\n" +
 	"\awaiting\x18\x01 \x01(\x03R\awaiting\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\x03R\x06failed\x12\x12\n" +
@@ -23619,7 +23933,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06refuse\x18\a \x01(\tR\x06refuse\"4\n" +
 	"\x0eListBelongings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\tR\x02to\"\xc7\x04\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\"\xa7\x05\n" +
 	"\n" +
 	"Belongings\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
@@ -23646,7 +23960,12 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"without_to\x18\x12 \x03(\tR\twithoutTo\x12 \n" +
 	"\vuser_groups\x18\xa2\a \x03(\tR\n" +
-	"userGroups\"3\n" +
+	"userGroups\x12&\n" +
+	"\x0eemptied_groups\x18\xa3\a \x03(\tR\remptiedGroups\x126\n" +
+	"\treminders\x18\x8e\a \x03(\v2\x17.parley.v1.LeftReminderR\treminders\"2\n" +
+	"\fLeftReminder\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04room\x18\x02 \x01(\tR\x04room\"3\n" +
 	"\tCreateBot\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\"5\n" +
@@ -23820,7 +24139,13 @@ const file_parley_proto_rawDesc = "" +
 	"\x13SCHEDULED_OP_CANCEL\x10\x01\x12\x19\n" +
 	"\x15SCHEDULED_OP_SEND_NOW\x10\x02\x12\x18\n" +
 	"\x14SCHEDULED_OP_PUT_OFF\x10\x03\x12\x15\n" +
-	"\x11SCHEDULED_OP_DONE\x10\x04*}\n" +
+	"\x11SCHEDULED_OP_DONE\x10\x04*r\n" +
+	"\n" +
+	"ReminderOp\x12\x1b\n" +
+	"\x17REMINDER_OP_UNSPECIFIED\x10\x00\x12\x14\n" +
+	"\x10REMINDER_OP_SKIP\x10\x01\x12\x16\n" +
+	"\x12REMINDER_OP_CANCEL\x10\x02\x12\x19\n" +
+	"\x15REMINDER_OP_TAKE_OVER\x10\x03*}\n" +
 	"\vNotifyLevel\x12\x1c\n" +
 	"\x18NOTIFY_LEVEL_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17NOTIFY_LEVEL_EVERYTHING\x10\x01\x12\x19\n" +
@@ -23885,8 +24210,8 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 19)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 257)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 260)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -23905,639 +24230,648 @@ var file_parley_proto_goTypes = []any{
 	(ScheduledKind)(0),           // 14: parley.v1.ScheduledKind
 	(ScheduledState)(0),          // 15: parley.v1.ScheduledState
 	(ScheduledOp)(0),             // 16: parley.v1.ScheduledOp
-	(NotifyLevel)(0),             // 17: parley.v1.NotifyLevel
-	(PreviewKind)(0),             // 18: parley.v1.PreviewKind
-	(*TunnelFrame)(nil),          // 19: parley.v1.TunnelFrame
-	(*MeetRequest)(nil),          // 20: parley.v1.MeetRequest
-	(*MeetReply)(nil),            // 21: parley.v1.MeetReply
-	(*PeerFrame)(nil),            // 22: parley.v1.PeerFrame
-	(*PageNote)(nil),             // 23: parley.v1.PageNote
-	(*PeerChallenge)(nil),        // 24: parley.v1.PeerChallenge
-	(*PeerHello)(nil),            // 25: parley.v1.PeerHello
-	(*Roster)(nil),               // 26: parley.v1.Roster
-	(*JoinRequest)(nil),          // 27: parley.v1.JoinRequest
-	(*JoinReply)(nil),            // 28: parley.v1.JoinReply
-	(*ChangeRequest)(nil),        // 29: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),         // 30: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),              // 31: parley.v1.PeerKey
-	(*PeerSeen)(nil),             // 32: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),          // 33: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),          // 34: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),      // 35: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),      // 36: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),        // 37: parley.v1.SettingsReply
-	(*Setting)(nil),              // 38: parley.v1.Setting
-	(*AccountsRequest)(nil),      // 39: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),        // 40: parley.v1.AccountsReply
-	(*Account)(nil),              // 41: parley.v1.Account
-	(*Missing)(nil),              // 42: parley.v1.Missing
-	(*Entries)(nil),              // 43: parley.v1.Entries
-	(*Digests)(nil),              // 44: parley.v1.Digests
-	(*VoterDigest)(nil),          // 45: parley.v1.VoterDigest
-	(*Refill)(nil),               // 46: parley.v1.Refill
-	(*RaftMessage)(nil),          // 47: parley.v1.RaftMessage
-	(*RaftMark)(nil),             // 48: parley.v1.RaftMark
-	(*Presence)(nil),             // 49: parley.v1.Presence
-	(*HeardItem)(nil),            // 50: parley.v1.HeardItem
-	(*Mark)(nil),                 // 51: parley.v1.Mark
-	(*Chunk)(nil),                // 52: parley.v1.Chunk
-	(*ChunkAck)(nil),             // 53: parley.v1.ChunkAck
-	(*ClientFrame)(nil),          // 54: parley.v1.ClientFrame
-	(*Beats)(nil),                // 55: parley.v1.Beats
-	(*Beat)(nil),                 // 56: parley.v1.Beat
-	(*Screen)(nil),               // 57: parley.v1.Screen
-	(*ClientHello)(nil),          // 58: parley.v1.ClientHello
-	(*Call)(nil),                 // 59: parley.v1.Call
-	(*SignIn)(nil),               // 60: parley.v1.SignIn
-	(*FreshProof)(nil),           // 61: parley.v1.FreshProof
-	(*LinkProvider)(nil),         // 62: parley.v1.LinkProvider
-	(*Unlink)(nil),               // 63: parley.v1.Unlink
-	(*ApproveDevice)(nil),        // 64: parley.v1.ApproveDevice
-	(*CreateSinglePassword)(nil), // 65: parley.v1.CreateSinglePassword
-	(*AddFactor)(nil),            // 66: parley.v1.AddFactor
-	(*RemoveFactor)(nil),         // 67: parley.v1.RemoveFactor
-	(*ResetFactors)(nil),         // 68: parley.v1.ResetFactors
-	(*ListFactors)(nil),          // 69: parley.v1.ListFactors
-	(*FactorList)(nil),           // 70: parley.v1.FactorList
-	(*Factor)(nil),               // 71: parley.v1.Factor
-	(*Signup)(nil),               // 72: parley.v1.Signup
-	(*Login)(nil),                // 73: parley.v1.Login
-	(*Logout)(nil),               // 74: parley.v1.Logout
-	(*Passwd)(nil),               // 75: parley.v1.Passwd
-	(*DeleteAccount)(nil),        // 76: parley.v1.DeleteAccount
-	(*Send)(nil),                 // 77: parley.v1.Send
-	(*Void)(nil),                 // 78: parley.v1.Void
-	(*List)(nil),                 // 79: parley.v1.List
-	(*History)(nil),              // 80: parley.v1.History
-	(*Whoami)(nil),               // 81: parley.v1.Whoami
-	(*Set)(nil),                  // 82: parley.v1.Set
-	(*Search)(nil),               // 83: parley.v1.Search
-	(*Found)(nil),                // 84: parley.v1.Found
-	(*Hit)(nil),                  // 85: parley.v1.Hit
-	(*Block)(nil),                // 86: parley.v1.Block
-	(*Unblock)(nil),              // 87: parley.v1.Unblock
-	(*ListBlocked)(nil),          // 88: parley.v1.ListBlocked
-	(*CreateInvite)(nil),         // 89: parley.v1.CreateInvite
-	(*SetRole)(nil),              // 90: parley.v1.SetRole
-	(*Suspend)(nil),              // 91: parley.v1.Suspend
-	(*Resume)(nil),               // 92: parley.v1.Resume
-	(*ResetPassword)(nil),        // 93: parley.v1.ResetPassword
-	(*CleanRooms)(nil),           // 94: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),           // 95: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),         // 96: parley.v1.RevokeInvite
-	(*ListInvites)(nil),          // 97: parley.v1.ListInvites
-	(*InviteList)(nil),           // 98: parley.v1.InviteList
-	(*OpenInvite)(nil),           // 99: parley.v1.OpenInvite
-	(*ListDevices)(nil),          // 100: parley.v1.ListDevices
-	(*DeviceList)(nil),           // 101: parley.v1.DeviceList
-	(*Device)(nil),               // 102: parley.v1.Device
-	(*EndDevices)(nil),           // 103: parley.v1.EndDevices
-	(*CreateReset)(nil),          // 104: parley.v1.CreateReset
-	(*UseReset)(nil),             // 105: parley.v1.UseReset
-	(*ListAllRooms)(nil),         // 106: parley.v1.ListAllRooms
-	(*RoomList)(nil),             // 107: parley.v1.RoomList
-	(*RoomOverview)(nil),         // 108: parley.v1.RoomOverview
-	(*Where)(nil),                // 109: parley.v1.Where
-	(*ChangeRoom)(nil),           // 110: parley.v1.ChangeRoom
-	(*Edit)(nil),                 // 111: parley.v1.Edit
-	(*Unsend)(nil),               // 112: parley.v1.Unsend
-	(*MarkRead)(nil),             // 113: parley.v1.MarkRead
-	(*ListConversations)(nil),    // 114: parley.v1.ListConversations
-	(*ListRooms)(nil),            // 115: parley.v1.ListRooms
-	(*ListMembers)(nil),          // 116: parley.v1.ListMembers
-	(*Summary)(nil),              // 117: parley.v1.Summary
-	(*RoomMember)(nil),           // 118: parley.v1.RoomMember
-	(*Listing)(nil),              // 119: parley.v1.Listing
-	(*React)(nil),                // 120: parley.v1.React
-	(*Pin)(nil),                  // 121: parley.v1.Pin
-	(*Follow)(nil),               // 122: parley.v1.Follow
-	(*MarkThread)(nil),           // 123: parley.v1.MarkThread
-	(*SetProfile)(nil),           // 124: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),        // 125: parley.v1.ConfigureRoom
-	(*ChangeUserGroup)(nil),      // 126: parley.v1.ChangeUserGroup
-	(*ListUserGroups)(nil),       // 127: parley.v1.ListUserGroups
-	(*UserGroupList)(nil),        // 128: parley.v1.UserGroupList
-	(*UserGroup)(nil),            // 129: parley.v1.UserGroup
-	(*UserGroupMember)(nil),      // 130: parley.v1.UserGroupMember
-	(*SetRoomOption)(nil),        // 131: parley.v1.SetRoomOption
-	(*SetChoice)(nil),            // 132: parley.v1.SetChoice
-	(*ListChoices)(nil),          // 133: parley.v1.ListChoices
-	(*ChoiceList)(nil),           // 134: parley.v1.ChoiceList
-	(*Choice)(nil),               // 135: parley.v1.Choice
-	(*Section)(nil),              // 136: parley.v1.Section
-	(*ChangeSidebar)(nil),        // 137: parley.v1.ChangeSidebar
-	(*ListMessages)(nil),         // 138: parley.v1.ListMessages
-	(*ListPeople)(nil),           // 139: parley.v1.ListPeople
-	(*People)(nil),               // 140: parley.v1.People
-	(*Person)(nil),               // 141: parley.v1.Person
-	(*Typing)(nil),               // 142: parley.v1.Typing
-	(*Typist)(nil),               // 143: parley.v1.Typist
-	(*Activity)(nil),             // 144: parley.v1.Activity
-	(*Reaction)(nil),             // 145: parley.v1.Reaction
-	(*ActivityChange)(nil),       // 146: parley.v1.ActivityChange
-	(*Attach)(nil),               // 147: parley.v1.Attach
-	(*Ack)(nil),                  // 148: parley.v1.Ack
-	(*Detach)(nil),               // 149: parley.v1.Detach
-	(*ServerFrame)(nil),          // 150: parley.v1.ServerFrame
-	(*ServerHello)(nil),          // 151: parley.v1.ServerHello
-	(*Ancestor)(nil),             // 152: parley.v1.Ancestor
-	(*Member)(nil),               // 153: parley.v1.Member
-	(*Policy)(nil),               // 154: parley.v1.Policy
-	(*Reply)(nil),                // 155: parley.v1.Reply
-	(*Result)(nil),               // 156: parley.v1.Result
-	(*Page)(nil),                 // 157: parley.v1.Page
-	(*Thread)(nil),               // 158: parley.v1.Thread
-	(*Identity)(nil),             // 159: parley.v1.Identity
-	(*Message)(nil),              // 160: parley.v1.Message
-	(*Event)(nil),                // 161: parley.v1.Event
-	(*Attached)(nil),             // 162: parley.v1.Attached
-	(*Push)(nil),                 // 163: parley.v1.Push
-	(*Closing)(nil),              // 164: parley.v1.Closing
-	(*StatusRequest)(nil),        // 165: parley.v1.StatusRequest
-	(*StatusReply)(nil),          // 166: parley.v1.StatusReply
-	(*DomainStatus)(nil),         // 167: parley.v1.DomainStatus
-	(*OldName)(nil),              // 168: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),  // 169: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),    // 170: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),            // 171: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),    // 172: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),       // 173: parley.v1.RollbackReport
-	(*MemberStatus)(nil),         // 174: parley.v1.MemberStatus
-	(*BackupStatus)(nil),         // 175: parley.v1.BackupStatus
-	(*BackupRequest)(nil),        // 176: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 177: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 178: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 179: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 180: parley.v1.BackupHead
-	(*File)(nil),                 // 181: parley.v1.File
-	(*Repeat)(nil),               // 182: parley.v1.Repeat
-	(*Schedule)(nil),             // 183: parley.v1.Schedule
-	(*ChangeScheduled)(nil),      // 184: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),      // 185: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),        // 186: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),        // 187: parley.v1.ListScheduled
-	(*ScheduledList)(nil),        // 188: parley.v1.ScheduledList
-	(*Scheduled)(nil),            // 189: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),      // 190: parley.v1.ScheduledStatus
-	(*LogSurvey)(nil),            // 191: parley.v1.LogSurvey
-	(*HistoryCheck)(nil),         // 192: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),         // 193: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 194: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 195: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 196: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 197: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 198: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 199: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 200: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 201: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 202: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 203: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 204: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 205: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 206: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 207: parley.v1.FilePart
-	(*FileReport)(nil),           // 208: parley.v1.FileReport
-	(*FileCount)(nil),            // 209: parley.v1.FileCount
-	(*FileStatus)(nil),           // 210: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 211: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 212: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 213: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 214: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 215: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 216: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 217: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 218: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 219: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 220: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 221: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 222: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 223: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 224: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 225: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 226: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 227: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 228: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 229: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 230: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 231: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 232: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 233: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 234: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 235: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 236: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 237: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 238: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 239: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 240: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 241: parley.v1.SetRetention
-	(*ListErased)(nil),           // 242: parley.v1.ListErased
-	(*ErasedList)(nil),           // 243: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 244: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 245: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 246: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 247: parley.v1.ListReports
-	(*ReportList)(nil),           // 248: parley.v1.ReportList
-	(*Report)(nil),               // 249: parley.v1.Report
-	(*ListActions)(nil),          // 250: parley.v1.ListActions
-	(*ActionList)(nil),           // 251: parley.v1.ActionList
-	(*Action)(nil),               // 252: parley.v1.Action
-	(*ErasureStatus)(nil),        // 253: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 254: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 255: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 256: parley.v1.ListHooks
-	(*HookList)(nil),             // 257: parley.v1.HookList
-	(*Hook)(nil),                 // 258: parley.v1.Hook
-	(*SetHookOption)(nil),        // 259: parley.v1.SetHookOption
-	(*TakeHook)(nil),             // 260: parley.v1.TakeHook
-	(*Offboard)(nil),             // 261: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 262: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 263: parley.v1.Belongings
-	(*CreateBot)(nil),            // 264: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 265: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 266: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 267: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 268: parley.v1.GivenUp
-	(*Relay)(nil),                // 269: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 270: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 271: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 272: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 273: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 274: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 275: parley.v1.PostCounts
+	(ReminderOp)(0),              // 17: parley.v1.ReminderOp
+	(NotifyLevel)(0),             // 18: parley.v1.NotifyLevel
+	(PreviewKind)(0),             // 19: parley.v1.PreviewKind
+	(*TunnelFrame)(nil),          // 20: parley.v1.TunnelFrame
+	(*MeetRequest)(nil),          // 21: parley.v1.MeetRequest
+	(*MeetReply)(nil),            // 22: parley.v1.MeetReply
+	(*PeerFrame)(nil),            // 23: parley.v1.PeerFrame
+	(*PageNote)(nil),             // 24: parley.v1.PageNote
+	(*PeerChallenge)(nil),        // 25: parley.v1.PeerChallenge
+	(*PeerHello)(nil),            // 26: parley.v1.PeerHello
+	(*Roster)(nil),               // 27: parley.v1.Roster
+	(*JoinRequest)(nil),          // 28: parley.v1.JoinRequest
+	(*JoinReply)(nil),            // 29: parley.v1.JoinReply
+	(*ChangeRequest)(nil),        // 30: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),         // 31: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),              // 32: parley.v1.PeerKey
+	(*PeerSeen)(nil),             // 33: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),          // 34: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),          // 35: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),      // 36: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),      // 37: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),        // 38: parley.v1.SettingsReply
+	(*Setting)(nil),              // 39: parley.v1.Setting
+	(*AccountsRequest)(nil),      // 40: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),        // 41: parley.v1.AccountsReply
+	(*Account)(nil),              // 42: parley.v1.Account
+	(*Missing)(nil),              // 43: parley.v1.Missing
+	(*Entries)(nil),              // 44: parley.v1.Entries
+	(*Digests)(nil),              // 45: parley.v1.Digests
+	(*VoterDigest)(nil),          // 46: parley.v1.VoterDigest
+	(*Refill)(nil),               // 47: parley.v1.Refill
+	(*RaftMessage)(nil),          // 48: parley.v1.RaftMessage
+	(*RaftMark)(nil),             // 49: parley.v1.RaftMark
+	(*Presence)(nil),             // 50: parley.v1.Presence
+	(*HeardItem)(nil),            // 51: parley.v1.HeardItem
+	(*Mark)(nil),                 // 52: parley.v1.Mark
+	(*Chunk)(nil),                // 53: parley.v1.Chunk
+	(*ChunkAck)(nil),             // 54: parley.v1.ChunkAck
+	(*ClientFrame)(nil),          // 55: parley.v1.ClientFrame
+	(*Beats)(nil),                // 56: parley.v1.Beats
+	(*Beat)(nil),                 // 57: parley.v1.Beat
+	(*Screen)(nil),               // 58: parley.v1.Screen
+	(*ClientHello)(nil),          // 59: parley.v1.ClientHello
+	(*Call)(nil),                 // 60: parley.v1.Call
+	(*SignIn)(nil),               // 61: parley.v1.SignIn
+	(*FreshProof)(nil),           // 62: parley.v1.FreshProof
+	(*LinkProvider)(nil),         // 63: parley.v1.LinkProvider
+	(*Unlink)(nil),               // 64: parley.v1.Unlink
+	(*ApproveDevice)(nil),        // 65: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil), // 66: parley.v1.CreateSinglePassword
+	(*AddFactor)(nil),            // 67: parley.v1.AddFactor
+	(*RemoveFactor)(nil),         // 68: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),         // 69: parley.v1.ResetFactors
+	(*ListFactors)(nil),          // 70: parley.v1.ListFactors
+	(*FactorList)(nil),           // 71: parley.v1.FactorList
+	(*Factor)(nil),               // 72: parley.v1.Factor
+	(*Signup)(nil),               // 73: parley.v1.Signup
+	(*Login)(nil),                // 74: parley.v1.Login
+	(*Logout)(nil),               // 75: parley.v1.Logout
+	(*Passwd)(nil),               // 76: parley.v1.Passwd
+	(*DeleteAccount)(nil),        // 77: parley.v1.DeleteAccount
+	(*Send)(nil),                 // 78: parley.v1.Send
+	(*Void)(nil),                 // 79: parley.v1.Void
+	(*List)(nil),                 // 80: parley.v1.List
+	(*History)(nil),              // 81: parley.v1.History
+	(*Whoami)(nil),               // 82: parley.v1.Whoami
+	(*Set)(nil),                  // 83: parley.v1.Set
+	(*Search)(nil),               // 84: parley.v1.Search
+	(*Found)(nil),                // 85: parley.v1.Found
+	(*Hit)(nil),                  // 86: parley.v1.Hit
+	(*Block)(nil),                // 87: parley.v1.Block
+	(*Unblock)(nil),              // 88: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 89: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 90: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 91: parley.v1.SetRole
+	(*Suspend)(nil),              // 92: parley.v1.Suspend
+	(*Resume)(nil),               // 93: parley.v1.Resume
+	(*ResetPassword)(nil),        // 94: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 95: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 96: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 97: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 98: parley.v1.ListInvites
+	(*InviteList)(nil),           // 99: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 100: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 101: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 102: parley.v1.DeviceList
+	(*Device)(nil),               // 103: parley.v1.Device
+	(*EndDevices)(nil),           // 104: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 105: parley.v1.CreateReset
+	(*UseReset)(nil),             // 106: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 107: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 108: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 109: parley.v1.RoomOverview
+	(*Where)(nil),                // 110: parley.v1.Where
+	(*ChangeRoom)(nil),           // 111: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 112: parley.v1.Edit
+	(*Unsend)(nil),               // 113: parley.v1.Unsend
+	(*MarkRead)(nil),             // 114: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 115: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 116: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 117: parley.v1.ListMembers
+	(*Summary)(nil),              // 118: parley.v1.Summary
+	(*RoomMember)(nil),           // 119: parley.v1.RoomMember
+	(*Listing)(nil),              // 120: parley.v1.Listing
+	(*React)(nil),                // 121: parley.v1.React
+	(*Pin)(nil),                  // 122: parley.v1.Pin
+	(*Follow)(nil),               // 123: parley.v1.Follow
+	(*MarkThread)(nil),           // 124: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 125: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 126: parley.v1.ConfigureRoom
+	(*ChangeUserGroup)(nil),      // 127: parley.v1.ChangeUserGroup
+	(*ListUserGroups)(nil),       // 128: parley.v1.ListUserGroups
+	(*UserGroupList)(nil),        // 129: parley.v1.UserGroupList
+	(*UserGroup)(nil),            // 130: parley.v1.UserGroup
+	(*UserGroupMember)(nil),      // 131: parley.v1.UserGroupMember
+	(*SetRoomOption)(nil),        // 132: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 133: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 134: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 135: parley.v1.ChoiceList
+	(*Choice)(nil),               // 136: parley.v1.Choice
+	(*Section)(nil),              // 137: parley.v1.Section
+	(*ChangeSidebar)(nil),        // 138: parley.v1.ChangeSidebar
+	(*ListMessages)(nil),         // 139: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 140: parley.v1.ListPeople
+	(*People)(nil),               // 141: parley.v1.People
+	(*Person)(nil),               // 142: parley.v1.Person
+	(*Typing)(nil),               // 143: parley.v1.Typing
+	(*Typist)(nil),               // 144: parley.v1.Typist
+	(*Activity)(nil),             // 145: parley.v1.Activity
+	(*Reaction)(nil),             // 146: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 147: parley.v1.ActivityChange
+	(*Attach)(nil),               // 148: parley.v1.Attach
+	(*Ack)(nil),                  // 149: parley.v1.Ack
+	(*Detach)(nil),               // 150: parley.v1.Detach
+	(*ServerFrame)(nil),          // 151: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 152: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 153: parley.v1.Ancestor
+	(*Member)(nil),               // 154: parley.v1.Member
+	(*Policy)(nil),               // 155: parley.v1.Policy
+	(*Reply)(nil),                // 156: parley.v1.Reply
+	(*Result)(nil),               // 157: parley.v1.Result
+	(*Page)(nil),                 // 158: parley.v1.Page
+	(*Thread)(nil),               // 159: parley.v1.Thread
+	(*Identity)(nil),             // 160: parley.v1.Identity
+	(*Message)(nil),              // 161: parley.v1.Message
+	(*Event)(nil),                // 162: parley.v1.Event
+	(*Attached)(nil),             // 163: parley.v1.Attached
+	(*Push)(nil),                 // 164: parley.v1.Push
+	(*Closing)(nil),              // 165: parley.v1.Closing
+	(*StatusRequest)(nil),        // 166: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 167: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 168: parley.v1.DomainStatus
+	(*OldName)(nil),              // 169: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 170: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 171: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 172: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 173: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 174: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 175: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 176: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 177: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 178: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 179: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 180: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 181: parley.v1.BackupHead
+	(*File)(nil),                 // 182: parley.v1.File
+	(*Repeat)(nil),               // 183: parley.v1.Repeat
+	(*Schedule)(nil),             // 184: parley.v1.Schedule
+	(*ChangeScheduled)(nil),      // 185: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),      // 186: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),        // 187: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),        // 188: parley.v1.ListScheduled
+	(*ManageReminder)(nil),       // 189: parley.v1.ManageReminder
+	(*ListRoomReminders)(nil),    // 190: parley.v1.ListRoomReminders
+	(*ScheduledList)(nil),        // 191: parley.v1.ScheduledList
+	(*Scheduled)(nil),            // 192: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),      // 193: parley.v1.ScheduledStatus
+	(*LogSurvey)(nil),            // 194: parley.v1.LogSurvey
+	(*HistoryCheck)(nil),         // 195: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),         // 196: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 197: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 198: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 199: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 200: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 201: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 202: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 203: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 204: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 205: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 206: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 207: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 208: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 209: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 210: parley.v1.FilePart
+	(*FileReport)(nil),           // 211: parley.v1.FileReport
+	(*FileCount)(nil),            // 212: parley.v1.FileCount
+	(*FileStatus)(nil),           // 213: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 214: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 215: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 216: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 217: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 218: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 219: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 220: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 221: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 222: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 223: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 224: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 225: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 226: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 227: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 228: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 229: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 230: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 231: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 232: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 233: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 234: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 235: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 236: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 237: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 238: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 239: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 240: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 241: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 242: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 243: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 244: parley.v1.SetRetention
+	(*ListErased)(nil),           // 245: parley.v1.ListErased
+	(*ErasedList)(nil),           // 246: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 247: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 248: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 249: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 250: parley.v1.ListReports
+	(*ReportList)(nil),           // 251: parley.v1.ReportList
+	(*Report)(nil),               // 252: parley.v1.Report
+	(*ListActions)(nil),          // 253: parley.v1.ListActions
+	(*ActionList)(nil),           // 254: parley.v1.ActionList
+	(*Action)(nil),               // 255: parley.v1.Action
+	(*ErasureStatus)(nil),        // 256: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 257: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 258: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 259: parley.v1.ListHooks
+	(*HookList)(nil),             // 260: parley.v1.HookList
+	(*Hook)(nil),                 // 261: parley.v1.Hook
+	(*SetHookOption)(nil),        // 262: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 263: parley.v1.TakeHook
+	(*Offboard)(nil),             // 264: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 265: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 266: parley.v1.Belongings
+	(*LeftReminder)(nil),         // 267: parley.v1.LeftReminder
+	(*CreateBot)(nil),            // 268: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 269: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 270: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 271: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 272: parley.v1.GivenUp
+	(*Relay)(nil),                // 273: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 274: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 275: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 276: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 277: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 278: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 279: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
-	24,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	25,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	33,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	34,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	23,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	32,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	31,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	26,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	26,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	26,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	34,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	35,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	24,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	33,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	32,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	27,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	27,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
 	9,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	32,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	31,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	26,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	47,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	49,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	52,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	53,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	44,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	46,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	42,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	43,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	35,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	29,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	30,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	143, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	208, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	269, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	193, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	191, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	192, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
-	38,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	41,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	267, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	268, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
-	45,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	33,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	32,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	27,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	48,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	50,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	53,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	54,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	45,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	47,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	43,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	44,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	36,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	30,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	144, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	211, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	273, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	196, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	194, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	195, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	39,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	42,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	271, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	272, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	46,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	50,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	51,  // 37: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	48,  // 38: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	48,  // 39: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	58,  // 40: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	59,  // 41: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	147, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	148, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	149, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	57,  // 45: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	55,  // 46: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	51,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	52,  // 37: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	49,  // 38: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	49,  // 39: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	59,  // 40: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	60,  // 41: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	148, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	149, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	150, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	58,  // 45: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	56,  // 46: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
 	1,   // 47: parley.v1.Call.way:type_name -> parley.v1.Way
-	72,  // 48: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	73,  // 49: parley.v1.Call.login:type_name -> parley.v1.Login
-	74,  // 50: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	75,  // 51: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	76,  // 52: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	77,  // 53: parley.v1.Call.send:type_name -> parley.v1.Send
-	78,  // 54: parley.v1.Call.void:type_name -> parley.v1.Void
-	86,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
-	87,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	89,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	90,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	91,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	92,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	93,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	110, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	111, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	112, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	113, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	114, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	115, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	116, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	94,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	95,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	79,  // 71: parley.v1.Call.list:type_name -> parley.v1.List
-	80,  // 72: parley.v1.Call.history:type_name -> parley.v1.History
-	81,  // 73: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	88,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	82,  // 75: parley.v1.Call.set:type_name -> parley.v1.Set
-	83,  // 76: parley.v1.Call.search:type_name -> parley.v1.Search
-	96,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	97,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	100, // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	103, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	104, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	105, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	60,  // 83: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	61,  // 84: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	62,  // 85: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	63,  // 86: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	64,  // 87: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	65,  // 88: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	66,  // 89: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	67,  // 90: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	68,  // 91: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	69,  // 92: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	39,  // 93: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	106, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	36,  // 95: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	120, // 96: parley.v1.Call.react:type_name -> parley.v1.React
-	121, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	122, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	123, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	124, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	125, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	138, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	139, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	142, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	131, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	132, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	133, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	137, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
-	199, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	200, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	194, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	195, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	196, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	224, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	225, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	226, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	227, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	228, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	229, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	230, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	235, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	236, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	237, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	238, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	240, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	241, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	242, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	245, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	247, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	250, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	239, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	254, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	255, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	256, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	264, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	265, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	266, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	259, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	261, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	260, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	262, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	183, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	184, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	185, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	187, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	186, // 146: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	126, // 147: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	127, // 148: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	71,  // 149: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 150: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	85,  // 151: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	160, // 152: parley.v1.Hit.message:type_name -> parley.v1.Message
-	99,  // 153: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	102, // 154: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	108, // 155: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 156: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	109, // 157: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	109, // 158: parley.v1.Edit.in:type_name -> parley.v1.Where
-	109, // 159: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	109, // 160: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	109, // 161: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	109, // 162: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	117, // 163: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	118, // 164: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	109, // 165: parley.v1.React.in:type_name -> parley.v1.Where
-	109, // 166: parley.v1.Pin.in:type_name -> parley.v1.Where
-	109, // 167: parley.v1.Follow.in:type_name -> parley.v1.Where
-	109, // 168: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 169: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	109, // 170: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	6,   // 171: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	129, // 172: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	130, // 173: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	130, // 174: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	109, // 175: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 176: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	135, // 177: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	136, // 178: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
-	7,   // 179: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
-	8,   // 180: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	109, // 181: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	141, // 182: parley.v1.People.list:type_name -> parley.v1.Person
-	109, // 183: parley.v1.Typing.in:type_name -> parley.v1.Where
-	145, // 184: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	144, // 185: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	51,  // 186: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	151, // 187: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	162, // 188: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	163, // 189: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	155, // 190: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	164, // 191: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	56,  // 192: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	153, // 193: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	154, // 194: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	152, // 195: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	9,   // 196: parley.v1.Reply.class:type_name -> parley.v1.Class
-	156, // 197: parley.v1.Reply.result:type_name -> parley.v1.Result
-	157, // 198: parley.v1.Reply.page:type_name -> parley.v1.Page
-	158, // 199: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	159, // 200: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	84,  // 201: parley.v1.Reply.found:type_name -> parley.v1.Found
-	119, // 202: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	98,  // 203: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	101, // 204: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	40,  // 205: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	107, // 206: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	37,  // 207: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	134, // 208: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	70,  // 209: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	140, // 210: parley.v1.Reply.people:type_name -> parley.v1.People
-	231, // 211: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	243, // 212: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	246, // 213: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	248, // 214: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	251, // 215: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	257, // 216: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	263, // 217: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	188, // 218: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	128, // 219: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	197, // 220: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	160, // 221: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 222: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	144, // 223: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	181, // 224: parley.v1.Message.files:type_name -> parley.v1.File
-	10,  // 225: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	11,  // 226: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	161, // 227: parley.v1.Push.event:type_name -> parley.v1.Event
-	160, // 228: parley.v1.Push.message:type_name -> parley.v1.Message
-	117, // 229: parley.v1.Push.read:type_name -> parley.v1.Summary
-	146, // 230: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	143, // 231: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	12,  // 232: parley.v1.Closing.why:type_name -> parley.v1.Why
-	13,  // 233: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	174, // 234: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	154, // 235: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	175, // 236: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	173, // 237: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	167, // 238: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	172, // 239: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	210, // 240: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	233, // 241: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	190, // 242: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	253, // 243: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	275, // 244: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	171, // 245: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	168, // 246: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	180, // 247: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	48,  // 248: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 249: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	182, // 250: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 251: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	109, // 252: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	182, // 253: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 254: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	189, // 255: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 256: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 257: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	182, // 258: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 259: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	181, // 260: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	109, // 261: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	48,  // 262: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	48,  // 263: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	198, // 264: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	181, // 265: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	201, // 266: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	155, // 267: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	181, // 268: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	155, // 269: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	181, // 270: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	209, // 271: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	209, // 272: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	209, // 273: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	209, // 274: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	209, // 275: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	209, // 276: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	209, // 277: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	212, // 278: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	181, // 279: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	222, // 280: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	222, // 281: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	223, // 282: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	109, // 283: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	17,  // 284: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	223, // 285: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	232, // 286: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	17,  // 287: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	234, // 288: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	109, // 289: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	109, // 290: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	109, // 291: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	244, // 292: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	18,  // 293: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	209, // 294: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	249, // 295: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	85,  // 296: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	252, // 297: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	109, // 298: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	109, // 299: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	258, // 300: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	108, // 301: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	258, // 302: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	99,  // 303: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	102, // 304: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	22,  // 305: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	27,  // 306: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	206, // 307: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	19,  // 308: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	20,  // 309: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	54,  // 310: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	165, // 311: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	202, // 312: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	204, // 313: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	176, // 314: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	36,  // 315: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	39,  // 316: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	97,  // 317: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	100, // 318: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	262, // 319: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	106, // 320: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	177, // 321: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	35,  // 322: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	29,  // 323: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	213, // 324: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	214, // 325: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	216, // 326: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	218, // 327: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	169, // 328: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	220, // 329: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	245, // 330: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	270, // 331: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	274, // 332: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	272, // 333: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	202, // 334: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	204, // 335: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	22,  // 336: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	28,  // 337: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	207, // 338: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	19,  // 339: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	21,  // 340: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	150, // 341: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	166, // 342: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	203, // 343: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	205, // 344: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	179, // 345: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	37,  // 346: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	40,  // 347: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	98,  // 348: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	155, // 349: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	155, // 350: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	107, // 351: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	178, // 352: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	155, // 353: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	26,  // 354: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	211, // 355: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	215, // 356: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	217, // 357: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	219, // 358: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	170, // 359: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	221, // 360: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	155, // 361: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	271, // 362: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	155, // 363: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	273, // 364: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	203, // 365: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	205, // 366: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	336, // [336:367] is the sub-list for method output_type
-	305, // [305:336] is the sub-list for method input_type
-	305, // [305:305] is the sub-list for extension type_name
-	305, // [305:305] is the sub-list for extension extendee
-	0,   // [0:305] is the sub-list for field type_name
+	73,  // 48: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	74,  // 49: parley.v1.Call.login:type_name -> parley.v1.Login
+	75,  // 50: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	76,  // 51: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	77,  // 52: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	78,  // 53: parley.v1.Call.send:type_name -> parley.v1.Send
+	79,  // 54: parley.v1.Call.void:type_name -> parley.v1.Void
+	87,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
+	88,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	90,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	91,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	92,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	93,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	94,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	111, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	112, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	113, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	114, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	115, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	116, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	117, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	95,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	96,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	80,  // 71: parley.v1.Call.list:type_name -> parley.v1.List
+	81,  // 72: parley.v1.Call.history:type_name -> parley.v1.History
+	82,  // 73: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	89,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	83,  // 75: parley.v1.Call.set:type_name -> parley.v1.Set
+	84,  // 76: parley.v1.Call.search:type_name -> parley.v1.Search
+	97,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	98,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	101, // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	104, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	105, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	106, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	61,  // 83: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	62,  // 84: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	63,  // 85: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	64,  // 86: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	65,  // 87: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	66,  // 88: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	67,  // 89: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	68,  // 90: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	69,  // 91: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	70,  // 92: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	40,  // 93: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	107, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	37,  // 95: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	121, // 96: parley.v1.Call.react:type_name -> parley.v1.React
+	122, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	123, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	124, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	125, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	126, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	139, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	140, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	143, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	132, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	133, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	134, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	138, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
+	202, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	203, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	197, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	198, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	199, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	227, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	228, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	229, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	230, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	231, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	232, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	233, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	238, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	239, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	240, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	241, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	243, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	244, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	245, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	248, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	250, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	253, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	242, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	257, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	258, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	259, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	268, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	269, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	270, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	262, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	264, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	263, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	265, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	184, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	185, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	186, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	188, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	189, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
+	190, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
+	187, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	127, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	128, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	72,  // 151: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 152: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	86,  // 153: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	161, // 154: parley.v1.Hit.message:type_name -> parley.v1.Message
+	100, // 155: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	103, // 156: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	109, // 157: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 158: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	110, // 159: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	110, // 160: parley.v1.Edit.in:type_name -> parley.v1.Where
+	110, // 161: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	110, // 162: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	110, // 163: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	110, // 164: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	118, // 165: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	119, // 166: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	110, // 167: parley.v1.React.in:type_name -> parley.v1.Where
+	110, // 168: parley.v1.Pin.in:type_name -> parley.v1.Where
+	110, // 169: parley.v1.Follow.in:type_name -> parley.v1.Where
+	110, // 170: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 171: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	110, // 172: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 173: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	130, // 174: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	131, // 175: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	131, // 176: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	110, // 177: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 178: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	136, // 179: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	137, // 180: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
+	7,   // 181: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
+	8,   // 182: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	110, // 183: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	142, // 184: parley.v1.People.list:type_name -> parley.v1.Person
+	110, // 185: parley.v1.Typing.in:type_name -> parley.v1.Where
+	146, // 186: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	145, // 187: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	52,  // 188: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	152, // 189: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	163, // 190: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	164, // 191: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	156, // 192: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	165, // 193: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	57,  // 194: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	154, // 195: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	155, // 196: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	153, // 197: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	9,   // 198: parley.v1.Reply.class:type_name -> parley.v1.Class
+	157, // 199: parley.v1.Reply.result:type_name -> parley.v1.Result
+	158, // 200: parley.v1.Reply.page:type_name -> parley.v1.Page
+	159, // 201: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	160, // 202: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	85,  // 203: parley.v1.Reply.found:type_name -> parley.v1.Found
+	120, // 204: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	99,  // 205: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	102, // 206: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	41,  // 207: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	108, // 208: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	38,  // 209: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	135, // 210: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	71,  // 211: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	141, // 212: parley.v1.Reply.people:type_name -> parley.v1.People
+	234, // 213: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	246, // 214: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	249, // 215: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	251, // 216: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	254, // 217: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	260, // 218: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	266, // 219: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	191, // 220: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	129, // 221: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	200, // 222: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	161, // 223: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 224: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	145, // 225: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	182, // 226: parley.v1.Message.files:type_name -> parley.v1.File
+	10,  // 227: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	11,  // 228: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	162, // 229: parley.v1.Push.event:type_name -> parley.v1.Event
+	161, // 230: parley.v1.Push.message:type_name -> parley.v1.Message
+	118, // 231: parley.v1.Push.read:type_name -> parley.v1.Summary
+	147, // 232: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	144, // 233: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	12,  // 234: parley.v1.Closing.why:type_name -> parley.v1.Why
+	13,  // 235: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	175, // 236: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	155, // 237: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	176, // 238: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	174, // 239: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	168, // 240: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	173, // 241: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	213, // 242: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	236, // 243: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	193, // 244: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	256, // 245: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	279, // 246: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	172, // 247: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	169, // 248: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	181, // 249: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	49,  // 250: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 251: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	183, // 252: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 253: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	110, // 254: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	183, // 255: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 256: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 257: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	110, // 258: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	192, // 259: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 260: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 261: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	183, // 262: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 263: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	182, // 264: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	110, // 265: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	49,  // 266: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	49,  // 267: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	201, // 268: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	182, // 269: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	204, // 270: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	156, // 271: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	182, // 272: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	156, // 273: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	182, // 274: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	212, // 275: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	212, // 276: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	212, // 277: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	212, // 278: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	212, // 279: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	212, // 280: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	212, // 281: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	215, // 282: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	182, // 283: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	225, // 284: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	225, // 285: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	226, // 286: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	110, // 287: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 288: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	226, // 289: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	235, // 290: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 291: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	237, // 292: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	110, // 293: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	110, // 294: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	110, // 295: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	247, // 296: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 297: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	212, // 298: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	252, // 299: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	86,  // 300: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	255, // 301: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	110, // 302: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	110, // 303: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	261, // 304: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	109, // 305: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	261, // 306: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	100, // 307: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	103, // 308: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	267, // 309: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	23,  // 310: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 311: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	209, // 312: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 313: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	21,  // 314: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	55,  // 315: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	166, // 316: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	205, // 317: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	207, // 318: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	177, // 319: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	37,  // 320: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	40,  // 321: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	98,  // 322: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	101, // 323: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	265, // 324: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	107, // 325: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	178, // 326: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	36,  // 327: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 328: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	216, // 329: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	217, // 330: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	219, // 331: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	221, // 332: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	170, // 333: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	223, // 334: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	248, // 335: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	274, // 336: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	278, // 337: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	276, // 338: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	205, // 339: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	207, // 340: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 341: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 342: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	210, // 343: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 344: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	22,  // 345: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	151, // 346: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	167, // 347: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	206, // 348: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	208, // 349: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	180, // 350: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	38,  // 351: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	41,  // 352: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	99,  // 353: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	156, // 354: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	156, // 355: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	108, // 356: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	179, // 357: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	156, // 358: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 359: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	214, // 360: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	218, // 361: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	220, // 362: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	222, // 363: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	171, // 364: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	224, // 365: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	156, // 366: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	275, // 367: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	156, // 368: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	277, // 369: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	206, // 370: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	208, // 371: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	341, // [341:372] is the sub-list for method output_type
+	310, // [310:341] is the sub-list for method input_type
+	310, // [310:310] is the sub-list for extension type_name
+	310, // [310:310] is the sub-list for extension extendee
+	0,   // [0:310] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -24664,6 +24998,8 @@ func file_parley_proto_init() {
 		(*Call_ChangeScheduled)(nil),
 		(*Call_ManageScheduled)(nil),
 		(*Call_ListScheduled)(nil),
+		(*Call_ManageReminder)(nil),
+		(*Call_ListRoomReminders)(nil),
 		(*Call_HoldScheduled)(nil),
 		(*Call_ChangeUserGroup)(nil),
 		(*Call_ListUserGroups)(nil),
@@ -24673,8 +25009,8 @@ func file_parley_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      19,
-			NumMessages:   257,
+			NumEnums:      20,
+			NumMessages:   260,
 			NumExtensions: 0,
 			NumServices:   5,
 		},
