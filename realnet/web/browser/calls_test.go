@@ -17,7 +17,9 @@ import (
 // No test follows a meeting link, and the address is reserved for examples.
 const callPattern = "https://meet.example.test/team-{id}"
 
-func callText(n int) string { return fmt.Sprintf("Join the call: https://meet.example.test/team-%032x", n) }
+func callText(n int) string {
+	return fmt.Sprintf("Join the call: https://meet.example.test/team-%032x", n)
+}
 
 // recordTunes counts the notification sounds and ringtones that a tab plays, by their first note. It also presses a
 // key, because a browser plays sound only after an interaction.
@@ -138,7 +140,7 @@ func TestNotificationSound(t *testing.T) {
 	last := bob.say("#ops", "@ada now")
 	realnettest.Until(t, "a sound", func() bool { return ada.chimes()+second.chimes() > 0 })
 	const claims = "(await navigator.locks.query()).held.map((lock) => lock.name).filter((name) => /sound \\d/.test(name))"
-	ada.until(claims+".length > 0 && !(await navigator.locks.query()).held.some((lock) => /burst/.test(lock.name))")
+	ada.until(claims + ".length > 0 && !(await navigator.locks.query()).held.some((lock) => /burst/.test(lock.name))")
 	if n, held := ada.chimes()+second.chimes(), value[[]string](ada, claims); n != 1 || len(held) != 1 {
 		t.Errorf("%d sounds for the messages %q, want one for message %d of #ops", n, held, last.Seq)
 	}
