@@ -48,7 +48,7 @@ var (
 		` \d\d? ‸o['’]? ?clock `,
 		` ‸NUMBER (?:[ap]m|o['’]?clock) `,
 		` (?:in|every|each|and) ‸(?:about |around )?(?:\d\S*|NUMBER|an?|half an) ?(?:and a half )?UNIT `,
-		` (?:next|this|every|each|other) ‸(?:years?|fortnight|quarter|weekends?) `,
+		` (?:next|this|every|each|other) ‸(?:years?|fortnight|weekends?) | (?:every|each|other) ‸quarter `,
 		` on ‸weekends | REPEAT .*and ‸weekends? `,
 		` DAY ‸(?:mornings|afternoons|evenings|nights) `,
 		` (?:every|each) ‸(?:other|first|third|fourth|last|work ?day|working day|business day)s? `,
@@ -69,8 +69,11 @@ var (
 	clockContinuationPattern = pattern(
 		` ‸(?:after|before|by|from|between|until|till|about|[-–—]) (?:CLOCK|\d\d? (?:RANGE|and) \d\S*) `,
 		` ‸(?:midday|lunchtime|eod|cob|(?:by )?end of (?:the )?day|(?:early|late) (?:in the )?PART) `,
+		` (?:next|this) ‸quarter `,
 	)
 	placePattern = pattern(`‸(PLACE) time `)
+	// These words also name time zones, such as Pacific/Wake, but "7:00 wake time" does not mean one.
+	notAPlacePattern = pattern(`‸(?:wake|easter|christmas|reunion|midway|north|south|west|act|yap) time `)
 )
 
 // Cut splits a line into the time that it begins with, and the text behind that, byte for byte. The time ends at a --
@@ -122,7 +125,7 @@ func continuation(words []string, i int) int {
 		m = clockContinuationPattern().FindStringSubmatch(text)
 	}
 	if place := placePattern().FindStringSubmatch(text); m == nil && place != nil && i > 0 {
-		if zone, _ := zoneNamed(place[1]); zone != nil {
+		if zone, _ := zoneNamed(place[1]); zone != nil && !notAPlacePattern().MatchString(text) {
 			m = place[:1]
 		}
 	}
@@ -135,7 +138,7 @@ func continuation(words []string, i int) int {
 
 // The end of such a time may be the beginning of the text: "2pm CT scan", "5pm on the 3rd floor".
 var (
-	zoneOrTextPattern = pattern(` (?:[cmp]t|central|mountain) $`)
+	zoneOrTextPattern = pattern(` (?:[cmp]t|eastern|central|mountain|pacific) $`)
 	dayOrTextPattern  = pattern(` the NTH $`)
 	hasMonthPattern   = pattern(` (?:MONTH|REPEAT) `)
 )

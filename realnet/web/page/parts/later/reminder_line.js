@@ -36,7 +36,7 @@ const CONTINUATION = pattern(
   / \d\d? ‸o['’]? ?clock /,
   / ‸NUMBER (?:[ap]m|o['’]?clock) /,
   / (?:in|every|each|and) ‸(?:about |around )?(?:\d\S*|NUMBER|an?|half an) ?(?:and a half )?UNIT /,
-  / (?:next|this|every|each|other) ‸(?:years?|fortnight|quarter|weekends?) /,
+  / (?:next|this|every|each|other) ‸(?:years?|fortnight|weekends?) | (?:every|each|other) ‸quarter /,
   / on ‸weekends | REPEAT .*and ‸weekends? /,
   / DAY ‸(?:mornings|afternoons|evenings|nights) /,
   / (?:every|each) ‸(?:other|first|third|fourth|last|work ?day|working day|business day)s? /,
@@ -57,11 +57,14 @@ const CONTINUATION = pattern(
 const CLOCK_CONTINUATION = pattern(
   / ‸(?:after|before|by|from|between|until|till|about|[-–—]) (?:CLOCK|\d\d? (?:RANGE|and) \d\S*) /,
   / ‸(?:midday|lunchtime|eod|cob|(?:by )?end of (?:the )?day|(?:early|late) (?:in the )?PART) /,
+  / (?:next|this) ‸quarter /,
 );
 const PLACE_TIME = pattern(/‸(PLACE) time /);
+// These words also name time zones, such as Pacific/Wake, but "7:00 wake time" does not mean one.
+const NOT_A_PLACE = pattern(/‸(?:wake|easter|christmas|reunion|midway|north|south|west|act|yap) time /);
 
 // The end of such a time may be the beginning of the text: "2pm CT scan", "5pm on the 3rd floor".
-const ZONE_OR_TEXT = pattern(/ (?:[cmp]t|central|mountain) $/);
+const ZONE_OR_TEXT = pattern(/ (?:[cmp]t|eastern|central|mountain|pacific) $/);
 const DAY_OR_TEXT = pattern(/ the NTH $/);
 const HAS_MONTH = pattern(/ (?:MONTH|REPEAT) /);
 const DELAY_PART = pattern(/(\d+ *|\ban? +)(UNIT)(?![a-z])/g);
@@ -110,7 +113,7 @@ const plain = (text) =>
 function continuation(words, i, context) {
   const before = ['', ...words.slice(0, i), ''].join(' ');
   const text = `${before}‸${words.slice(i, i + MOST_TIME_WORDS).join(' ')} `;
-  const place = i > 0 && text.match(PLACE_TIME);
+  const place = i > 0 && !NOT_A_PLACE.test(text) && text.match(PLACE_TIME);
   const [match = '', ...groups] =
     text.match(CONTINUATION) ||
     (i > 0 && !CLOCK_MENTION.test(before) && text.match(CLOCK_CONTINUATION)) ||
