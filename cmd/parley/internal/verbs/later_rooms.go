@@ -108,7 +108,7 @@ func skipOccurrence(
 func takeOver(
 	ctx context.Context, s *cluster.Session, item *render.Scheduled, rest typedTime,
 ) (chat.Command, string, error) {
-	text := strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(rest.text), "-- "))
+	text := strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(rest.text)+" ", "-- "))
 	switch {
 	case item.Author == "":
 		return nil, "", &problem.Error{Exit: exit.Data, Code: string(chat.BadSchedule),

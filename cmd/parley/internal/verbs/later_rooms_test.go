@@ -1,0 +1,18 @@
+//go:build slow || nightly
+
+package verbs
+
+import (
+	"testing"
+
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+)
+
+// The terminal UI puts -- before the text, even if the field is empty.
+func TestTakeOverNeedsAText(t *testing.T) {
+	item := render.Scheduled{Scheduled: chat.Scheduled{ID: 57, Author: "bob"}}
+	if c, _, err := takeOver(t.Context(), nil, &item, typedTime{text: "-- "}); err == nil {
+		t.Errorf("an empty text became %+v", c)
+	}
+}
