@@ -113,6 +113,9 @@ func wording(c replica.Content) (title, body string) {
 	} else if chat.IsGroup(c.Room) {
 		title += " in " + name(strings.ReplaceAll(c.Room, ",", ", "))
 	}
+	if c.Author == serversLabel && c.Room == "" {
+		c.Text = withoutIDs(c.Text)
+	}
 	body = plainText(c.Text)
 	switch {
 	case body == "" && c.Messages > 1:

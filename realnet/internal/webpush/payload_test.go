@@ -74,6 +74,22 @@ func TestWording(t *testing.T) {
 }
 
 // A text is cut between whole characters, at whatever byte the limit falls.
+func TestRemindersAndNoticesHaveNoIDs(t *testing.T) {
+	for text, want := range map[string]string{
+		"Reminder about message 24 in #ops: sign": "Reminder about a message in #ops: sign",
+		"Reminder: fix (E_GONE)":                  "Reminder: fix (E_GONE)",
+		"Scheduled message 7 to #ops, due 2027-01-06 23:30 UTC, was not sent: you have left (E_NOT_MEMBER).": "" +
+			"The scheduled message to #ops was not sent: you have left.",
+	} {
+		if _, got := wording(replica.Content{Kind: replica.OfMessage, Author: serversLabel, Text: text}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		if _, got := wording(replica.Content{Kind: replica.OfMessage, Author: "Ada", Text: text}); got != text {
+			t.Errorf("a user's text became %q", got)
+		}
+	}
+}
+
 func TestShortenKeepsCharactersWhole(t *testing.T) {
 	for _, character := range []string{"a", `"`, "\u2028", "é", "e\u0301", "😀", "👍🏽", "❤️", "👩‍👩‍👧", "🇩🇪"} {
 		size := len(marshal(character)) - 2

@@ -1,11 +1,30 @@
 package webpush
 
 import (
+	"regexp"
 	"strings"
 
 	"parley/internal/markup"
 	"parley/realnet/emoji"
 )
+
+// serversLabel is the author of reminders and of notices about scheduled messages.
+const serversLabel = "Parley"
+
+var (
+	subjectPattern = regexp.MustCompile(`^Reminder about message \d+ `)
+	itemPattern    = regexp.MustCompile(`(?m)^Scheduled (message|reminder) \d+`)
+	detailPattern  = regexp.MustCompile(`, due \d{4}-\d\d-\d\d \d\d:\d\d UTC,| \(E_[A-Z_]+[^)]*\)`)
+)
+
+// withoutIDs rewrites a reminder or a notice without IDs and error codes, as the clients do. It also omits due times,
+// because the device's time zone is unknown.
+func withoutIDs(text string) string {
+	if strings.HasPrefix(text, "Reminder") { // the rest is the user's own text
+		return subjectPattern.ReplaceAllString(text, "Reminder about a message ")
+	}
+	return detailPattern.ReplaceAllString(itemPattern.ReplaceAllString(text, "The scheduled $1"), "")
+}
 
 // withoutMarks returns a message's text as a notification shows it: with its emoji, and without the marks of styles,
 // code and links.

@@ -112,7 +112,9 @@ const ServersName = "parley"
 
 // FromServers reports whether it is a reminder, or a notice about a scheduled message. Those come as notes to oneself without an author.
 func (e *Event) FromServers() bool {
-	return e.HasText() && e.From == 0 && e.Members[0] != 0 && e.Members[0] == e.Members[1]
+	isToOneself := e.Members[0] != 0 && e.Members[0] == e.Members[1]
+	isHit := e.Members[0] == 0 && e.Names[1] == ServersName // a search result has no members
+	return e.HasText() && e.From == 0 && (isToOneself || isHit)
 }
 
 // Author is the name of who said it.

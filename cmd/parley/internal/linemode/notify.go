@@ -7,6 +7,7 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/render"
 )
 
 // How line mode tells somebody who looks elsewhere that a message came. What was chosen last, with
@@ -55,7 +56,7 @@ func (d *Dialogue) alertFor(e *event.Event) []Action {
 	if !d.terminal || !d.notify.Notifies(e, d.now) {
 		return nil
 	}
-	a := alert{e.Author(), e.Body}
+	a := alert{e.Author(), render.InPlainWords(e, format.Now().Location())}
 	if e.InRoom() {
 		a.from += " in " + format.WithoutMe(e.Peer(), d.me)
 	}

@@ -21,6 +21,12 @@ func TestInPlainWords(t *testing.T) {
 		if got := InPlainWords(&e, zone); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
+		hit := e
+		hit.Members = [2]uint64{0, 7}
+		hit.Names = [2]string{"ada", event.ServersName}
+		if got := InPlainWords(&hit, zone); got != c.want {
+			t.Errorf("a search result is %q, want %q", got, c.want)
+		}
 		e.From = 1
 		if got := InPlainWords(&e, zone); got != c.body {
 			t.Errorf("a note to oneself became %q", got)

@@ -8,6 +8,7 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/replica"
 	"parley/internal/accountname"
@@ -166,11 +167,12 @@ func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.E
 	typed := d.field.Text()
 	paint := m.paint
 	r := m.ruler
+	zone := m.now.Location()
 	lead := max(0, (m.width-m.layout.sidebar-hitMargins)/3)
 	find := func() (rows []hitRow, _ error) {
 		list, err := request()
 		for _, e := range list {
-			rows = append(rows, hitRow{e, h.excerpt(r, paint.Excerpt(e.Body), lead)})
+			rows = append(rows, hitRow{e, h.excerpt(r, paint.Excerpt(render.InPlainWords(&e, zone)), lead)})
 		}
 		return rows, err
 	}

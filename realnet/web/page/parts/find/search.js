@@ -13,7 +13,7 @@ import { asCustom } from '../../chat/custom_emoji.js';
 import { fetchAgain } from '../../chat/drafts.js';
 import { renderForwarded } from '../../chat/forward_previews.js';
 import { isOnScreen } from '../../chat/panel.js';
-import { titleOf } from '../../chat/people.js';
+import { REMINDER_AUTHOR, titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
 import { renderOrigin } from '../../chat/row.js';
 import { awaitEmoji, inStyle, shownSpans } from '../../chat/text.js';
@@ -100,7 +100,7 @@ async function load(query) {
   const { found, index } = await askFor(query);
   const before = erasures;
   await awaitEmoji(found.hits.map((hit) => hit.message?.body).join());
-  const shown = found.hits.map((hit) => asShown(hit.message ?? { body: '' }));
+  const shown = found.hits.map((hit) => asShown(textOfHit(hit)));
   const matches =
     (await Promise.race([
       findMatches(
@@ -207,6 +207,12 @@ async function findMatches(words, texts) {
   } catch {
     return [];
   }
+}
+
+/** textOfHit marks what the servers wrote, so that it is shown without ids. @param {Received.Hit} hit */
+function textOfHit({ in: where, message }) {
+  if (!message) return { body: '' };
+  return !message.author && where === state.me.name ? { ...message, name: REMINDER_AUTHOR } : message;
 }
 
 /**
