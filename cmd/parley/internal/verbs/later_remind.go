@@ -122,7 +122,7 @@ func splitArguments(list []string) (at typedTime, words []string) {
 	at.text = strings.Join(list[:n], " ")
 	if len(unquoted) > 0 && n < len(list) {
 		at.separator = byWords
-		at.doubt = when.CheckEnd(at.text)
+		at.doubt = when.CheckEnd(at.text, strings.Join(unquoted[min(n, len(unquoted)):], " "))
 	}
 	hasQuotes := len(unquoted) < len(list)
 	if at.text == "" || (hasQuotes && (isTime(at.text) || at.readings() != nil)) {

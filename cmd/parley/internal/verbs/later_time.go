@@ -58,7 +58,7 @@ func cutTime(line string) (t typedTime, text string) {
 		t.separator = byDashes
 	case text != "":
 		t.separator = byWords
-		t.doubt = when.CheckEnd(t.text)
+		t.doubt = when.CheckEnd(t.text, text)
 	}
 	return t, text
 }
@@ -222,7 +222,8 @@ func (t typedTime) checkQuoted(words []string) error {
 	}
 	more := singleWords(words[:len(words)-1])
 	whole, _ := when.Cut(t.text + " " + strings.Join(more, " "))
-	if len(whole) <= len(t.text) || !isTime(whole) {
+	withLast, _ := when.Cut(t.text + " " + strings.Join(singleWords(words), " ")) // as in --at 9:00 Central station
+	if min(len(whole), len(withLast)) <= len(t.text) || !isTime(whole) {
 		return nil
 	}
 	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--at takes one argument, so it got only %q", t.text),

@@ -22,7 +22,7 @@ var (
 	partOfTimePattern = pattern(
 		`^(?:\d|(?:utc|gmt)[+-]\d|[+-]\d\d:?\d\d$|REGION/)`,
 		`^(?:NEAR|PLURAL|WEEKDAY|weds|weekday|DAY(?:[-–—/&]DAY)+|MONTH)$`,
-		`^(?:PART|noon|midnight|[ap]m|o'clock|half|@CLOCK|@\d\d?)$`,
+		`^(?:PART|noon|midnight|[ap]m|o'clock|half)$`,
 		`^(?:[smdw]|secs?|seconds?|mins?|minutes?|HOURS|days?|weeks?|months?)$`,
 		`^(?:utc|gmt|[bij]st|[ce]es?t|msk|ae[sd]t|[ecmp][sd]t)$`,
 	)
@@ -33,8 +33,8 @@ var (
 // match, except for a group at its end.
 var (
 	continuationPattern = pattern(
-		`^ (?:on |at )?‸(?:OFTEN|each|weekends|midday) `,
-		` ‸OFTEN ((?:to|at|on|starting) )`,
+		`^ (?:on |at )?‸(?:OFTEN|each|weekends|midday|@CLOCK|@\d\d?|NUMBER (?:[ap]m|o['’]?clock)) `,
+		` ‸OFTEN (to |(?:at|on|starting) (?:(?:at|on|from|in|the|next|this) )*(?:DAY|MONTH|CLOCK|NUMBER|LONG|first|last|\d\S*|DAY-DAY) )`,
 		` (?:DAY|DAY\S*-DAY) ‸(?:RANGE|\+|/|plus) (?:on |next |this )?DAY `,
 		` ‸[&+] DAY `,
 		` ‸(?:\((?:ZONE|OFFSET|REGION/\S+)\)|ZONE (?:at |on |@)?(?:CLOCK|DAY)) `,
@@ -42,25 +42,28 @@ var (
 		` (?:CLOCK|PART) ‸(?:to|through|thru|till|until) (?:DATE|last PART) `,
 		` (?:DATE|\d{4}) ‸RANGE (?:DATE|NTH) `,
 		` MONTH (?:NTH|\d\d?) ‸RANGE \d\d? `,
-		` (?:at|around|@) ‸(?:NUMBER|midday|about (?:\d\S*|NUMBER|noon)) `,
-		` ‸(?:at )?(?:a )?quarter (?:past|to) `,
+		` ‸(?:at )?(?:a )?quarter (?:past|to) ((?:\d\S*|NUMBER|CLOCK) )`,
 		` (?:at \d\d?|NUMBER) ‸(?:fifteen|twenty|thirty|forty|forty-five|fifty|o['’]? ?clock) `,
 		` \d\d? ‸o['’]? ?clock `,
-		` ‸NUMBER (?:[ap]m|o['’]?clock) `,
-		` (?:in|every|each|and) ‸(?:about |around )?(?:\d\S*|NUMBER|an?|half an) ?(?:and a half )?UNIT `,
-		` (?:next|this|every|each|other) ‸(?:years?|fortnight|weekends?) | (?:every|each|other) ‸quarter `,
+		` (?:in|every|each|and) ‸(?:about |around )?(?:\d[\d.]*|NUMBER|an?|half an) ?(?:and a half )?UNIT `,
+		`(?:^ (?:on |at )?(?:next|this)| every| each| other) ‸PERIOD `,
+		`(?: DATE|^ on the NTH) (?:.* )?(?:next|this) ‸year | (?:sat|sun)\S* (?:.* )?next ‸weekend `,
+		`(?:^ (?:at )?(?:CLOCK|\d\d?)| WEEKDAY) (?:next|this) ‸PERIOD ((?:CLAUSE|at \S+|on DAY|CLOCK|DAY) |$)`,
 		` on ‸weekends | REPEAT .*and ‸weekends? `,
-		` DAY ‸(?:mornings|afternoons|evenings|nights) `,
-		` (?:every|each) ‸(?:other|first|third|fourth|last|work ?day|working day|business day)s? `,
-		` ‸(?:each (?:other|UNIT|DAY|MONTH|PART|\d\S*|NUMBER)|(?:work ?|working |business )days) `,
-		`(?:^| months?| monthly) (?:on )?the ‸(?:first|last) | of ‸last LONG | every .*month.* ‸last day `,
+		` (?:WEEKDAY|weekday|weekend|DAY-DAY) ‸(?:mornings|afternoons|evenings|nights) `,
+		`^ (?:every|each) ‸(?:other|first|third|fourth|last) | (?:every|each) ‸(?:work ?|working |business )days? `,
+		` (?:every|each) ‸(?:other|first|third|fourth|last) ((?:DAY\S*|UNIT|PERIOD|PART|MONTH|of|and|work\S*|business) |$)`,
+		` ‸(?:each (?:other )?(?:UNIT|DAY|MONTH|PART|\d\S*|NUMBER)|(?:work ?|working |business )days) `,
+		`(?:^| (?:every|each) (?:\S+ )?months?| monthly) (?:on )?the ‸(?:first|last) | of ‸last LONG `,
+		` every (?:\S+ )?months? (?:(?:at|on|the|CLOCK|at \d\d?) )*‸last day `,
 		` REPEAT .*‸(?:except|excluding|unless)(?: for| on)? \S+ `,
 		` REPEAT .*‸(?:but|but not|not|without|apart from|other than|skip|skipping) (?:on )?DAY `,
-		` REPEAT .*‸(?:starting|beginning|from|until|till|through|ending) (?:(?:from|on|in|the|next|this) )*(?:DAY|MONTH|LONG|\d\S*) `,
+		` REPEAT .*‸(?:starting|beginning|until|till|through|ending) (?:(?:from|on|in|the|next|this) )*(?:DAY|MONTH|LONG|\d\S*) `,
+		` REPEAT .*‸from (?:(?:the|next|this) )*(?:DAY|MONTH|LONG|DATE|CLOCK|\d\S\S+|\d\d? (?:UNIT|RANGE)) `,
 		` REPEAT .*‸for (?:the next )?AMOUNT(?:LONG|times) `,
 		` \d*UNIT ‸(?:ago|earlier|from now|(?:from|after|before) (?:next |this |the )?(?:DAY|DATE)) `,
 		`^ AMOUNT(?:UNIT) ‸(?:before|after|later) `,
-		` DAY ‸(?:after next|last week) `,
+		` WEEKDAY ‸(?:after next|last week) `,
 		` ‸[+-]\d+ ?UNIT `,
 		` (?:@?CLOCK|(?:at |@)\d\d?|at NUMBER|PART|tonight) (?:.* )?‸\(?(?:ZONE(?: time)?|OFFSET|REGION/\S+)\)? `,
 		`^ (?:at )?CLOCK ‸[-–—∙·] (?:DAY|DATE) `,
@@ -69,11 +72,25 @@ var (
 	clockContinuationPattern = pattern(
 		` ‸(?:after|before|by|from|between|until|till|about|[-–—]) (?:CLOCK|\d\d? (?:RANGE|and) \d\S*) `,
 		` ‸(?:midday|lunchtime|eod|cob|(?:by )?end of (?:the )?day|(?:early|late) (?:in the )?PART) `,
-		` (?:next|this) ‸quarter `,
+		` (?:at|around|@) ‸(?:NUMBER|midday|about (?:\d\S*|NUMBER|noon)) `,
+		` ‸(?:@CLOCK|@\d\d?|NUMBER (?:[ap]m|o['’]?clock)) `,
 	)
-	placePattern = pattern(`‸(PLACE) time `)
-	// These words also name time zones, such as Pacific/Wake, but "7:00 wake time" does not mean one.
-	notAPlacePattern = pattern(`‸(?:wake|easter|christmas|reunion|midway|north|south|west|act|yap) time `)
+	placePattern    = pattern(`‸(PLACE) time `)
+	hasClockPattern = pattern(` (?:@?CLOCK|at (?:\d\d?|NUMBER)|AMOUNT(?:HOURS|minutes?|mins?|m)|\d+h\d+m) `)
+
+	// These begin the text, although their first words could continue a time: "7:00 wake time" is not in Pacific/Wake.
+	textPattern = pattern(
+		`‸(?:wake|easter|christmas|reunion|midway|north|south|west|act|yap) time `,
+		`‸PLACE time (?:track(?:ing|er)|sheets?|off|zones?|reports?|logs?|entry|entries|management|series|slots?|limits?) `,
+		` (?:CLOCK|DAY|DATE|\d\d?) the ‸(?:midday|weekends) `,
+		`‸OFTEN to do (?:lists?|items?|review) `,
+		`‸(?:ct (?:scans?|results?)|pt (?:sessions?|appointments?|exercises?)|et (?:al|cetera)) `,
+		`^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+ ‸(?:earlier|before|after) `,
+		`(?:^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+| (?:today|tomorrow) (?:at )?CLOCK) (?:on |in )?‸(?:NUMBER UNIT|weekends|DAY(?:[-–—/&]DAY)+|(?:work ?|working |business )days) `,
+	)
+	// Such a word begins the text, as in "9:00 Central station", unless the next words suggest that it is a zone.
+	zoneWordPattern  = pattern(`‸(?:eastern|central|mountain|pacific) \S`)
+	afterZonePattern = pattern(`‸\S+ (?:time|standard|daylight|CLAUSE|(?:at |on |@|next |this )?(?:CLOCK|DAY|DATE)|at \d\d?|every|each|OFTEN|meeting|stand-?up) `)
 )
 
 // Cut splits a line into the time that it begins with, and the text behind that, byte for byte. The time ends at a --
@@ -88,13 +105,13 @@ func Cut(line string) (at, text string) {
 	words := strings.Fields(plain(first))
 	end := 0
 	for i := 0; i < min(len(bounds), len(words)); i++ {
-		n := continuation(words, i)
+		n, isText := continuation(words, i)
 		switch {
 		case n > 0:
 			i = min(i+n, len(bounds)) - 1
 		case slices.Contains(openers, strings.ToLower(line[bounds[i][0]:bounds[i][1]])):
 			continue
-		case !partOfTimePattern().MatchString(words[i]):
+		case isText || !partOfTimePattern().MatchString(words[i]):
 			end = cmp.Or(end, bounds[i][1])
 			return strings.TrimSpace(line[:end]), textAfter(line, end)
 		}
@@ -116,38 +133,52 @@ func plain(text string) string {
 	return " " + strings.Join(words, " ") + " "
 }
 
-// continuation is the number of words from words[i] on that continue the time before them.
-func continuation(words []string, i int) int {
+// continuation is the number of words from words[i] on that continue the time before them. isText reports that the
+// text begins there, even with a word that is usually part of a time.
+func continuation(words []string, i int) (n int, isText bool) {
 	before := strings.Join(slices.Concat([]string{""}, words[:i], []string{""}), " ")
 	text := before + "‸" + strings.Join(words[i:min(len(words), i+mostTimeWords)], " ") + " "
+	if textPattern().MatchString(text) || (zoneWordPattern().MatchString(text) && !afterZonePattern().MatchString(text)) {
+		return 0, true
+	}
 	m := continuationPattern().FindStringSubmatch(text)
-	if m == nil && i > 0 && !clockMentionPattern().MatchString(before) {
+	if m == nil && i > 0 && !hasClockPattern().MatchString(before) {
 		m = clockContinuationPattern().FindStringSubmatch(text)
 	}
 	if place := placePattern().FindStringSubmatch(text); m == nil && place != nil && i > 0 {
-		if zone, _ := zoneNamed(place[1]); zone != nil && !notAPlacePattern().MatchString(text) {
+		if zone, _ := zoneNamed(place[1]); zone != nil {
 			m = place[:1]
 		}
 	}
 	if m == nil {
-		return 0
+		return 0, false
 	}
 	_, taken, _ := strings.Cut(strings.TrimSuffix(m[0], strings.Join(m[1:], "")), "‸")
-	return len(strings.Fields(taken))
+	return len(strings.Fields(taken)), false
 }
 
-// The end of such a time may be the beginning of the text: "2pm CT scan", "5pm on the 3rd floor".
+// The end of such a time may be the beginning of the text: "2pm PT call", "5pm on the 3rd floor".
 var (
 	zoneOrTextPattern = pattern(` (?:[cmp]t|eastern|central|mountain|pacific) $`)
 	dayOrTextPattern  = pattern(` the NTH $`)
 	hasMonthPattern   = pattern(` (?:MONTH|REPEAT) `)
+
+	// These endings are certain only before some texts: "9:00 Berlin time call Bob", but not "9:00 Berlin time capsule".
+	weakEndPattern  = pattern(` (?:CLOCK|at \d\d?) (?:(?:NEAR|WEEKDAY) )?(?:PLACE time|OFTEN|weekends|(?:work ?|working |business )days) $`)
+	clearEndPattern = pattern(
+		` (?:ZONE|in PLACE) time ‸`,
+		` OFTEN ‸to VERB `,
+		` (?:time|weekends|\S*days) ‸CLAUSE `,
+		`‸ ?$`,
+	)
 )
 
 // CheckEnd returns an *Error if a time that Cut has found without a -- may end with words of the text.
-func CheckEnd(at string) error {
+func CheckEnd(at, text string) error {
 	words := plain(at)
 	mayBeDay := dayOrTextPattern().MatchString(words) && !hasMonthPattern().MatchString(words)
-	if mayBeDay || zoneOrTextPattern().MatchString(words) || isDelayOutOfOrder(words) {
+	isWeak := weakEndPattern().MatchString(words) && !clearEndPattern().MatchString(words+"‸"+plain(text)[1:])
+	if mayBeDay || isWeak || zoneOrTextPattern().MatchString(words) || isDelayOutOfOrder(words) {
 		return mayHoldText(at)
 	}
 	return nil

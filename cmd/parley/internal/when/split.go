@@ -59,7 +59,7 @@ func Split(line string, now time.Time) (at, text string, _ error) {
 	isAdjective := adjectivePattern().MatchString(plain(at)) // as in "weekly report on friday"
 	isIncomplete := isAdjective || (p.impliesDay && mentionsDay(text))
 	if causeOf(err) != Unknown && !isIncomplete {
-		return at, text, CheckEnd(at)
+		return at, text, CheckEnd(at, text)
 	}
 	if last, before, doubt := cutLast(line, now); last != "" {
 		return last, before, doubt

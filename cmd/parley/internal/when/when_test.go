@@ -131,7 +131,7 @@ func TestDelayMayHoldText(t *testing.T) {
 		"in 1h 2 days": true, "in 20 minutes a second": true, "in 5m 5 minutes": true,
 		"in 1h30m": false, "in an hour and 5 mins": false, "in 1 month 2 weeks at 9am": false, "1 March 2pm": false,
 	} {
-		if got := CheckEnd(delay) != nil; got != want {
+		if got := CheckEnd(delay, "left") != nil; got != want {
 			t.Errorf("%s: got %v", delay, got)
 		}
 	}
@@ -187,7 +187,7 @@ func TestChangeKeepsItsWeeks(t *testing.T) {
 // "daily" may go to the text, because "9:00 daily stand-up" has always meant that.
 func checkWhole(t *testing.T, text string, parsed Time, now time.Time) {
 	t.Helper()
-	for _, line := range []string{text + " xyz", "xyz " + text} {
+	for _, line := range []string{text + " call xyz", "xyz " + text} {
 		at, rest := splitOrRefuse(line, now)
 		cut, err := Parse(at, now)
 		differs := !cut.At.Equal(parsed.At) || cut.Every != parsed.Every

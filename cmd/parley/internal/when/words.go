@@ -45,6 +45,9 @@ var terms = map[string]string{
 	"RANGE":   `to|through|thru|till|until|or|&|[-–—]`,
 	"REGION":  `africa|america|asia|atlantic|australia|europe|indian|pacific`,
 	"OFFSET":  `(?:utc|gmt) ?[+-]\d\d?(?::?\d\d)?|[+-]\d\d:?\d\d`,
+	"PERIOD":  `years?|quarter|fortnight|weekends?`,
+	"VERB":    `ask|book|buy|call|check|email|feed|join|leave|meet|pay|pick|ping|post|remind|send|start|stretch|submit|take|tell|water`,
+	"CLAUSE":  `to|about|the|please|i|we|VERB|\S+ (?:the|my|our|your)`,
 	"PLACE":   `(?:(?:new|los|hong|sao|buenos|mexico) )?[a-z]+`,
 	"ZONE":    `utc|gmt|[ecmp][sd]?t|eastern|central|mountain|pacific|[bijk]st|[ce]es?t|msk|sgt|hkt|(?:ae|nz)[sd]t`,
 }

@@ -13,7 +13,7 @@ const OPENER = /^(at|on|the|of|and|in|an?|every|next|this|around|@)$/i;
 const PART_OF_TIME = pattern(
   /^(?:\d|(?:utc|gmt)[+-]\d|[+-]\d\d:?\d\d$|REGION\/)/,
   /^(?:NEAR|PLURAL|WEEKDAY|weds|weekday|DAY(?:[-–—/&]DAY)+|MONTH)$/,
-  /^(?:PART|noon|midnight|[ap]m|o'clock|half|@CLOCK|@\d\d?)$/,
+  /^(?:PART|noon|midnight|[ap]m|o'clock|half)$/,
   /^(?:[smdw]|secs?|seconds?|mins?|minutes?|HOURS|days?|weeks?|months?)$/,
   /^(?:utc|gmt|[bij]st|[ce]es?t|msk|ae[sd]t|[ecmp][sd]t)$/,
 );
@@ -21,8 +21,8 @@ const PART_OF_TIME = pattern(
 // These see the words of a line with ‸ before the word in question. The time extends to the end of the match, except
 // for a group at its end.
 const CONTINUATION = pattern(
-  /^ (?:on |at )?‸(?:OFTEN|each|weekends|midday) /,
-  / ‸OFTEN ((?:to|at|on|starting) )/,
+  /^ (?:on |at )?‸(?:OFTEN|each|weekends|midday|@CLOCK|@\d\d?|NUMBER (?:[ap]m|o['’]?clock)) /,
+  / ‸OFTEN (to |(?:at|on|starting) (?:(?:at|on|from|in|the|next|this) )*(?:DAY|MONTH|CLOCK|NUMBER|LONG|first|last|\d\S*|DAY-DAY) )/,
   / (?:DAY|DAY\S*-DAY) ‸(?:RANGE|\+|\/|plus) (?:on |next |this )?DAY /,
   / ‸[&+] DAY /,
   / ‸(?:\((?:ZONE|OFFSET|REGION\/\S+)\)|ZONE (?:at |on |@)?(?:CLOCK|DAY)) /,
@@ -30,25 +30,28 @@ const CONTINUATION = pattern(
   / (?:CLOCK|PART) ‸(?:to|through|thru|till|until) (?:DATE|last PART) /,
   / (?:DATE|\d{4}) ‸RANGE (?:DATE|NTH) /,
   / MONTH (?:NTH|\d\d?) ‸RANGE \d\d? /,
-  / (?:at|around|@) ‸(?:NUMBER|midday|about (?:\d\S*|NUMBER|noon)) /,
-  / ‸(?:at )?(?:a )?quarter (?:past|to) /,
+  / ‸(?:at )?(?:a )?quarter (?:past|to) ((?:\d\S*|NUMBER|CLOCK) )/,
   / (?:at \d\d?|NUMBER) ‸(?:fifteen|twenty|thirty|forty|forty-five|fifty|o['’]? ?clock) /,
   / \d\d? ‸o['’]? ?clock /,
-  / ‸NUMBER (?:[ap]m|o['’]?clock) /,
-  / (?:in|every|each|and) ‸(?:about |around )?(?:\d\S*|NUMBER|an?|half an) ?(?:and a half )?UNIT /,
-  / (?:next|this|every|each|other) ‸(?:years?|fortnight|weekends?) | (?:every|each|other) ‸quarter /,
+  / (?:in|every|each|and) ‸(?:about |around )?(?:\d[\d.]*|NUMBER|an?|half an) ?(?:and a half )?UNIT /,
+  /(?:^ (?:on |at )?(?:next|this)| every| each| other) ‸PERIOD /,
+  /(?: DATE|^ on the NTH) (?:.* )?(?:next|this) ‸year | (?:sat|sun)\S* (?:.* )?next ‸weekend /,
+  /(?:^ (?:at )?(?:CLOCK|\d\d?)| WEEKDAY) (?:next|this) ‸PERIOD ((?:CLAUSE|at \S+|on DAY|CLOCK|DAY) |$)/,
   / on ‸weekends | REPEAT .*and ‸weekends? /,
-  / DAY ‸(?:mornings|afternoons|evenings|nights) /,
-  / (?:every|each) ‸(?:other|first|third|fourth|last|work ?day|working day|business day)s? /,
-  / ‸(?:each (?:other|UNIT|DAY|MONTH|PART|\d\S*|NUMBER)|(?:work ?|working |business )days) /,
-  /(?:^| months?| monthly) (?:on )?the ‸(?:first|last) | of ‸last LONG | every .*month.* ‸last day /,
+  / (?:WEEKDAY|weekday|weekend|DAY-DAY) ‸(?:mornings|afternoons|evenings|nights) /,
+  /^ (?:every|each) ‸(?:other|first|third|fourth|last) | (?:every|each) ‸(?:work ?|working |business )days? /,
+  / (?:every|each) ‸(?:other|first|third|fourth|last) ((?:DAY\S*|UNIT|PERIOD|PART|MONTH|of|and|work\S*|business) |$)/,
+  / ‸(?:each (?:other )?(?:UNIT|DAY|MONTH|PART|\d\S*|NUMBER)|(?:work ?|working |business )days) /,
+  /(?:^| (?:every|each) (?:\S+ )?months?| monthly) (?:on )?the ‸(?:first|last) | of ‸last LONG /,
+  / every (?:\S+ )?months? (?:(?:at|on|the|CLOCK|at \d\d?) )*‸last day /,
   / REPEAT .*‸(?:except|excluding|unless)(?: for| on)? \S+ /,
   / REPEAT .*‸(?:but|but not|not|without|apart from|other than|skip|skipping) (?:on )?DAY /,
-  / REPEAT .*‸(?:starting|beginning|from|until|till|through|ending) (?:(?:from|on|in|the|next|this) )*(?:DAY|MONTH|LONG|\d\S*) /,
+  / REPEAT .*‸(?:starting|beginning|until|till|through|ending) (?:(?:from|on|in|the|next|this) )*(?:DAY|MONTH|LONG|\d\S*) /,
+  / REPEAT .*‸from (?:(?:the|next|this) )*(?:DAY|MONTH|LONG|DATE|CLOCK|\d\S\S+|\d\d? (?:UNIT|RANGE)) /,
   / REPEAT .*‸for (?:the next )?AMOUNT(?:LONG|times) /,
   / \d*UNIT ‸(?:ago|earlier|from now|(?:from|after|before) (?:next |this |the )?(?:DAY|DATE)) /,
   /^ AMOUNT(?:UNIT) ‸(?:before|after|later) /,
-  / DAY ‸(?:after next|last week) /,
+  / WEEKDAY ‸(?:after next|last week) /,
   / ‸[+-]\d+ ?UNIT /,
   / (?:@?CLOCK|(?:at |@)\d\d?|at NUMBER|PART|tonight) (?:.* )?‸\(?(?:ZONE(?: time)?|OFFSET|REGION\/\S+)\)? /,
   /^ (?:at )?CLOCK ‸[-–—∙·] (?:DAY|DATE) /,
@@ -57,17 +60,43 @@ const CONTINUATION = pattern(
 const CLOCK_CONTINUATION = pattern(
   / ‸(?:after|before|by|from|between|until|till|about|[-–—]) (?:CLOCK|\d\d? (?:RANGE|and) \d\S*) /,
   / ‸(?:midday|lunchtime|eod|cob|(?:by )?end of (?:the )?day|(?:early|late) (?:in the )?PART) /,
-  / (?:next|this) ‸quarter /,
+  / (?:at|around|@) ‸(?:NUMBER|midday|about (?:\d\S*|NUMBER|noon)) /,
+  / ‸(?:@CLOCK|@\d\d?|NUMBER (?:[ap]m|o['’]?clock)) /,
 );
 const PLACE_TIME = pattern(/‸(PLACE) time /);
-// These words also name time zones, such as Pacific/Wake, but "7:00 wake time" does not mean one.
-const NOT_A_PLACE = pattern(/‸(?:wake|easter|christmas|reunion|midway|north|south|west|act|yap) time /);
+const HAS_CLOCK = pattern(/ (?:@?CLOCK|at (?:\d\d?|NUMBER)|AMOUNT(?:HOURS|minutes?|mins?|m)|\d+h\d+m) /);
 
-// The end of such a time may be the beginning of the text: "2pm CT scan", "5pm on the 3rd floor".
+// These begin the text, although their first words could continue a time: "7:00 wake time" is not in Pacific/Wake.
+const TEXT = pattern(
+  /‸(?:wake|easter|christmas|reunion|midway|north|south|west|act|yap) time /,
+  /‸PLACE time (?:track(?:ing|er)|sheets?|off|zones?|reports?|logs?|entry|entries|management|series|slots?|limits?) /,
+  / (?:CLOCK|DAY|DATE|\d\d?) the ‸(?:midday|weekends) /,
+  /‸OFTEN to do (?:lists?|items?|review) /,
+  /‸(?:ct (?:scans?|results?)|pt (?:sessions?|appointments?|exercises?)|et (?:al|cetera)) /,
+  /^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+ ‸(?:earlier|before|after) /,
+  /(?:^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+| (?:today|tomorrow) (?:at )?CLOCK) (?:on |in )?‸(?:NUMBER UNIT|weekends|DAY(?:[-–—\/&]DAY)+|(?:work ?|working |business )days) /,
+);
+// Such a word begins the text, as in "9:00 Central station", unless the next words suggest that it is a zone.
+const ZONE_WORD = pattern(/‸(?:eastern|central|mountain|pacific) \S/);
+const AFTER_ZONE = pattern(
+  /‸\S+ (?:time|standard|daylight|CLAUSE|(?:at |on |@|next |this )?(?:CLOCK|DAY|DATE)|at \d\d?|every|each|OFTEN|meeting|stand-?up) /,
+);
+
+// The end of such a time may be the beginning of the text: "2pm PT call", "5pm on the 3rd floor".
 const ZONE_OR_TEXT = pattern(/ (?:[cmp]t|eastern|central|mountain|pacific) $/);
 const DAY_OR_TEXT = pattern(/ the NTH $/);
 const HAS_MONTH = pattern(/ (?:MONTH|REPEAT) /);
 const DELAY_PART = pattern(/(\d+ *|\ban? +)(UNIT)(?![a-z])/g);
+// These endings are certain only before some texts: "9:00 Berlin time call Bob", but not "9:00 Berlin time capsule".
+const WEAK_END = pattern(
+  / (?:CLOCK|at \d\d?) (?:(?:NEAR|WEEKDAY) )?(?:PLACE time|OFTEN|weekends|(?:work ?|working |business )days) $/,
+);
+const CLEAR_END = pattern(
+  / (?:ZONE|in PLACE) time ‸/,
+  / OFTEN ‸to VERB /,
+  / (?:time|weekends|\S*days) ‸CLAUSE /,
+  /‸ ?$/,
+);
 
 const ADJECTIVE = pattern(/^ OFTEN $/);
 // The first word of such a time belongs to the text: "turn it on tomorrow", "rest for a week".
@@ -107,16 +136,18 @@ const plain = (text) =>
     .replace(/‸/g, '^');
 
 /**
- * continuation is the number of words from words[i] on that continue the time before them.
+ * continuation is the number of words from words[i] on that continue the time before them. It is -1 if the text
+ * begins there, even with a word that is usually part of a time.
  * @param {string[]} words @param {number} i @param {Context} context
  */
 function continuation(words, i, context) {
   const before = ['', ...words.slice(0, i), ''].join(' ');
   const text = `${before}‸${words.slice(i, i + MOST_TIME_WORDS).join(' ')} `;
-  const place = i > 0 && !NOT_A_PLACE.test(text) && text.match(PLACE_TIME);
+  if (TEXT.test(text) || (ZONE_WORD.test(text) && !AFTER_ZONE.test(text))) return -1;
+  const place = i > 0 && text.match(PLACE_TIME);
   const [match = '', ...groups] =
     text.match(CONTINUATION) ||
-    (i > 0 && !CLOCK_MENTION.test(before) && text.match(CLOCK_CONTINUATION)) ||
+    (i > 0 && !HAS_CLOCK.test(before) && text.match(CLOCK_CONTINUATION)) ||
     (place && zoneNamed(place[1], context) ? [place[0]] : []);
   return match.slice(match.indexOf('‸') + 1, match.length - groups.join('').length).match(WORD)?.length ?? 0;
 }
@@ -137,7 +168,7 @@ function cutFirst(line, context) {
     const n = continuation(words, i, context);
     if (n > 0) i = Math.min(i + n, typed.length) - 1;
     else if (OPENER.test(typed[i][0])) continue;
-    const isPart = n > 0 || PART_OF_TIME.test(words[i]);
+    const isPart = n > 0 || (n === 0 && PART_OF_TIME.test(words[i]));
     if (isPart || !end) end = typed[i].index + typed[i][0].length;
     if (!isPart) break;
   }
@@ -151,9 +182,10 @@ function isOutOfOrder(delay) {
   return parts.some(([part], i) => i > 0 && (ranks[i] >= ranks[i - 1] || part[0] === 'a'));
 }
 
-/** @param {string} at */
-function mayHoldText(at) {
+/** @param {Split} split */
+function mayHoldText({ at, text }) {
   const words = plain(at);
+  if (WEAK_END.test(words) && !CLEAR_END.test(`${words}‸${plain(text).slice(1)}`)) return true;
   return (DAY_OR_TEXT.test(words) && !HAS_MONTH.test(words)) || ZONE_OR_TEXT.test(words) || isOutOfOrder(words);
 }
 
@@ -214,6 +246,6 @@ export function splitReminder(line, context) {
   // as in "weekly report on friday"
   const isIncomplete = ADJECTIVE.test(plain(first.at)) || (reader.impliesDay && DAY_MENTION.test(plain(first.text)));
   const doubtful = { ...first, doubt: uncertain(first.at) };
-  if (error?.cause !== 'unknown' && !isIncomplete) return mayHoldText(first.at) ? doubtful : first;
+  if (error?.cause !== 'unknown' && !isIncomplete) return mayHoldText(first) ? doubtful : first;
   return cutLast(line, context) ?? (isIncomplete ? doubtful : first);
 }
