@@ -74,7 +74,7 @@ const TEXT = pattern(
   /‸OFTEN to do (?:lists?|items?|review) /,
   /‸(?:ct (?:scans?|results?)|pt (?:sessions?|appointments?|exercises?)|et (?:al|cetera)) /,
   /^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+ ‸(?:earlier|before|after) /,
-  /(?:^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+| (?:today|tomorrow) (?:at )?CLOCK) (?:on |in )?‸(?:NUMBER UNIT|weekends|DAY(?:[-–—\/&]DAY)+|(?:work ?|working |business )days) /,
+  /(?:^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+| (?:today|tomorrow) (?:at )?CLOCK) (?:on |in )?‸(?:NUMBER UNIT|weekends|DAY(?:[-–—/&]DAY)+|(?:work ?|working |business )days) /,
 );
 // Such a word begins the text, as in "9:00 Central station", unless the next words suggest that it is a zone.
 const ZONE_WORD = pattern(/‸(?:eastern|central|mountain|pacific) \S/);
