@@ -189,6 +189,6 @@ func (m *model) restored() {
 	m.reloadAll()
 	if interrupted { // what is being typed was not meant for the conversation itself
 		m.push(&dialog{title: "The cluster was restored. Press " + m.keys.spelled("back") + " to continue",
-		kind: choice})
+			kind: choice})
 	}
 }
