@@ -89,6 +89,9 @@ func TestGuestSeesOnlyItsRooms(t *testing.T) {
 		switch what := what.(type) {
 		case chat.Command:
 			r = a.do(gil, what)
+			if _, ok := what.(chat.ChangeSidebar); ok {
+				r.Result.Seq = 0 // a new section's ID is derived from Pos
+			}
 		case replica.Search:
 			r, _ = a.search(gil, what)
 		case replica.Query:
