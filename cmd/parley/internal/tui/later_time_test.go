@@ -33,7 +33,7 @@ func TestChangedReminderKeepsItsZone(t *testing.T) {
 }
 
 // If a message is sent while its text is being changed, saving again edits the sent message.
-func TestMessageLeavesWhileBeingCorrected(t *testing.T) {
+func TestMessageIsSentWhileBeingEdited(t *testing.T) {
 	w := newTeam(t).start(100, 24)
 	w.hasScheduled(chat.Scheduled{ID: 7, Kind: chat.ScheduledMessage, State: chat.Pending, Due: tomorrow,
 		To: "#general", ToUID: 1, Body: "10"})
