@@ -104,7 +104,7 @@ func (o *operation) isDeliveredAs(message, text string) bool {
 // withoutNames removes the mentions from a text, because an item's text follows a renamed user group.
 func withoutNames(text string) string { return mentionPattern.ReplaceAllString(text, "@") }
 
-var mentionPattern = regexp.MustCompile(`(@[\w.-]+ ?[._-]*)+ ?`)
+var mentionPattern = regexp.MustCompile(`(@[\w.-]+( [._-]+)* ?)+`)
 
 // An item is a cell of the state. Steps change a copy, and store it with setItem.
 type item struct {

@@ -234,7 +234,7 @@ func (m message) matches(want message) bool {
 }
 
 // mentions matches a run of names, with the spaces and punctuation that a rename may change.
-var mentions = regexp.MustCompile(`(@[\w.-]+ ?[._-]*)+ ?`)
+var mentions = regexp.MustCompile(`(@[\w.-]+( [._-]+)* ?)+`)
 
 func (m message) hasText(text string) bool {
 	if m.renamed {
