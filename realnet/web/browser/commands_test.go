@@ -57,6 +57,9 @@ func TestSlashCommands(t *testing.T) {
 		ada.hasDraft(command)
 	}
 
+	ada.say("/dnd until tomorrow at 4:30")
+	ada.sees("#toast", "“tomorrow at 4:30am” or “tomorrow at 4:30pm”?")
+
 	ada.say(" /topic is a command")
 	ada.sees(".body", "/topic is a command")
 	ada.say("/usr/bin is a path")

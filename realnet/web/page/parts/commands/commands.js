@@ -96,9 +96,20 @@ async function pause(words) {
   const { changeSettings, showNotifications } = await notifying();
   if (!words) return showNotifications();
   const resumes = /^off$/i.test(words);
-  const until = resumes ? 0 : (await scheduling()).understand(words.replace(/^(for|until) /i, '')).due;
+  const until = resumes ? 0 : await endOfPause(words);
   await changeSettings('pause', { pausedUntil: until });
   return toast(resumes ? 'Notifications resumed.' : `Notifications paused. They resume: ${dayAndTime(until)}.`);
+}
+
+/** endOfPause lists the choices for an ambiguous time, since it has no buttons to offer. @param {string} words */
+async function endOfPause(words) {
+  const { understand } = await scheduling();
+  try {
+    return understand(words.replace(/^(for|until) /i, ''), { isEnd: true }).due;
+  } catch (error) {
+    const { readings } = /** @type {{readings?: string[]}} */ (error);
+    throw readings ? new Error(`Do you mean “${readings.join('” or “')}”?`) : error;
+  }
 }
 
 /** accountNames is withAccountNames for a command, which stays in the composer if the user cancels. @param {string} words */
