@@ -55,12 +55,12 @@ func TestLooksOfAdministration(t *testing.T) {
 	ada.until("all('.warning').length === 2 && all('.resolved').length === 1")
 	ada.look("warnings")
 	ada.click("View cluster")
-	ada.sees(".entries", "No server makes backups")
+	ada.sees(".entries", "Automatic backups are off")
 	ada.look("admin-cluster")
 	const answerCluster = "((real) => window.fetch = (url, options) => url.endsWith('/api/cluster') ? new Response($[0]) : real(url, options))(fetch)"
 	ada.until(answerCluster,
 		fmt.Sprintf(troubledCluster, now.Add(70*24*time.Hour).UnixMilli(), now.Add(40*24*time.Hour).UnixMilli()))
-	for _, text := range []string{"3 hours old. One is due every 24 hours", "no space left", "<i>no such host</i>",
+	for _, text := range []string{"3 hours old. Backups run every 24 hours", "no space left", "<i>no such host</i>",
 		"Create the A record", "Valid until",
 		"1,200 files (4.7 GiB) stored", "2 files lost", "missing 3 files (3 MiB)", "1 corrupt copy", "No disk space",
 		"contains 900 files", "n1: access denied", "12 more files"} {

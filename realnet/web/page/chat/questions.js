@@ -112,7 +112,7 @@ async function askWhom(name) {
   const labels = fits.map((p) => `${isolated(p.displayName || p.name)} (@${p.name})`);
   const chosen = await offerChoice(
     'Who do you mean?',
-    `“${isolated(typed)}” fits ${listed(name.fits.length > MAX_CHOICES ? [...labels, 'others'] : labels)}.`,
+    `“${isolated(typed)}” matches ${listed(name.fits.length > MAX_CHOICES ? [...labels, 'others'] : labels)}.`,
     ...fits.map((p) => `@${p.name}`),
     'Send as typed',
   );

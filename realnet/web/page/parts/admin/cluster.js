@@ -90,7 +90,7 @@ import { duration, showRows, tag } from './elements.js';
 
 /** @returns {Section} */
 export function clusterSection() {
-  const summary = el('div', { role: 'status' }, el('p.hint', 'Asking the servers…'));
+  const summary = el('div', { role: 'status' }, el('p.hint', 'Loading…'));
   const [servers, backups, certificates] = [el('tbody'), el('ul.entries'), el('ul.entries')];
   const columns = ['Server', 'State', 'Changes', 'Behind', 'Free disk'].map((name) => el('th', { scope: 'col' }, name));
   const files = el('ul.entries');
@@ -141,9 +141,9 @@ const asSentence = (text) => `${/^n\d/.test(text) ? text : text.charAt(0).toUppe
 /** @param {Cluster} view */
 function describeHealth({ verdict, up, size, leader, problems, older, members, feature_level: level = LEVEL }) {
   const waiting = older?.length
-    ? `${older.join(', ')}: an older version, or not heard yet`
+    ? `${older.join(', ')}: running an older version, or not yet reached`
     : level < LEVEL &&
-      `Feature level ${level} is in force. Newer features wait for \`parleyd upgrade --data DIR\` on one of the servers.`;
+      `The cluster is at feature level ${level}. To enable newer features, run \`parleyd upgrade --data DIR\` on one of the servers.`;
   const { state = '', summary = 'No response', findings = [] } = verdict ?? {};
   const risk = state === 'healthy' && riskOf(members);
   const causes = findings.filter((f) => !f.in_problems).map((f) => asSentence(f.text));
@@ -212,24 +212,24 @@ function describeWebPush({ server, off, unconfirmed, subscriptions, waiting, ser
   if (off)
     return [
       {
-        title: 'They are turned off',
-        lines: ['Only open pages notify. An operator turns them on with `parleyd set push on --data DIR`.'],
+        title: 'Push notifications are off',
+        lines: ['Only open tabs show notifications. An operator can run `parleyd set push on --data DIR`.'],
       },
     ];
   const restored =
-    'The cluster was restored from a backup. If it replaces the old one, an operator runs `parleyd confirm-restore --data DIR`.';
+    'The cluster was restored from a backup. If it replaces the original cluster, an operator must run `parleyd confirm-restore --data DIR`.';
   return [
     {
-      title: subscriptions ? `${count(subscriptions, 'device')} subscribed` : 'No device has subscribed',
+      title: subscriptions ? `${count(subscriptions, 'device')} subscribed` : 'No devices subscribed',
       lines: [unconfirmed && restored, waiting > 0 && `${count(waiting, 'unread message')} to be pushed.`],
-      bad: unconfirmed && 'Held back',
+      bad: unconfirmed && 'Paused',
     },
     ...(services ?? []).map(
       ({ name, subscriptions: devices, accepted, gone, failed, failing_for_ms: failingMs = 0, failure }) => ({
         title: name,
         lines: [
-          `${count(devices, 'device')}. Since ${server} started: ${accepted.toLocaleString()} accepted, ${failed.toLocaleString()} failed, ${count(gone, 'subscription')} ended.`,
-          failure && `${failingMs > 0 ? `Failing for ${duration(failingMs)}` : 'The last failure'}: ${failure}`,
+          `${count(devices, 'device')}. Since ${server} started: ${accepted.toLocaleString()} accepted, ${failed.toLocaleString()} failed, ${count(gone, 'subscription')} expired.`,
+          failure && `${failingMs > 0 ? `Failing for ${duration(failingMs)}` : 'Last failure'}: ${failure}`,
         ],
         bad: failingMs > 0 && 'Failing',
       }),
@@ -241,22 +241,22 @@ function describeWebPush({ server, off, unconfirmed, subscriptions, waiting, ser
 function describeBackups(members) {
   if (!members.some((m) => m.backups || m.leftover_backups)) {
     const title = members.some((m) => m.state === 'down')
-      ? 'No server that is up makes backups'
-      : 'No server makes backups';
-    return [{ title, lines: ['Turn them on under Settings, with “Time between backups”.'] }];
+      ? 'Automatic backups are off on all running servers'
+      : 'Automatic backups are off';
+    return [{ title, lines: ['To turn them on, set “Time between backups” in Settings.'] }];
   }
   return members.map(({ id, state, backups: b, leftover_backups: leftovers = [] }) => {
     if (!b)
       return {
         title: id,
-        lines: [state === 'down' ? 'Not known while it is down.' : 'It makes no backups.', ...leftovers],
+        lines: [state === 'down' ? 'Unknown while the server is down.' : 'Automatic backups are off.', ...leftovers],
       };
-    const last = b.age_ms < 0 ? 'There is no good backup yet.' : `The last good one is ${duration(b.age_ms)} old.`;
+    const last = b.age_ms < 0 ? 'No successful backup yet.' : `The latest backup is ${duration(b.age_ms)} old.`;
     const bad = b.error ? 'Failing' : b.age_ms > 2 * b.every_ms && 'Overdue';
     return {
       title: id,
       lines: [
-        `${last} One is due every ${duration(b.every_ms).replace(/^1 /, '')}.`,
+        `${last} Backups run every ${duration(b.every_ms).replace(/^1 /, '')}.`,
         b.error,
         ...(b.notes ?? []),
         ...leftovers,
@@ -273,9 +273,9 @@ function describeCertificates({ certificates = [], domain }) {
     .map(describeRecord);
   if (certificates.length > 0 || domain) return [...certificates.map(describeCertificate), ...records];
   const lines = [
-    'Behind a proxy, or on one machine, they need none. With `parleyd domain set NAME --data DIR` they get and renew their own.',
+    'No certificate is needed behind a proxy or for local use. For automatic HTTPS, run `parleyd domain set NAME --data DIR`.',
   ];
-  return [{ title: 'The servers name no certificate', lines }];
+  return [{ title: 'No certificates', lines }];
 }
 
 /** @param {Certificate} certificate @returns {Fact} */
@@ -289,15 +289,16 @@ function describeCertificate({
   retry_in_ms: retryMs,
 }) {
   const ended = Boolean(end) && Number(end) < Date.now();
-  const life = end ? `${ended ? 'Ended on' : 'Valid until'} ${dateAndTime(end)}.` : 'There is none yet.';
+  const life = end ? `${ended ? 'Expired on' : 'Valid until'} ${dateAndTime(end)}.` : 'No certificate yet.';
   const plan = renewal
-    ? `The cluster renews it from ${dateAndTime(renewal)} on.`
-    : 'It comes from a file, which the cluster does not renew.';
-  const failure = error && `The last order failed: ${error}${retryMs ? ` · next attempt in ${duration(retryMs)}` : ''}`;
+    ? `Automatic renewal starts on ${dateAndTime(renewal)}.`
+    : 'This certificate is loaded from a file and is not renewed automatically.';
+  const failure =
+    error && `The last request failed: ${error}${retryMs ? ` · next attempt in ${duration(retryMs)}` : ''}`;
   return {
     title: name,
     lines: [
-      `${life} ${ordering ? 'It is being ordered.' : end ? plan : ''}`,
+      `${life} ${ordering ? 'Requesting a certificate…' : end ? plan : ''}`,
       Boolean(servers?.length) && `For ${servers?.join(', ')}.`,
       failure,
     ],
@@ -309,8 +310,8 @@ function describeCertificate({
 function describeRecord({ name, type, value, state }) {
   const missing = state === 'missing';
   return {
-    title: `DNS record of ${name}`,
-    lines: [`${missing ? 'Create' : 'Delete'} the ${type} record that points at ${value}.`],
+    title: `DNS record for ${name}`,
+    lines: [`${missing ? 'Create' : 'Delete'} the ${type} record that points to ${value}.`],
     bad: missing ? 'Missing' : 'Wrong',
   };
 }
