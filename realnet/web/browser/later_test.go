@@ -397,7 +397,7 @@ func TestLaterListAfterARestore(t *testing.T) {
 	serveAgain()
 	ada.sees(".failed", "restored from a backup")
 	ada.clicks("Schedule again", "Schedule", "Later") // the field has the time that it had
-	ada.sees(".stuck", "may have been sent before")
+	ada.sees(".stuck", "may have been sent already")
 	ada.pressAtItem("daily", "Skip this time")
 	ada.until("texts('.later > :not(.stuck) .written').join() === 'daily,lost'")
 	ada.pressAtItem("daily", "Delete")

@@ -189,7 +189,7 @@ func TestTextThatHasLeftIsNotCorrected(t *testing.T) {
 	ada.sees("#toast", "Not saved")
 	ada.waitsWith("old")
 	ada.is("window.isHealed = true")
-	ada.sees("#toast", "already have been sent")
+	ada.sees("#toast", "has already been sent")
 	ada.composes("new", "Editing")
 	ada.press("Save")
 	ada.shows("new")

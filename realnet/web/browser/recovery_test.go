@@ -180,7 +180,7 @@ func TestPageNoticesARollback(t *testing.T) {
 		tab.until("texts('#talk .body').join() === 'kept,new'") // below them, ada is offered her lost text
 	}
 	ada.sees(".failed", "older data")
-	ada.until("/Not sent to #general.*not in a thread/.test(texts('#talk .failed')[1])")
+	ada.until("/Not sent to #general.*in the conversation instead/.test(texts('#talk .failed')[1])")
 	room.press("Resend")
 	bob.shows("kept", "new", "lost")
 	room.press("Resend")

@@ -46,7 +46,7 @@ func (p *tab) opensEveryPart(text string) {
 	p.act(text, "Add a reaction")
 	p.sees(".picker h3", "")
 	p.clicks("Close", "Mentions")
-	p.sees("*", "No mentions yet")
+	p.until("/No mentions yet|Nobody has mentioned you yet/.test(texts('*').join())") // the latter up to 0.6
 	p.clicks("Close", "Search")
 	p.sees("small", "from:")
 	p.clicks("Close", "Settings", "Notifications")
@@ -54,7 +54,8 @@ func (p *tab) opensEveryPart(text string) {
 	p.click("Close")
 	p.act(text, "Reply in thread")
 	p.sees("#thread .body", text)
-	p.clicks("Close thread", "Administration")
+	p.clickAmong("#thread .close", "Close") // its label differs between versions
+	p.click("Administration")
 	p.sees(".tabs", "Accounts")
 	p.click("Close")
 	if value[bool](p, "Boolean(document.querySelector('#lists .more'))") { // released versions have neither of these

@@ -238,7 +238,7 @@ func TestRefusedFiles(t *testing.T) {
 	}
 	ada.is("requests === 0 && all('.tile').length === 0")
 	ada.pasteFiles(strings.Split("a b c d e f g h i j k", " ")...)
-	ada.until("/^.k. is not attached. A message can have 10 files/.test(texts('.problems').join())")
+	ada.until("/^.k. was not attached. A message can have up to 10 files/.test(texts('.problems').join())")
 	ada.hasStored(10)
 	ada.until("all('.tile button')[0]?.click(), all('.tile').length === 0")
 
