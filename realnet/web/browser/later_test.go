@@ -103,7 +103,7 @@ func TestSchedulingWithoutAConnection(t *testing.T) {
 	room.waitsWith("too late,the plan")
 	ada.until("Date.now() > (await (await importFile('net/sender.js')).unsentTexts())[0].command.schedule.due")
 	serveAgain()
-	ada.sees(".failed", "Not scheduled for #general. That time has passed")
+	ada.sees(".failed", "Not scheduled for #general. That time is in the past")
 	ada.hasScheduled("the plan\n[file: plan.txt]")
 	ada.look("later-refused")
 	ada.clicks("Schedule again", "Send now")

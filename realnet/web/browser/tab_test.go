@@ -213,7 +213,8 @@ func (p *tab) shows(bodies ...any) {
 // click takes the first control that is called label, or else the first whose name has that in it.
 func (p *tab) click(label string) {
 	p.t.Helper()
-	p.clickAmong("button:not([aria-busy], .heading h2 *), a, .check", label) // the administration has Rooms too
+	// The administration has Rooms too, and may still be loading.
+	p.clickAmong("button:not([aria-busy], .heading h2 *, #menu-rooms), a, .check", label)
 }
 
 // clickAmong returns once the page has heard of a new address, or of a closed dialog. A browser tells of both later,
