@@ -63,6 +63,12 @@ var everydayChapter = chapter{"everyday", "0.6", storyOpening + `
 	bob later hold: ada => 77
 	ada later hold
 	ada later resume: $LATER
+
+	bob remind: #ops 'every day 9:00' rota --zone UTC
+	! keep LATER ` + storyItem + `
+	bob later skip: $LATER
+	bob later send: $LATER
+	ada later take: $LATER
 `}
 
 // storyItem finds the id of what was just scheduled.
