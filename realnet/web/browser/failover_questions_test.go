@@ -138,6 +138,7 @@ var waysToAsk = map[string]struct {
 	"listMessages":       {[]string{"Mentions"}, "the invoice is a zebra"},
 	"listPeople":         {[]string{"Directory"}, "Bob Berg"},
 	"listReports":        {[]string{"#/admin/reports"}, ""},
+	"listRoomReminders":  {[]string{"Later"}, "New reminder"},
 	"listRooms":          {[]string{"Find or create a room"}, "lunch"},
 	"listScheduled":      {[]string{"Settings", "Edit profile"}, "Clear status after"},
 	"listSettings":       {[]string{"#/admin/settings"}, ""},
