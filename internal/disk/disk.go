@@ -53,6 +53,9 @@ func ReadFile(d Disk, path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+	if r, ok := f.(io.Reader); ok { // ReadAt fails on a pipe
+		return io.ReadAll(r)
+	}
 	return io.ReadAll(io.NewSectionReader(f, 0, math.MaxInt64))
 }
 
