@@ -160,7 +160,7 @@ func (v *View) remedy() string {
 		steps = append(steps, cli.MovedRemedy)
 	}
 	if v.judged.MajorityStopped {
-		steps = append(steps, "A firewall can make a running server look stopped, so check those machines first",
+		steps = append(steps, "A blocked port can make a running server look stopped, so check those servers first",
 			cli.MajorityRemedy)
 	}
 	return strings.Join(steps, ". ")
