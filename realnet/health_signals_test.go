@@ -22,7 +22,8 @@ import (
 
 // Only a delay or a loss that persists is reported, and only for as long as it lasts.
 func TestLinkQualityIgnoresHiccups(t *testing.T) {
-	const fast, slow = time.Millisecond, 700 * time.Millisecond
+	const fast = time.Millisecond
+	const slow = 700 * time.Millisecond
 	for want, samples := range map[string][]linkSample{
 		"1 ms, 0%":    {{0, fast, 100, 0}, {0, slow, 100, 90}, {0, fast, 100, 0}},
 		"700 ms, 10%": {{0, slow, 100, 10}, {0, slow, 100, 10}, {0, fast, 100, 10}},
@@ -46,7 +47,8 @@ func TestLinkQualityCountsReconnects(t *testing.T) {
 	}
 	q.noteAccept(0, 3, true)
 	var m wire.MemberStatus
-	if q.describe(&m, time.Minute); m.Reconnects != 3 || m.Restarts != 2 {
+	q.describe(&m, time.Minute)
+	if m.Reconnects != 3 || m.Restarts != 2 {
 		t.Errorf("%d reconnects and %d restarts", m.Reconnects, m.Restarts)
 	}
 }

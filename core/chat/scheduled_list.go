@@ -97,7 +97,8 @@ func (l Schedules) leftBy(a, asker *account) (list []LeftReminder) {
 		if it.belongsToRoom() {
 			left.ID = it.ID
 		}
-		if r.ownedBy(a) || (asker == nil && !r.private) || (asker != nil && r.readableBy(asker)) {
+		isVisible := (asker == nil && !r.private) || (asker != nil && r.readableBy(asker))
+		if isVisible || r.ownedBy(a) {
 			left.Room = r.name
 		}
 		list = append(list, left)

@@ -54,7 +54,8 @@ func (m *mirrorTest) wantUnsynced(want ...string) {
 	for _, u := range m.Unsynced() {
 		got = append(got, fmt.Sprint(u.Change, " of ", u.Name, " ", u.Interrupted))
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		m.t.Errorf("unsynced changes are %q, want %q", got, want)
 	}
 }

@@ -192,7 +192,8 @@ func isRepeat(r chat.Repeat) bool {
 	byMonth := r.Days == 0 && r.MonthDay >= 1 && r.MonthDay <= 31 && r.Interval <= 12
 	isCycle := (r.Interval == 0 && r.Phase == 0) || (r.Interval >= 2 && r.Phase < r.Interval)
 	isMinute := r.Minute >= 0 && r.Minute < minutesOfDay
-	return isZoneName && isMinute && isCycle && (byWeek || byMonth)
+	hasDays := byWeek || byMonth
+	return isZoneName && isMinute && isCycle && hasDays
 }
 
 // refuseTime takes the leader's word only for the zone that some servers lack.

@@ -214,7 +214,8 @@ func (m *model) label(name string) string {
 func (m *model) shown() []*conversation {
 	m.recount()
 	return slices.DeleteFunc(slices.Clone(m.list.ordered), func(c *conversation) bool {
-		isLeftOut := !c.sign.Waits() && (!c.Member || c.Archived || c.sign.HiddenIfRead || m.isCollapsed(c))
+		isHiddenIfRead := !c.Member || c.Archived || c.sign.HiddenIfRead || m.isCollapsed(c)
+		isLeftOut := isHiddenIfRead && !c.sign.Waits()
 		return isLeftOut && c != m.main.in && !m.hasDraft(c)
 	})
 }
