@@ -53,13 +53,14 @@ type Store struct {
 	// IO times all disk operations, and Reads only those that read. A frozen file system can still be read.
 	IO, Reads Monitor
 
-	disk   disk.Disk
-	dir    string
-	prefix string // of this Store's drafts; others are left from an earlier process
-	drafts atomic.Uint64
-	made   sync.Map // directories that are known to be durable
-	stuck  sync.Map // the paths of drafts whose removal has failed
-	sums   sumCache
+	disk     disk.Disk
+	dir      string
+	prefix   string // of this Store's drafts; others are left from an earlier process
+	drafts   atomic.Uint64
+	made     sync.Map // directories that are known to be durable
+	stuck    sync.Map // the paths of drafts whose removal has failed
+	unsynced sync.Map // directories whose sync after a removal has failed
+	sums     sumCache
 
 	mu       disk.Mutex                // held while the name of a copy changes, and for what follows
 	heldBack map[chat.FileKey]struct{} // removals that wait for the end of all holds, or have failed

@@ -80,14 +80,16 @@ func TestFailedPutKeepsAnEarlierCopy(t *testing.T) {
 
 // A removal that had to wait is synced too, so a power cut does not bring an erased file back.
 func TestDelayedRemovalIsSynced(t *testing.T) {
-	s := newFailingStore(t)
-	key, data := put(t, s.Store, 1, 10)
-	s.failing = []platter.Kind{platter.Removing}
-	if s.Remove(key) == nil {
-		t.Error("Remove ignores a failure")
-	}
-	s.heal()
-	if s.mirror.Keeps("files/01/"+key.String(), data) {
-		t.Error("a power cut could bring the file back")
+	for _, failing := range []platter.Kind{platter.Removing, platter.SyncingDir} {
+		s := newFailingStore(t)
+		key, data := put(t, s.Store, 1, 10)
+		s.failing = []platter.Kind{failing}
+		if s.Remove(key) == nil || s.HeldBack() != 1 {
+			t.Errorf("%q fails, and the removal counts as done", failing)
+		}
+		s.heal()
+		if s.mirror.Keeps("files/01/"+key.String(), data) || s.HeldBack() != 0 {
+			t.Errorf("%q failed, and a power cut could bring the file back", failing)
+		}
 	}
 }

@@ -30,14 +30,39 @@ func (s *Store) Remove(key chat.FileKey) error {
 	s.heldBack[key] = struct{}{}
 	s.held.Store(int64(len(s.heldBack)))
 	s.mu.Unlock()
-	if removed, err := s.removeUnlessHeld(key); err != nil || !removed {
-		return err
+	_, err := s.removeDurably(key)
+	return err
+}
+
+// removeDurably also syncs after a failure, because the copy itself may be gone.
+func (s *Store) removeDurably(key chat.FileKey) (tried bool, err error) {
+	if tried, err = s.removeUnlessHeld(key); tried {
+		err = errors.Join(err, s.syncRemovals(filepath.Dir(s.Path(key))))
 	}
-	return ignoreMissing(s.syncDir(filepath.Dir(s.Path(key))))
+	return tried, err
+}
+
+// syncRemovals remembers a failure, because a power cut could bring an erased file back.
+func (s *Store) syncRemovals(dir string) error {
+	s.unsynced.Delete(dir)
+	err := ignoreMissing(s.syncDir(dir))
+	if err != nil {
+		s.unsynced.Store(dir, true)
+	}
+	return err
 }
 
 // HeldBack is how many removals a hold has delayed, or have failed.
-func (s *Store) HeldBack() int { return int(s.held.Load()) }
+func (s *Store) HeldBack() int {
+	n := int(s.held.Load())
+	for range s.stuck.Range {
+		n++
+	}
+	for range s.unsynced.Range {
+		n++
+	}
+	return n
+}
 
 // unhold takes a file off the removals that wait. The caller holds s.mu.
 func (s *Store) unhold(key chat.FileKey) {
@@ -46,10 +71,15 @@ func (s *Store) unhold(key chat.FileKey) {
 }
 
 // RemoveHeldBack does one removal that a hold has delayed or that has failed, and reports whether it could. It also
-// retries the removal of drafts.
+// retries the removal of drafts, and failed syncs.
 func (s *Store) RemoveHeldBack() bool {
 	for path := range s.stuck.Range {
 		s.removeDraft(path.(string))
+	}
+	for dir := range s.unsynced.Range {
+		if s.syncRemovals(dir.(string)) != nil {
+			break
+		}
 	}
 	var key chat.FileKey
 	s.mu.Lock()
@@ -61,8 +91,8 @@ func (s *Store) RemoveHeldBack() bool {
 	if waiting == 0 {
 		return false
 	}
-	tried, err := s.removeUnlessHeld(key)
-	return tried && err == nil && ignoreMissing(s.syncDir(filepath.Dir(s.Path(key)))) == nil
+	tried, err := s.removeDurably(key)
+	return tried && err == nil
 }
 
 // removeDraft remembers a failure, because the draft may contain a file that is erased later.
