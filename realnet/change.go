@@ -60,14 +60,14 @@ func (a *admin) Change(ctx context.Context, w *wire.ChangeRequest) (*wire.Roster
 
 const (
 	askAgain     = 50 * time.Millisecond
-	changeWithin = 8 * time.Second
+	changeWithin = 8 * time.Second // extended while this server reaches a majority
 	// obstacleFor is how long the leader has to name an obstacle before it counts: a new leader has heard nobody yet.
 	obstacleFor = 2 * time.Second
 )
 
 // change repeats a change until it is in force, here too, or refused.
 func (s *Server) change(ctx context.Context, c replica.Change) (*wire.Roster, error) {
-	ctx, stop := context.WithTimeout(ctx, changeWithin)
+	ctx, stop := extendWhile(ctx, changeWithin, s.reachesMajority)
 	defer stop()
 	again := time.NewTicker(askAgain)
 	defer again.Stop()

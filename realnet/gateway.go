@@ -106,11 +106,12 @@ func (g *Gateway) Secret(purpose string) []byte {
 // Ready says whether this server has applied all that was acknowledged before the call. That needs a majority.
 // A server that moves its clients away before a stop is not ready.
 func (g *Gateway) Ready(ctx context.Context) bool {
-	if g.server.draining.Load() {
-		return false
-	}
+	return !g.server.draining.Load() && g.server.reachesMajority(ctx)
+}
+
+func (s *Server) reachesMajority(ctx context.Context) bool {
 	answer := make(chan bool, 1)
-	g.server.probe(func(current bool) { answer <- current })
+	s.probe(func(current bool) { answer <- current })
 	select {
 	case current := <-answer:
 		return current

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/wire"
 )
 
 const freeSpaceRemedy = "delete other files on that disk, such as logs or old backups, or enlarge it. " +
@@ -61,27 +62,36 @@ func (e *FullDisksError) Error() string {
 // Unwrap returns Err.
 func (e *FullDisksError) Unwrap() error { return e.Err }
 
-// blameFullDisks explains a call that got no answer, if full disks are the cause. Otherwise it returns nil.
-func blameFullDisks(ctx context.Context, data string, unanswered error) error {
+const statusTimeout = time.Second
+
+// askMembers returns the status of each member, or nil for a member that doesn't respond. ctx may have expired.
+func askMembers(ctx context.Context, data string) []*wire.StatusReply {
 	home, err := realnet.LoadHome(data)
 	keys, keysErr := realnet.ReadKeys(data)
 	if errors.Join(err, keysErr) != nil {
 		return nil
 	}
-	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout)
 	defer stop()
 	servers := home.Servers()
-	full := make([]string, len(servers))
+	replies := make([]*wire.StatusReply, len(servers))
 	var asking sync.WaitGroup
 	for i, server := range servers {
-		asking.Go(func() {
-			if r, err := keys.AskStatus(ctx, server.Address); err == nil && r.GetFull() && r.GetLeader() != 0 {
-				full[i] = realnet.NodeName(server.ID)
-			}
-		})
+		asking.Go(func() { replies[i], _ = keys.AskStatus(ctx, server.Address) })
 	}
 	asking.Wait()
-	full = slices.DeleteFunc(full, func(name string) bool { return name == "" })
+	return replies
+}
+
+// blameFullDisks explains a call that got no answer, if full disks are the cause. Otherwise it returns nil.
+func blameFullDisks(ctx context.Context, data string, unanswered error) error {
+	servers := askMembers(ctx, data)
+	var full []string
+	for _, r := range servers {
+		if r.GetFull() && r.GetLeader() != 0 {
+			full = append(full, realnet.NodeName(raft.ID(r.GetId())))
+		}
+	}
 	if len(full) == 0 {
 		return nil
 	}

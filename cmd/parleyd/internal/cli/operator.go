@@ -30,9 +30,9 @@ func OperateFor(ctx context.Context, data string, cmd chat.Command) (did chat.Re
 
 // AskServer gives a call to the server that runs in data its time, and its error a remedy.
 func AskServer(ctx context.Context, data string, call func(context.Context) error) error {
-	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
+	limited, stop := withCommandTimeout(ctx, func() time.Duration { return slowestSync(ctx, data) })
 	defer stop()
-	return ExplainCallError(ctx, data, call(ctx))
+	return ExplainCallError(ctx, data, call(limited))
 }
 
 // ExplainCallError adds an exit code and a hint to the error of a call to the server in data. err may be nil.

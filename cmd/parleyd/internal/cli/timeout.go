@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	commandTimeout = 10 * time.Second
+	// syncsPerCommand allows for the leader's sync, a follower's, the member list's two, and earlier writes.
+	syncsPerCommand = 8
+)
+
+// withCommandTimeout returns a context that expires after commandTimeout, plus the time that slow disks need.
+// slowestSync must return within statusTimeout, and is called only for a command that is about to time out.
+func withCommandTimeout(parent context.Context, slowestSync func() time.Duration) (context.Context, func()) {
+	deadline := time.Now().Add(commandTimeout)
+	timer, cancel := context.WithCancel(parent)
+	check := time.AfterFunc(commandTimeout-statusTimeout, func() {
+		defer cancel()
+		extended := deadline.Add(syncsPerCommand * slowestSync())
+		select {
+		case <-time.After(time.Until(extended)):
+		case <-timer.Done():
+		}
+	})
+	return lateDeadline{parent, timer}, func() {
+		check.Stop()
+		cancel()
+	}
+}
+
+// lateDeadline reports the end of timer as an exceeded deadline, so that callers can distinguish it from Ctrl+C.
+type lateDeadline struct {
+	context.Context
+	timer context.Context
+}
+
+func (c lateDeadline) Done() <-chan struct{} { return c.timer.Done() }
+
+func (c lateDeadline) Err() error {
+	if err := c.Context.Err(); err != nil || c.timer.Err() == nil {
+		return err
+	}
+	return context.DeadlineExceeded
+}
+
+// slowestSync returns the longest typical sync time among the servers that have a leader.
+func slowestSync(ctx context.Context, data string) (slowest time.Duration) {
+	for _, r := range askMembers(ctx, data) {
+		if r.GetLeader() != 0 {
+			slowest = max(slowest, time.Duration(r.GetMedianSyncUs())*time.Microsecond)
+		}
+	}
+	return slowest
+}
