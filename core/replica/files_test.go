@@ -208,6 +208,20 @@ func TestLostFileIsRevived(t *testing.T) {
 	want(t, "holders", c.files.holders(f), "1 2 3")
 }
 
+// While a read error hides the last copy, a download fails only temporarily. It works soon after the error ends.
+func TestUnreadableFileIsNotReportedAsLost(t *testing.T) {
+	c := newSharers(t)
+	f := c.upload(0, "a")
+	c.files.fails = func(int, replica.FileJob) bool { return true }
+	for at := range 3 {
+		c.step(at, replica.FileDamaged{Key: f.Key()})
+	}
+	want(t, "download", c.ask(1, replica.OpenFile{ID: f.ID}).Code, string(replica.Unavailable))
+	c.files.fails = nil
+	c.pass(10 * time.Second)
+	want(t, "afterwards", c.ask(1, replica.OpenFile{ID: f.ID}).File.State, chat.FileStored)
+}
+
 // The bytes of a file go a grace period after its row. A copy whose id the log has not reached stays.
 func TestOrphansGoAfterTheGrace(t *testing.T) {
 	c := newSharers(t)
