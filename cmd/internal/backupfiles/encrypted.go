@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -126,6 +127,29 @@ func (d Folder) matches(ctx context.Context, name string, crcs []uint32) bool {
 	defer r.Close()
 	got, err := checksumOf(ctx, r)
 	return err == nil && slices.Contains(crcs, got.CRC)
+}
+
+// dropRewritten removes from bad the encrypted copies that another server may just have written again. Each encryption
+// produces different bytes, whose checksum is unknown until that server has written its manifest. The claim outlasts
+// that step, so claims are read first.
+func (d Folder) dropRewritten(ctx context.Context, bad keySet, have listing) error {
+	err := d.readNotes(ctx, claimSuffix, func(note string, key chat.FileKey) error {
+		if have.encrypted[key] && !strings.HasPrefix(path.Base(note), d.Owner) {
+			delete(bad, key)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	known, err := d.readCRCs(ctx, have)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(bad, func(key chat.FileKey, _ bool) bool {
+		return have.encrypted[key] && d.matches(ctx, have.name(key), known.of[key])
+	})
+	return nil
 }
 
 // CheckKeys fails if the place has backups, and all of them need other keys.

@@ -100,6 +100,22 @@ func TestDamageIsFoundWithoutTheKey(t *testing.T) {
 	m.mustDecrypt(t, keys, "[1 2 3]")
 }
 
+// A copy that another server has rewritten is not reported as corrupt before that server has written its manifest.
+func TestRewrittenCopyIsNotCorrupt(t *testing.T) {
+	m := newMemory()
+	a, _ := encrypting(t, m)
+	mustBackUp(t, a, "1", 1, 2)
+	claimed := a.copyOf(filesOf(1)[0])
+	if err := a.writeNote(t.Context(), "b-1.backup"+claimSuffix, keySet{claimed.Key(): true}); err != nil {
+		t.Fatal(err)
+	}
+	m.files[a.encryptedName(1)][190]++
+	m.files[a.encryptedName(2)][190]++
+	if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil || lacking["a-1.backup"].Files != 1 {
+		t.Errorf("lacking: %v, %v; want only the unclaimed copy", lacking, err)
+	}
+}
+
 // While an encrypted backup has no valid manifest, no encrypted copy is deleted.
 func TestSweepKeepsWhatItIsUnsureOf(t *testing.T) {
 	const manifest = "a-1.backup" + ManifestSuffix

@@ -337,7 +337,11 @@ func (d Folder) findDamaged(ctx context.Context, names []string, have listing) (
 	}); err != nil {
 		return nil, err
 	}
-	return d.recheck(ctx, slices.Collect(maps.Values(copies)), have, known)
+	bad, err := d.recheck(ctx, slices.Collect(maps.Values(copies)), have, known)
+	if err != nil || len(bad) == 0 {
+		return nil, err
+	}
+	return bad, d.dropRewritten(ctx, bad, have)
 }
 
 // eachNeeded visits the copies that some backups need. A backup that has just been pruned needs none.
