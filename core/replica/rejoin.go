@@ -54,6 +54,7 @@ type rejoining struct {
 	active     bool
 	survey     logsurvey.Survey
 	roundAt    time.Duration
+	followed   int  // consecutive rounds with a leader
 	mayFollow  bool // no reachable peer is in a later term
 	abstaining bool // as Raft was last told
 }
@@ -169,8 +170,9 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	}
 	if now >= r.roundAt {
 		r.roundAt = now + logsurvey.Interval
+		asks := r.countRound(m)
 		for _, id := range r.survey.Round(status.Last) {
-			if m.answersSurveys(id) {
+			if asks && m.answersSurveys(id) {
 				out.Sends = append(out.Sends,
 					PeerMessage{From: status.ID, To: id, Survey: &LogSurvey{ID: m.cfg.Raft.Seed}})
 			}
@@ -191,6 +193,18 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	if committed, _ := m.raft.Mark(status.Commit); !abstain && m.role.Leader != 0 && committed.Term == m.role.Term {
 		*r = rejoining{refusing: r.refusing}
 	}
+}
+
+// countRound reports whether a round sends its requests. A replica that takes long to catch up with a leader rarely
+// does, because the reports would use most of a slow link, and they matter only for the next election.
+func (r *rejoining) countRound(m *Machine) bool {
+	const requestsPerWait = 20
+	every := max(1, int(m.cfg.SurveyWait/logsurvey.Interval/requestsPerWait))
+	r.followed++
+	if m.role.Leader == 0 {
+		r.followed = 0
+	}
+	return r.followed < 2*every || r.followed%every == 0
 }
 
 func (r *rejoining) deadline() time.Duration {
