@@ -390,7 +390,9 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.files.run(dialing) })
 	helpers.Go(func() { s.watchBucket(dialing) })
 	helpers.Go(func() { s.provider.watchSecret(dialing) })
-	helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
+	if !host.From(ctx).SharesProcess {
+		helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
+	}
 	helpers.Go(func() { s.pauses.Run(dialing) })
 	helpers.Go(func() { s.runGateway(dialing) })
 	helpers.Go(func() { s.savePages(dialing) })

@@ -472,7 +472,7 @@ func (l *lineage) consider(ctx context.Context, p *succession.Proof, atMember bo
 			linked = append(linked, id)
 		}
 	}
-	for id, m := range meetMembers(context.WithoutCancel(ctx), l.home, l.keys, question, linked...) {
+	for id, m := range meetMembers(l.onHost(context.WithoutCancel(ctx)), l.home, l.keys, question, linked...) {
 		polled.Answers = append(polled.Answers, successor.Answer{Member: id, Objects: m.reply.GetObjects()})
 	}
 	return l.step(polled, p).Stop

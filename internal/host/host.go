@@ -26,8 +26,8 @@ type Host struct {
 	// interrupts the child.
 	RunSelf func(ctx context.Context, args []string) (output []byte, code int)
 
-	// SharesProcess says that other machines run in this process. A server then starts no trace, which
-	// would record them all.
+	// SharesProcess says that other machines run in this process. A server then starts no trace and doesn't tune
+	// the garbage collector, because either would affect them all.
 	SharesProcess bool
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/internal/host"
 	"parley/realnet/client"
 	"parley/realnet/trust"
 )
@@ -45,7 +46,8 @@ func (d *directory) findServers(ctx context.Context, server string) (client.Conf
 			return client.Config{}, err
 		}
 	}
-	cfg := client.Config{Servers: slices.Clone(s.Named), Agent: "parley bot", FollowRestore: true}
+	cfg := client.Config{Servers: slices.Clone(s.Named), Agent: "parley bot", FollowRestore: true,
+		Network: host.From(ctx).Network}
 	for _, address := range s.Members {
 		if !slices.Contains(cfg.Servers, address) {
 			cfg.Servers = append(cfg.Servers, address)
@@ -99,7 +101,7 @@ func meetServers(ctx context.Context, server string, known trust.ClusterKeys) (s
 		return s, fmt.Errorf("read Config.Server: %w", err)
 	}
 	keys := trust.NewKeyring(s.Keys, nil)
-	visitor, err := client.New(client.Config{Servers: s.Named, Keys: keys})
+	visitor, err := client.New(client.Config{Servers: s.Named, Keys: keys, Network: host.From(ctx).Network})
 	if err != nil {
 		return s, err
 	}
