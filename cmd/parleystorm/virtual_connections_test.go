@@ -56,7 +56,7 @@ func (c *machines) breakConnections(r *round) (func() error, error) {
 			return nil, err
 		}
 	}
-	return nothingToEnd, nil
+	return nothingToEnd, c.interruptRequests(r)
 }
 
 func resetOne(random *rand.Rand, conn virtual.Connection) {

@@ -16,6 +16,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -74,6 +75,7 @@ type copyJob struct {
 	after    time.Duration
 	patience time.Duration // the operator presses Ctrl-C after this time; 0: never
 	mustWork bool
+	piped    bool // the copy goes to a slowPipe
 }
 
 func (a *archivist) join(c *machines) error {
@@ -126,7 +128,8 @@ func (a *archivist) progress() func() error {
 
 func (a *archivist) finish() error {
 	for _, format := range copyFormats {
-		a.start(copyJob{copyFormat: format, on: a.c.byServer[oneOf(a.random, a.c.members()...)], mustWork: true})
+		a.start(copyJob{copyFormat: format, on: a.c.byServer[oneOf(a.random, a.c.members()...)], mustWork: true,
+			piped: format.name == "backup" && a.random.IntN(3) == 0})
 	}
 	return a.c.await("a backup and an export", a.progress())
 }
@@ -148,13 +151,9 @@ func (a *archivist) take(ctx context.Context, job copyJob) error {
 	path := filepath.Join(dir, job.name)
 	name := fmt.Sprintf("the %s that %v began at %s", job.name, job.on.server, time.Now().Format("15:04:05.000"))
 	args := append(strings.Fields(job.args), "--data", job.on.server.dir)
-	for i := range args {
-		args[i] = strings.ReplaceAll(args[i], "FILE", path)
-	}
 	acknowledged := c.ledger.acknowledged()
 	var stdout, stderr strings.Builder
-	code := parleydtest.Run(ctx, args, strings.NewReader(""), &stdout, &stderr)
-	content, unread := os.ReadFile(path)
+	code, content, unread := job.run(ctx, args, path, &stdout, &stderr)
 	_ = os.Remove(path) // if it still exists, so does its directory
 	switch {
 	case os.Remove(dir) != nil:
@@ -177,6 +176,33 @@ func (a *archivist) take(ctx context.Context, job copyJob) error {
 	}
 	c.team.count(c.team.succeeded, job.name)
 	return c.keepSnapshot(s, acknowledged)
+}
+
+// run returns the command's exit code and the copy.
+func (job copyJob) run(ctx context.Context, args []string, path string, stdout, stderr io.Writer) (int, []byte, error) {
+	file := &args[slices.Index(args, "FILE")]
+	if job.piped {
+		*file = "-"
+		var pipe slowPipe
+		code := parleydtest.Run(ctx, args, strings.NewReader(""), &pipe, stderr)
+		return code, pipe.content, nil
+	}
+	*file = path
+	code := parleydtest.Run(ctx, args, strings.NewReader(""), stdout, stderr)
+	content, err := os.ReadFile(path)
+	return code, content, err
+}
+
+// slowPipe blocks its first write, so that users delete messages and attachments in the middle of a copy. Otherwise,
+// a copy takes almost no virtual time.
+type slowPipe struct{ content []byte }
+
+func (p *slowPipe) Write(b []byte) (int, error) {
+	if p.content == nil {
+		time.Sleep(briskFor)
+	}
+	p.content = append(p.content, b...)
+	return len(b), nil
 }
 
 // keepSnapshot leaves the contents to checkCopies, because responses to commands in the snapshot may still be in flight.

@@ -20,6 +20,7 @@ import (
 
 	"parley/internal/disk/platter"
 	"parley/realnet"
+	"parley/realnet/sqlite"
 )
 
 // A server's attachments and small files are mirrored on its platter: the real directory always shows what the server
@@ -114,6 +115,8 @@ func (m *machine) glitches(name string) bool {
 	switch {
 	case strings.HasPrefix(name, attachmentsName): // which have far more operations
 		oneIn = 30
+	case name == sqlite.StageName: // which has very few
+		oneIn = 6
 	case name == "." || name == "RESTORED" || strings.HasPrefix(name, "successors"):
 		return false // the server may log an error that it cannot recover from
 	}

@@ -56,6 +56,8 @@ type machines struct {
 	accepted atomic.Int64
 	outbox   io.Closer // nil: nobody has one yet
 	bots     *bots     // nil until they have joined
+	stalls   stalls
+	visits   uint64 // of pinned browsers
 	audit
 
 	slowestReturn time.Duration // from a fault's end to a clean status

@@ -109,6 +109,19 @@ func (c *machines) newOutsideBot(at *server, role string) (*outsider, error) {
 	return c.signInOutsider(at, name, client.Request{Command: chat.Login{Name: name}, Password: token})
 }
 
+// newGuest invites a guest, who signs up on a device of the same name.
+func (c *machines) newGuest(at *server, name string) (*outsider, error) {
+	invite, err := c.operate(at, "", "invite", "--guest")
+	if err != nil {
+		return nil, err
+	}
+	code, err := codeOf(invite)
+	if err != nil {
+		return nil, err
+	}
+	return c.signInOutsider(at, name, client.Request{Command: chat.Signup{Name: name}, Invite: code})
+}
+
 // must fails the storm if the cluster rejects the request.
 func (o *outsider) must(r client.Request) replica.Reply {
 	reply := o.request(r)
@@ -118,9 +131,8 @@ func (o *outsider) must(r client.Request) replica.Reply {
 	return reply
 }
 
-// wantTexts requires that a conversation contains exactly these messages from people and bots, in this order.
-func (o *outsider) wantTexts(with string, want []string) {
-	var got []string
+// texts returns the first page of messages that people and bots have sent to a conversation.
+func (o *outsider) texts(with string) (got []string) {
 	if t := o.must(client.Request{Query: replica.History{With: with, Limit: 100}}).Thread; t != nil {
 		for _, m := range t.Messages {
 			if !m.Notice && m.Body != "" {
@@ -128,7 +140,12 @@ func (o *outsider) wantTexts(with string, want []string) {
 			}
 		}
 	}
-	if !slices.Equal(got, want) {
+	return got
+}
+
+// wantTexts requires that a conversation contains exactly these messages, in this order.
+func (o *outsider) wantTexts(with string, want []string) {
+	if got := o.texts(with); !slices.Equal(got, want) {
 		o.failf("the conversation with %s contains\n  %q\nand should contain\n  %q", with, got, want)
 	}
 }

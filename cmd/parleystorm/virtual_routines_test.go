@@ -272,16 +272,8 @@ func codeOf(invite string) ([]byte, error) {
 }
 
 // meet invites the guest, and has both talk in the bot's room.
-func (a *administration) meet() error {
-	invite, err := a.operate(a.victim, "", "invite", "--guest")
-	if err != nil {
-		return err
-	}
-	signup := client.Request{Command: chat.Signup{Name: a.guestName}}
-	if signup.Invite, err = codeOf(invite); err != nil {
-		return err
-	}
-	if a.guest, err = a.signInOutsider(a.victim, a.guestName, signup); err != nil {
+func (a *administration) meet() (err error) {
+	if a.guest, err = a.newGuest(a.victim, a.guestName); err != nil {
 		return err
 	}
 	if a.owner, err = a.newOutsideBot(a.victim, "owner"); err != nil {

@@ -150,8 +150,8 @@ func (m *machine) live(service context.Context) (code int, err error) {
 	date := func() int64 { return time.Now().UnixMilli() + m.clockSkew.Load() }
 	mirror := m.mirror.Load()
 	mirror.Adopt(smallFiles...)
-	ctx := host.With(service, host.Host{Network: l.sockets, Disk: mirror.Process(m.storeDir()), Date: date,
-		RunSelf: runSelf, SharesProcess: true})
+	ctx := host.With(service, host.Host{Network: l.sockets, Disk: stagingDisk{mirror.Process(m.storeDir()), m},
+		Date: date, RunSelf: runSelf, SharesProcess: true})
 	ctx, l.terminate = context.WithCancel(parleydtest.OnOpened(ctx, l.server.Store))
 	l.dead, l.die = context.WithCancel(context.Background())
 	m.life.Store(l)

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
@@ -152,6 +153,31 @@ func (s *stalls) finish() error {
 		c.watchers.Go(func() { s.run(client) })
 	}
 	return nil
+}
+
+// checkShutdown requires that the stalled clients don't delay a graceful stop.
+func (s *stalls) checkShutdown() error {
+	const stopWithin = 8 * time.Second // as parleyd serve --help promises
+	c := s.c
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel()
+	for _, client := range s.list() {
+		c.watchers.Go(func() { _ = client.run(ctx) }) // the stop makes them fail
+	}
+	time.Sleep(time.Second / 2)
+	began := time.Now()
+	restart, err := c.down(syscall.SIGTERM, s.on.server)
+	if took := time.Since(began); err == nil && took > stopWithin {
+		err = fmt.Errorf("it took %v", took)
+	}
+	if err != nil {
+		return checkError{timeoutsFire, fmt.Errorf("stop %v while clients are stalled: %w", s.on.server, err)}
+	}
+	if err := restart(); err != nil {
+		return err
+	}
+	_, err = c.leader()
+	return err
 }
 
 func (s *stalls) run(client stall) {

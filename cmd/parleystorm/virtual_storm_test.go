@@ -52,8 +52,12 @@ type roundWatcher interface {
 }
 
 // newCompany returns the clients of one run.
-func newCompany() []company {
-	return []company{&pages{}, &roamer{}, &archivist{}, &flakyLinks{}, &stalls{}, &bots{}}
+func (c *machines) newCompany() []company {
+	all := []company{&pages{}, &roamer{}, &archivist{}, &flakyLinks{}, &c.stalls, &bots{}}
+	if c.hasGoBot() {
+		all = append(all, &goBot{})
+	}
+	return all
 }
 
 // clientNames are the devices that a fault can hit.
@@ -85,10 +89,8 @@ func (c *machines) run() error {
 		c.team.promise.slowestAnswer().Round(time.Millisecond), c.slowestReturn.Round(time.Second))
 	c.figure("glitches", "%d single file operations failed", c.glitches.Load())
 	c.allowForRestores(before)
-	if err := inOrder(c.checkCopies, func() error { return c.checkLeaks(before) }, c.checkLastBackups); err != nil {
-		return err
-	}
-	return c.compareStores()
+	return inOrder(c.checkCopies, func() error { return c.checkLeaks(before) }, c.checkLastBackups,
+		c.stalls.checkShutdown, c.compareStores)
 }
 
 func (c *machines) gatherTeam(workload []operation) {
@@ -133,12 +135,15 @@ func (c *machines) equip(name string, cfg *client.Config) error {
 }
 
 func (c *machines) followPlan() error {
-	others := newCompany()
+	others := c.newCompany()
 	for _, clients := range others {
 		defer clients.close()
 		if err := clients.join(c); err != nil {
 			return err
 		}
+	}
+	if err := c.signUpPinned(); err != nil {
+		return err
 	}
 	for _, r := range c.plan.rounds {
 		if err := nameCheck(c.playPlanned(r, others)); err != nil {
@@ -160,7 +165,9 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 	defer c.injected.beginRound(p)()
 	r := p.round
 	r.fault = new(p.kind.fault)
+	var victim *server
 	r.fault.begin = func(_ *storm, r *round) (func() error, error) {
+		victim = r.victim
 		for _, clients := range others {
 			if watcher, is := clients.(roundWatcher); is {
 				watcher.beginRound(r, p.kind)
@@ -190,7 +197,10 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 			return err
 		}
 	}
-	return c.awaitCleanStatus()
+	if err := c.awaitCleanStatus(); err != nil {
+		return err
+	}
+	return c.leadAndVisit(victim)
 }
 
 // endRound ends a fault. Its aftershock is a crash or a power cut of any member.

@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"os/signal"
@@ -53,6 +54,7 @@ func prepareForSeeds() {
 	}
 	// The first Notify starts a goroutine that waits for the system. In a bubble it would stop the clock.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	slog.SetLogLoggerLevel(slog.LevelError) // the Go bot warns about each outage
 	// Servers are known by their names. So code that goes past its host's network fails here, and asks no resolver.
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		panic("a name was looked up past the virtual network")
@@ -154,8 +156,7 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 	defer log.Close()
 	o := &outcome{}
 	fmt.Fprintln(log, virtualCommand(seed))
-	if os.Getenv("GOGC") == "" { // else each server would set the pace of this process's collector
-		t.Setenv("GOGC", "400")
+	if os.Getenv("GOGC") == "" {
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
 	forgetCrashes := noteCrashesIn(dir, seed)
