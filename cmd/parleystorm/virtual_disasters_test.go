@@ -16,6 +16,7 @@ import (
 	"parley/cmd/internal/exitcode"
 	"parley/cmd/parleystorm/internal/virtual"
 	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // The procedures of docs/operating/recovery.md that take the whole cluster back to an earlier state.
@@ -94,7 +95,11 @@ func (c *machines) recoverFromSurvivor(r *round) (func() error, error) {
 		return nil, err
 	}
 	survivor, err := c.leader()
-	if err == nil && d.size > 1 && r.random().IntN(3) > 0 {
+	switch choice := r.random().IntN(3); {
+	case err != nil:
+	case choice == 1:
+		err = d.crashAfterWrite()
+	case choice == 2 && d.size > 1:
 		survivor, err = d.leaveFollowerBehind(survivor)
 	}
 	if err != nil {
@@ -107,6 +112,21 @@ func (c *machines) recoverFromSurvivor(r *round) (func() error, error) {
 		}
 		return inOrder(c.command(survivor, "log", "inspect"), c.command(survivor, args...), d.resume, d.finish)
 	}, d.loseAllBut(survivor)
+}
+
+// crashAfterWrite kills all servers when the leader has saved an acknowledged message, but not yet the fact that it
+// is committed.
+func (d *disaster) crashAfterWrite() error {
+	d.cutOffTeam()
+	if err := d.x.write(1); err != nil { // the team's last commands are decided meanwhile
+		return err
+	}
+	send := d.x.nextMessage()
+	reply := d.x.writer.must(client.Request{Command: send})
+	d.x.letters = append(d.x.letters, letter{word: send.Body, text: send.Body, at: reply.Pos, seq: reply.Result.Seq})
+	time.Sleep(2 * d.plan.syncTime) // a leader can commit before its own disk has the entry
+	d.say("  all servers crash after entry %d", reply.Pos.Index)
+	return d.end(syscall.SIGKILL, d.members()...)
 }
 
 func (d *disaster) leaveFollowerBehind(leader *server) (*server, error) {

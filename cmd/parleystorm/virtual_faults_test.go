@@ -6,7 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -123,13 +126,21 @@ func (c *machines) crash(r *round) (func() error, error) {
 func (c *machines) powerCut(r *round) (func() error, error) {
 	victims := c.victims(r)
 	random := r.random()
-	c.byServer[r.victim].awaitSync()
+	victim := c.byServer[r.victim]
+	extras := rand.New(rand.NewPCG(r.pick, 'x'))
+	if extras.IntN(2) == 0 {
+		victim.failOneSync(between(extras, 100*time.Millisecond, time.Second))
+	}
+	victim.awaitSync()
 	err := c.strike(victims, func(m *machine) {
 		if lost := m.cutPower(random); lost {
 			c.say("  %v loses writes that were not synced", m.server)
 		}
 	})
 	stopped := c.stopServices(victims)
+	if extras.IntN(2) == 0 {
+		err = errors.Join(err, victim.tearIndex(extras))
+	}
 	return func() (err error) {
 		for _, v := range victims {
 			c.byServer[v].SetOff(false)
@@ -137,6 +148,27 @@ func (c *machines) powerCut(r *round) (func() error, error) {
 		}
 		return err
 	}, errors.Join(err, stopped)
+}
+
+// failOneSync drops the data of the next sync, as Linux does after a write error, and then lets the server run for a
+// while. Later syncs succeed, so only a power cut shows whether the server has trusted them.
+func (m *machine) failOneSync(then time.Duration) {
+	m.cluster.say("  one sync fails on %v", m.server)
+	m.diskWasBad.Store(true)
+	m.disk.Fail(platter.Failure{Kind: platter.Syncing, Nth: 1})
+	time.Sleep(then)
+	m.disk.Fail(platter.Failure{})
+}
+
+// tearIndex corrupts the search index of a stopped server, because the index is not on the simulated disk.
+func (m *machine) tearIndex(random *rand.Rand) error {
+	m.cluster.say("  the search index of %v is cut short", m.server)
+	path := filepath.Join(m.server.dir, "search", "index.db")
+	err := errors.Join(os.RemoveAll(path+"-wal"), os.Truncate(path, 1+random.Int64N(4096)))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return notRunError{err}
+	}
+	return nil
 }
 
 func (c *machines) stallDisk(r *round) (func() error, error) {
