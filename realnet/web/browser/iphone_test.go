@@ -81,6 +81,28 @@ func TestLostDatabaseOffersReload(t *testing.T) {
 	ada.shows("one", "two")
 }
 
+// After a reload that interrupts the outbox's write, the text is either sent or a draft again, but never both.
+func TestReloadWhileTheOutboxIsWriting(t *testing.T) {
+	tier.Nightly(t, "page")
+	ada := open(t, startCluster(t, 1).url).signUp("ada")
+	ada.until("IDBDatabase.prototype.transaction = () => ({ objectStore: () => ({ get: () => ({}) }) })")
+	ada.say("never stored")
+	ada.hasDraft("")
+	ada.reloadAndWait()
+	ada.hasDraft("never stored")
+
+	ada.until(`Object.defineProperty(IDBTransaction.prototype, 'oncomplete', { set() {
+		this.objectStore('outbox').getAll().onsuccess = ({ target }) => this.addEventListener('complete',
+			() => window.isStored ||= target.result.join().includes('stored unnoticed'));
+	} })`)
+	ada.say("stored unnoticed")
+	ada.until("window.isStored")
+	ada.reloadAndWait()
+	ada.shows("stored unnoticed")
+	ada.until("!Object.values(sessionStorage).join().includes('stored unnoticed')")
+	ada.hasDraft("")
+}
+
 // A page that stays open renews its cookie after half a day, and not before.
 func TestOpenPageRenewsCookies(t *testing.T) {
 	tier.Nightly(t, "page")

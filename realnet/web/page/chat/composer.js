@@ -8,9 +8,10 @@ import { utf8 } from '../lib/bytes.js';
 import { button, confirm, el, fill, icon, reconcile, showError, toast, typeInto } from '../lib/dom.js';
 import { emit, isRoom, on, state } from '../lib/state.js';
 import { isTouchScreen } from '../lib/touch.js';
-import { aboutMessage, correct, post, textsIn } from '../net/sender.js';
+import { aboutMessage, correct, textsIn } from '../net/sender.js';
 import { filesOf, renderBrief, textOf, withFiles } from './attachments.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
+import { postDraft, recoverDrafts } from './draft_backup.js';
 import {
   confirmTarget,
   fetchAgain,
@@ -153,6 +154,7 @@ export class Composer {
     showSuspended(this.#suspended, c);
     this.#refreshTarget();
     this.offerFocus();
+    if (c.name) recoverDrafts().then((hadBackups) => hadBackups && this.load());
   }
 
   // offerFocus takes the focus, unless that would bring up a keyboard which the user has not asked for.
@@ -445,8 +447,9 @@ export class Composer {
       this.#also.checked = false;
       if (!due) this.#timeline.showLatest(); // a scheduled message must not mark unseen ones as read
     }
+    const draft = { text: body, files, replyTo, edit };
     try {
-      await post({
+      await postDraft(c, root, draft, {
         command,
         text: whole,
         ...(!edit && files && { files, words: body }),
@@ -458,8 +461,6 @@ export class Composer {
         about: named && aboutMessage(named, commandOf(send)),
       });
     } catch (error) {
-      const since = loadDraft(c, root); // the user may have gone on, or elsewhere
-      saveDraft(c, root, edit ? { ...since, edit } : joinDrafts({ ...since, replyTo, text: body, files }, since));
       this.load();
       throw error;
     }

@@ -169,7 +169,7 @@ function add(line) {
  * post stores a command with the user's text. chat/pending.js shows what becomes of it.
  * @param {Omit<NewLine, 'id'>} line
  */
-export const post = (line) => add({ ...line, id: crypto.randomUUID(), at: position() });
+export const post = (line, id = crypto.randomUUID()) => add({ ...line, id, at: position() });
 
 /**
  * run gives a command's reply, or throws its Refusal.

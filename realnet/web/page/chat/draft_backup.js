@@ -1,0 +1,78 @@
+// Sending clears the draft immediately, but the outbox stores the message asynchronously, and its database can hang.
+// The tab keeps a backup in the meantime, so that a reload does not lose the text.
+
+/** @import { Conversation } from './conversations.js' */
+/** @import { Draft } from './drafts.js' */
+import { remember, remembered } from '../lib/state.js';
+import { post, readBox, textsIn } from '../net/sender.js';
+import { NO_CONVERSATION, joined } from './conversations.js';
+import { hasID, joinDrafts, loadDraft, saveDraft } from './drafts.js';
+
+/** @typedef {{id: string, conversation: number, to: string, root: number, draft: Draft}} Backup id is the line's */
+
+const BACKUPS = 'draft backups';
+
+/** @returns {Backup[]} the newest first, because restoreDraft prepends */
+const backups = () => JSON.parse(remembered(BACKUPS) || '[]');
+
+/** @param {Backup[]} list */
+function setBackups(list) {
+  try {
+    remember(BACKUPS, list.length > 0 ? JSON.stringify(list) : '');
+  } catch {
+    // Full session storage must not prevent sending.
+  }
+}
+
+/** @param {string} id */
+const dropBackup = (id) => setBackups(backups().filter((backup) => backup.id !== id));
+
+/**
+ * postDraft stores a line in the outbox. If that fails, it restores the draft that the line was made from.
+ * @param {Conversation} c @param {number} root @param {Draft} draft @param {Omit<NewLine, 'id'>} line
+ */
+export async function postDraft(c, root, draft, line) {
+  const id = crypto.randomUUID();
+  setBackups([{ id, conversation: c.id, to: c.name, root, draft }, ...backups()]);
+  try {
+    await post(line, id);
+  } catch (error) {
+    restoreDraft(c, root, draft);
+    throw error;
+  } finally {
+    dropBackup(id);
+  }
+}
+
+/**
+ * restoreDraft also keeps whatever the user has typed since.
+ * @param {Conversation} c @param {number} root @param {Draft} draft
+ */
+function restoreDraft(c, root, { text, files, replyTo, edit }) {
+  const since = loadDraft(c, root);
+  saveDraft(c, root, edit ? { ...since, edit } : joinDrafts({ ...since, replyTo, text, files }, since));
+}
+
+/** @type {Promise<boolean> | undefined} */
+let recovery;
+
+/**
+ * recoverDrafts restores the drafts that had not reached the outbox before the reload, and reports whether there were
+ * any backups. It must be called before the first postDraft.
+ */
+export const recoverDrafts = () => (recovery ??= recover(backups()));
+
+/** @param {Backup[]} list */
+async function recover(list) {
+  if (list.length === 0) return false;
+  const box = await readBox().catch(() => null);
+  const lines = box ? [...textsIn(box), ...box.receipts] : [];
+  for (const { id, conversation, to, root, draft } of list) {
+    // After a restore, the ID may belong to another conversation.
+    const c = joined().find((other) => other.id === conversation && other.name === to);
+    if (!lines.some((line) => hasID(line, id)))
+      restoreDraft(c ?? { ...NO_CONVERSATION, name: to }, c ? root : 0, draft);
+    dropBackup(id);
+  }
+  return true;
+}
