@@ -70,7 +70,8 @@ import { duration, showRows, tag } from './elements.js';
 /**
  * @typedef {object} Cluster
  * @property {string[]} problems
- * @property {{state: string, summary: string, findings: Finding[]}} [verdict]
+ * @property {{state: string, summary: string, findings: Finding[]}} [verdict] missing up to version 0.6
+ * @property {string} [health]
  * @property {number} [up]
  * @property {number} [size]
  * @property {string} [leader]
@@ -138,13 +139,21 @@ function riskOf(members = []) {
 /** @param {string} text a finding, which the server writes in lower case; server names stay that way */
 const asSentence = (text) => `${/^n\d/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1)}.`;
 
+/** @type {Record<string, Cluster['verdict']>} by health, for a server that sends no verdict */
+const OLDER_VERDICTS = {
+  ok: { state: 'healthy', summary: 'Healthy', findings: [] },
+  degraded: { state: 'degraded', summary: 'Degraded: the cluster works, but needs attention', findings: [] },
+  'no majority': { state: 'down', summary: 'Too few servers are up, so messages cannot be sent', findings: [] },
+  full: { state: 'down', summary: 'No disk space is left, so messages cannot be sent', findings: [] },
+};
+
 /** @param {Cluster} view */
-function describeHealth({ verdict, up, size, leader, problems, older, members, feature_level: level = LEVEL }) {
+function describeHealth({ verdict, health, up, size, leader, problems, older, members, feature_level: level = LEVEL }) {
   const waiting = older?.length
     ? `${older.join(', ')}: running an older version, or not yet reached`
     : level < LEVEL &&
       `The cluster is at feature level ${level}. To enable newer features, run \`parleyd upgrade --data DIR\` on one of the servers.`;
-  const { state = '', summary = 'No response', findings = [] } = verdict ?? {};
+  const { state = '', summary = 'No response', findings = [] } = verdict ?? OLDER_VERDICTS[health ?? ''] ?? {};
   const risk = state === 'healthy' && riskOf(members);
   const causes = findings.filter((f) => !f.in_problems).map((f) => asSentence(f.text));
   const slow = findings.some((f) => f.cause === 'slow-disk') ? [] : (members ?? []).filter((m) => m.slow_disk);
