@@ -27,9 +27,9 @@ function stick() {
   const chosen = [...new Set([...urgent, ...recent])].filter(
     (node) => (used += node.offsetHeight) <= list.clientHeight * (urgent.includes(node) ? URGENT_SHARE : RECENT_SHARE),
   );
-  for (const node of find('.stuck')) if (!chosen.includes(node)) node.classList.remove('stuck');
-  for (const node of chosen) node.classList.add('stuck');
-  const below = find('.stuck');
+  for (const node of find('.docked')) if (!chosen.includes(node)) node.classList.remove('docked');
+  for (const node of chosen) node.classList.add('docked');
+  const below = find('.docked');
   const above = below.filter((node) => urgent.includes(node));
   const covered = $('above').hidden ? 0 : $('above').offsetHeight + 8;
   /** @type {(nodes: HTMLElement[], node: Node, side: number) => number} the height of the nodes on one side */
@@ -53,7 +53,7 @@ function render() {
   const { top, bottom } = list.getBoundingClientRect();
   /** @type {Record<string, HTMLElement[]>} the nearest first */
   const beyond = { above: [], below: [] };
-  for (const row of find(':not(.stuck) > .waits')) {
+  for (const row of find(':not(.docked) > .waits')) {
     const [box, margin] = [row.getBoundingClientRect(), margins(row)];
     // that button covers a row
     if (box.top + box.height / 4 < top + margin.top + (beyond.above.length > 0 ? box.height : 0))
