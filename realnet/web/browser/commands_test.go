@@ -39,7 +39,7 @@ func TestSlashCommands(t *testing.T) {
 	ada.is(`(await (await import('/net/connection.js')).askNow({ listMembers: { room: { name: '#ops' } } }))
 		.listing.members.length === 4`)
 	ada.say("/status :palm_tree: Away")
-	ada.sees("#toast", "Away")
+	ada.sees("#toast", "🌴 Away")
 	ada.say("/status clear")
 	ada.sees("#toast", "Status cleared")
 	ada.say("/dnd 2 hours")
@@ -57,6 +57,8 @@ func TestSlashCommands(t *testing.T) {
 		ada.hasDraft(command)
 	}
 
+	ada.say("/invite @bob @nobody")
+	ada.sees("#toast", "account name “nobody”")
 	ada.say("/dnd until tomorrow at 4:30")
 	ada.sees("#toast", "“tomorrow at 4:30am” or “tomorrow at 4:30pm”?")
 
@@ -80,4 +82,8 @@ func TestSlashCommands(t *testing.T) {
 	listed("/remind /status /dnd /dm")
 	ada.openConversation("#ops")
 	ada.hasDraft("")
+
+	eve := open(t, c.url).signUp("eve")
+	eve.say("/topic Mine")
+	eve.sees("#toast", "Only this room’s owners")
 }

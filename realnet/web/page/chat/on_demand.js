@@ -127,7 +127,7 @@ export function showSearch() {
   const meanwhile = { edited: false, entered: false };
   const node = form(
     field('Room, person or words', 'words', { maxLength: 256, value: remembered('search'), enterKeyHint: 'go' }),
-    'Search messages, rooms and people',
+    'Search',
     async (values) => (await finding()).search(values),
   );
   const [input] = textFields(node);

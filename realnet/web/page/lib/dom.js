@@ -355,7 +355,7 @@ export function showError(error) {
   else toast(error.message);
 }
 
-/** @param {string} text */
+/** @param {Child} text */
 export function toast(text) {
   const node = el('p', text);
   fill($('toast'), node);

@@ -15,7 +15,7 @@ import { directory, personOf, titleOf, updateDirectory } from '../../chat/people
 import { goTo } from '../../chat/places.js';
 import { withAccountNames } from '../../chat/questions.js';
 import { changeRoom, choosePerson } from '../../chat/rooms.js';
-import { dayAndTime } from '../../chat/text.js';
+import { dateAndTime } from '../../chat/text.js';
 import { userGroupOf } from '../../chat/usergroups.js';
 
 /**
@@ -30,7 +30,7 @@ import { userGroupOf } from '../../chat/usergroups.js';
 const COMMANDS = [
   {
     name: '/remind',
-    help: 'me or #room, what and when',
+    help: 'Set a reminder: “me to … at 3pm”',
     isOffered: () => supports('reminders'),
     run: async (words) => (await scheduling()).remind(words),
   },
@@ -43,7 +43,7 @@ const COMMANDS = [
   },
   { name: '/invite', help: 'Add @people to this room', isOffered: (c) => isRoom(c) && !state.me.guest, run: invite },
   { name: '/topic', help: 'Set this room’s topic', isOffered: isRoom, run: setTopic },
-  { name: '/dm', help: '@person and an optional message', isOffered: () => true, run: openDM },
+  { name: '/dm', help: 'Send a direct message to @person', isOffered: () => true, run: openDM },
   {
     name: '/call',
     help: 'Post a meeting link',
@@ -98,7 +98,7 @@ async function pause(words) {
   const resumes = /^off$/i.test(words);
   const until = resumes ? 0 : await endOfPause(words);
   await changeSettings('pause', { pausedUntil: until });
-  return toast(resumes ? 'Notifications resumed.' : `Notifications paused. They resume: ${dayAndTime(until)}.`);
+  return toast(resumes ? 'Notifications resumed.' : `Notifications paused until ${dateAndTime(until)}.`);
 }
 
 /** endOfPause lists the choices for an ambiguous time, since it has no buttons to offer. @param {string} words */
@@ -143,7 +143,9 @@ async function invite(words, room) {
 /** @param {string} topic @param {Conversation} room */
 async function setTopic(topic, room) {
   if (!topic) throw new Error('Type the new topic after /topic.');
-  return changeRoom('TOPIC', room, { topic });
+  return changeRoom('TOPIC', room, { topic }).catch((error) => {
+    throw error.code === 'E_NOT_ALLOWED' ? new Error('Only this room’s owners can set its topic.') : error;
+  });
 }
 
 /** @param {string} words */

@@ -64,7 +64,12 @@ async function admitAll(room, names, add) {
   const isShown = thisDialog();
   await askAbout(names, askNow);
   const accounts = [];
-  for (const name of names) accounts.push({ name, ...(await lookUpAccount(name)) });
+  for (const name of names) {
+    const account = await lookUpAccount(name).catch((error) => {
+      throw error.code === 'E_NO_SUCH_USER' ? new Error(`No one has the account name “${name}”.`) : error;
+    });
+    accounts.push({ name, ...account });
+  }
   if (!isShown()) return; // the user has cancelled
   const reused = accounts.filter(({ warning }) => warning);
   const warnings = [

@@ -180,6 +180,12 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
     if (name && mayTick(name) && !chosen.has(name)) toggle(name);
   }
 
+  // Enter on a checkbox submits, as in a form, because the button comes after the whole list.
+  list.element.addEventListener('keydown', (event) => {
+    if (event.key !== 'Enter' || !(/** @type {Element} */ (event.target).matches('.tick input'))) return;
+    event.preventDefault();
+    if (chosen.size > 0) go.click();
+  });
   list.input.addEventListener('input', drawGroups);
   // the keyboards of phones name no keys
   list.input.addEventListener('beforeinput', (event) => {

@@ -5,6 +5,7 @@ import { button, closeDialog, el, thisDialog, toast } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
 import { askAbout, personOf } from '../../chat/people.js';
+import { renderPlain } from '../../chat/text.js';
 import { STATUS_PART } from './card.js';
 
 const inAnHour = () => Date.now() + 3600000;
@@ -27,7 +28,7 @@ export async function setStatus(status, due) {
       : { setProfile: { parts: STATUS_PART, status } },
   );
   if (isShown()) closeDialog();
-  toast(status ? `Status set to “${status}”.` : 'Status cleared.');
+  toast(status ? ['Status set to “', renderPlain(status), '”.'] : 'Status cleared.');
   askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
 }
 
