@@ -28,14 +28,40 @@ func addSidebars(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-func changeSidebar(c *world.Client, r *plan.Roll, _ plan.Op) {
+func changeSidebar(c *world.Client, r *plan.Roll, op plan.Op) {
 	a := account(c)
 	if model(c).Level() < chat.Safeguards || a == nil {
 		askUpgrade(c.World, r)
+		return
+	}
+	if own := c.Roll("section", op.ID); own.UpTo(2) == 0 {
+		editSection(c, own, chat.ChangeSidebar{Op: chat.CreateSection, Name: "New"}, 6)
 		return
 	}
 	sections := a.Sidebar(chatmodel.Now)
 	c.Send(chat.ChangeSidebar{Op: chat.SidebarOp(max(1, r.UpTo(8))), Section: pick(r, sections...).ID,
 		Name: pick(r, "Work", "Späße"), Before: pick(r, sections...).ID, Conversation: chat.ConversationID(r.UpTo(4))})
 	c.AskAside(r, replica.ListChoices{})
+}
+
+// editSection submits a change, followed by more changes to the same section. Independent changes rarely affect one
+// section twice, so they would not show that one change undoes another.
+func editSection(c *world.Client, r *plan.Roll, change chat.ChangeSidebar, more int) {
+	c.Submit(change, false, func(reply *replica.Reply, code string) {
+		if code == "" && c.IsIdle() {
+			c.AskAside(r, replica.ListChoices{})
+			if change.Op == chat.CreateSection {
+				change.Section = chat.SectionID(reply.Result.Seq)
+			}
+			change.Op = pick(r, chat.RenameSection, chat.MoveSection, chat.CollapseSection, chat.ExpandSection,
+				chat.MoveToSection)
+			change.Name = pick(r, "Work", "Späße")
+			change.Before = chat.SectionID(r.UpTo(4))
+			change.Conversation = chat.ConversationID(1 + r.UpTo(3))
+			if more > 0 {
+				editSection(c, r, change, more-1)
+			}
+		}
+		c.Answered(reply, code)
+	})
 }
