@@ -237,7 +237,12 @@ func TestPageShowsClosedGroup(t *testing.T) {
 	closed := cy.say("ada,bob", "hello").Conversation
 	ada.visit("#/c/%d", closed)
 	ada.shows("hello")
+	// A read mark after the deletion would push the group's new state.
+	ada.until("(await import('/lib/state.js')).state.open.read > 0")
+	const refreshCy = "await (await import('/chat/people.js')).askAbout(['cy']), true" // as a timer does
+	ada.until(refreshCy)
 	cy.do(chat.DeleteAccount{}, password)
+	ada.until(refreshCy)
 	ada.sees(".readonly", "This group DM is closed")
 
 	c.person(chat.Signup{Name: "cy"})

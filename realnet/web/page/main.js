@@ -8,7 +8,7 @@ import { explain } from './net/refusals.js';
 import { startSender, unsentTexts } from './net/sender.js';
 import { NO_ANSWER, renewCookies } from './net/servers.js';
 import { allowSeveralDevices, remind, showAccount, tellRole } from './chat/account.js';
-import { loadConversations } from './chat/conversations.js';
+import { checkOpenGroup, loadConversations } from './chat/conversations.js';
 import { checkDrafts } from './chat/drafts.js';
 import { listenForKeys } from './chat/keys.js';
 import { restoreListWidth } from './chat/list_width.js';
@@ -24,7 +24,7 @@ import {
   writing,
 } from './chat/on_demand.js';
 import './chat/pending.js';
-import { avatarOf, nameOf, showFromDirectory } from './chat/people.js';
+import { avatarOf, nameOf, onPeople, showFromDirectory } from './chat/people.js';
 import './chat/persist.js';
 import { goTo } from './chat/places.js';
 import { browseRooms, choosePerson, showDetails } from './chat/rooms.js';
@@ -219,6 +219,8 @@ async function resume(why) {
 on('online', catchUp);
 on('listed', () => firstScreen.then(prefetch));
 on('renamed', renderAccount);
+on('opened', () => firstScreen.then(checkOpenGroup));
+onPeople(checkOpenGroup);
 // prefetch goes on trying
 on('erasing', () =>
   erasing().then(

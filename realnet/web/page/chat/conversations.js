@@ -8,7 +8,7 @@ import { ask, askAhead, askNow } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { unsentTexts } from '../net/sender.js';
 import { erasing } from './on_demand.js';
-import { REMINDER_AUTHOR, askAbout, hasAccount, labelOf, personOf } from './people.js';
+import { REMINDER_AUTHOR, askAbout, hasAccount, labelOf, othersIn, personOf } from './people.js';
 import { day } from './text.js';
 import { markOf } from './unread.js';
 
@@ -168,6 +168,14 @@ export async function findConversation(id) {
     take(reply.listing.conversations[0], reply.index);
   }
   return summaries.get(id);
+}
+
+// checkOpenGroup finds out whether a deleted account has closed the open group DM, because no event announces that.
+export async function checkOpenGroup() {
+  const c = state.open;
+  if (!c?.id || !c.group || !isWritable(c) || othersIn(c).every(personOf)) return;
+  const reply = await askNow({ listConversations: { only: { id: c.id } } }).catch(() => null);
+  if (reply) take(reply.listing.conversations[0], reply.index);
 }
 
 /** findNamed asks for a room by its name or an old one, or for a group. @param {string} name */
