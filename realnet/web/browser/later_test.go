@@ -422,6 +422,12 @@ func backUpBeforeDue(c *cluster, p *tab) (restore func()) {
 		if err == nil && value[bool](p, "Date.now() < $[0]", due) {
 			return restore
 		}
+		// The reminder repeats, so the next backup would contain it twice.
+		p.allAnswered()
+		p.until(`await importFile('parts/later/items.js').then(async ({ readItems, allItems, manage }) => {
+			await readItems((await importFile('net/connection.js')).askNow);
+			return (await Promise.all(allItems().map((item) => manage(item, 'CANCEL')))).length === 0;
+		})`)
 	}
 }
 

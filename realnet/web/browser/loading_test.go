@@ -293,6 +293,7 @@ func TestPageIsKeptOnSlowLine(t *testing.T) {
 	var asked atomic.Int32
 	f.answer(func(w http.ResponseWriter, r *http.Request) {
 		if path.Base(r.URL.Path) == "picker.js" && asked.Add(1) == 1 {
+			f.asked.Store(1) // a start that stalls on a busy machine also requests index.html, which is not a check
 			hang(w, r)
 		} else {
 			f.server.ServeHTTP(w, r)
