@@ -21,7 +21,7 @@ const (
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
 	judge     = `linearizability linearizability/transcribe linearizability/crosscheck`
 	examples  = `core/chat/texttest`
-	anyTest   = `internal/tier internal/proctest internal/geotagtest internal/oidctest` // what every test may import
+	anyTest   = `internal/tier internal/proctest internal/geotagtest internal/oidctest internal/mailtest` // what every test may import
 	rapid     = `pgregory.net/rapid`
 	goCmp     = `github.com/google/go-cmp`
 	goja      = `github.com/dop251/goja`
@@ -68,6 +68,7 @@ var rooms = []room{
 	{name: "internal/policy", tests: "internal/refpage"},
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
+	{name: "internal/mailtest", modules: "github.com/emersion"},
 	{name: "internal/geotagtest"},
 	{name: "internal/mentiontest"},
 	{name: "internal/whentest"},
@@ -403,7 +404,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/whentest " +
+var testOnly = strings.Fields("testing internal/whentest internal/mailtest " +
 	"internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
