@@ -51,6 +51,7 @@ type extras struct {
 	profile   *profile        // nil: it is empty
 	notifying *notifying      // nil: it is empty
 	factors   *factors        // nil: it has none
+	email     *emailAccount   // nil: it has never used email
 	choices   []*storedChoice // by entry
 
 	mentionSources []*mentionSource // by room

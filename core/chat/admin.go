@@ -158,6 +158,7 @@ func (c ResetPassword) apply(s *State, x execution) {
 	} else if a != nil {
 		s.setPassword(x.at, a, x.evidence.Hash)
 		s.closeAll(a, nil, DeviceClosed, x.out)
+		s.Mail().revokeAddress(x, a) // whoever stole the old password may have added it
 	}
 }
 
@@ -262,6 +263,7 @@ func (s *State) setSuspended(a *account, suspended bool) {
 	}
 	s.grants.removeAll(s, a)
 	s.dropToken(a.uid)
+	s.Mail().cancelLinks(a)
 	if !suspended {
 		s.refused.removeAll(s, a)
 	}
@@ -306,6 +308,8 @@ type Account struct {
 	Options     BotOptions `json:"settings,omitzero"`
 	LastRefusal BotRefusal `json:"last_refusal,omitzero"`
 	GivenUp     GivenUp    `json:"given_up,omitzero"`
+
+	Email string `json:"email,omitempty"` // see Email.Address
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -333,6 +337,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown.Removed = s.isKnownRemoved(link)
 		shown.OutsideRules = linked && !link.matched && !s.provider.Passes(Claims{})
 		shown.InDoubt = s.isInDoubt(a)
+		shown.Email = s.Mail().Email(a.uid).Address
 		shown.FileBytes = s.files.bytesOf[a.uid]
 		for _, d := range a.devices {
 			if !s.fenced(d) {

@@ -51,6 +51,7 @@ func (s *State) wants(a *account, alert *Alert) bool {
 
 // updateAlerts follows what an entry has done to messages and read marks.
 func (s *State) updateAlerts(out *Outcome) {
+	s.Mail().update(out)
 	if len(s.subscribers) == 0 || s.webPush.Off || out.Result.Code != OK {
 		return
 	}
@@ -189,9 +190,11 @@ func (s *State) reviseAlerts(msg *Message, mentions *StoredMentions) {
 
 // dropThreadAlerts is for the replies up to seq that an account has read, or no longer wants to hear of.
 func (s *State) dropThreadAlerts(root *subject, seq uint64) {
-	s.dropAlerts(root.viewer, func(alert *Alert) bool {
+	isRead := func(alert *Alert) bool {
 		return alert.Conversation == root.thread.id && alert.Root == root.message.Seq && alert.Seq <= seq
-	})
+	}
+	s.dropAlerts(root.viewer, isRead)
+	s.Mail().dropMissed(root.viewer.email(), isRead)
 }
 
 // stopNotifying is for an account that leaves a conversation.
@@ -200,6 +203,7 @@ func (s *State) stopNotifying(a *account, id ConversationID, out *Outcome) {
 		out.notifyChanged(a)
 	}
 	s.dropAlerts(a, func(alert *Alert) bool { return alert.Conversation == id })
+	s.Mail().dropMissed(a.email(), func(alert *Alert) bool { return alert.Conversation == id })
 }
 
 // dropSettledAlerts removes those that no subscription waits for.

@@ -38,6 +38,8 @@ var commands = []Command{
 	DropFile{}, SetPhoto{}, LoseFiles{}, SetBucket{}, ReserveFile{}, StoreFiles{}, ExpireFiles{},
 	AddEmoji{}, RemoveEmoji{},
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},
+	SetMailRelay{}, SetEmail{}, ConfirmEmail{}, RemoveEmail{}, SetEmailNotify{}, StopMail{}, RequestReset{},
+	MailInvite{}, Mailed{},
 	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{},
 	RemoveMessage{}, ReportMessage{}, DismissReport{}, DeleteRoom{}, EraseUser{}, SetRetention{}, ExpireMessages{},
 	DeleteErased{}, BlankErased{},

@@ -91,6 +91,11 @@
 //
 //	web_push.go subscription.go notify_settings.go quiet_days.go alert.go alert_shared.go
 //
+// Email covers addresses, emailed links, missed messages and the queue. It may use accounts, authentication, invites
+// and notifications.
+//
+//	mail.go mail_account.go mail_address.go mail_syntax.go mail_link.go mail_missed.go mail_queue.go
+//
 // Erasure covers message removal, reports, retention and sweeps. It may use every feature that stores part of a
 // message.
 //
@@ -116,7 +121,7 @@
 //	scheduled_manage.go scheduled_list.go scheduled_room.go scheduled_news.go scheduled_audience.go scheduled_rewind.go
 //
 // The remaining files manage the cluster's domain and certificates, and confirm restores. Only the confirmation may use
-// other features: buckets, notifications, SSO and scheduling.
+// other features: buckets, notifications, email, SSO and scheduling.
 //
 //	domain.go certificate.go restore.go
 package chat

@@ -98,6 +98,7 @@ func (c Offboard) apply(s *State, x execution) {
 	}
 	s.dismissFromWarningRooms(x)
 	s.userGroups.dismiss(s, x.at, a, x.out)
+	s.Mail().removeAddress(a, x.out)
 }
 
 func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {

@@ -36,6 +36,8 @@ type Outcome struct {
 	Mentions          *StoredMentions // whom Message or Edited mentions; nil: its readers are not told
 	UserGroupsChanged bool            // a user group was made, changed or deleted
 
+	MailQueued bool // an email is ready to be sent
+
 	said Message // what Message or Edited points at
 }
 

@@ -77,6 +77,7 @@ func (s *State) renewLink(at Stamp, l providerLink, c Claims) {
 		l.checked = at.Time
 	}
 	s.links.put(s, l)
+	s.Mail().adoptSSOAddress(at, s.byUID(l.account), c.Address)
 }
 
 // dropToken forgets all refresh tokens of an account.
@@ -152,6 +153,7 @@ func (c Unlink) apply(s *State, x execution) {
 		s.setPassword(x.at, a, noPassword)
 		s.endAllDevices(x.at, a, x.ender(a), x.out)
 		x.out.Name = a.name
+		s.Mail().removeAddress(a, x.out)
 	}
 }
 

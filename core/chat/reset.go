@@ -145,6 +145,9 @@ func compareReset(l *resetLink, uid UID) int { return cmp.Compare(l.account, uid
 // HasReset says whether the code with this hash resets the password of the account called name, at a cluster time.
 func (s *State) HasReset(name string, hash InviteHash, now int64) bool {
 	uid, _ := s.Lookup(name)
+	if s.Mail().hasReset(uid, hash, now) {
+		return true
+	}
 	l := lookup(s.resets, uid, compareReset)
 	return l != nil && l.hash == hash && now < l.expires
 }

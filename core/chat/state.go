@@ -53,6 +53,8 @@ type State struct {
 
 	sharedAlerts []*sharedAlert // by message
 
+	mail mailState // see Mail
+
 	erasure erasure
 	reports []*report // the open ones, by position
 

@@ -43,6 +43,7 @@ var tables = []*table{
 	intervalState,
 	sectionState, sectionPlaceState, callURLState,
 	leapState, newsState, toldMissState,
+	mailRelayState, emailState, missedState, mailQueueState,
 }
 
 // Tables lists the row kinds of the chat.

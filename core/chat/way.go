@@ -127,6 +127,7 @@ func (s *State) setCredential(at Stamp, a *account, hash string) {
 	s.addresses.removeAll(s, a)
 	s.links.removeAll(s, a)
 	s.tokens.removeAll(s, a)
+	s.Mail().cancelLinks(a)
 }
 
 // hasLocalWay says whether an account's holder could sign in without a provider.

@@ -62,5 +62,9 @@ func (m *Machine) clockHost() clockHost { return clockHost{host{m}} }
 
 func (h clockHost) Members() *raft.Members             { return h.m.raft.Members() }
 func (h clockHost) Send(to raft.ID, msg *ClockMessage) { h.send(PeerMessage{To: to, Clock: msg}) }
-func (h clockHost) LocalTimesChanged()                 { h.m.notifier.Wake() }
 func (h clockHost) DatesChanged()                      { h.m.scheduler.clockRead() }
+
+func (h clockHost) LocalTimesChanged() {
+	h.m.notifier.Wake()
+	h.m.mailer.Wake(h.m.now)
+}

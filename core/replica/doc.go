@@ -89,6 +89,7 @@
 //   - host.go: the host methods that several parts share.
 //   - files_host.go, files_shell.go, files_queries.go: internal/files, which replicates attachments.
 //   - notify_host.go, notify_shell.go, notify_calls.go: internal/notify, which sends push notifications.
+//   - mail.go: internal/mailer, which sends email.
 //   - clock_host.go: internal/wallclock, which provides dates and time zones.
 //   - refresh_host.go: internal/refresh, which renews SSO sessions.
 //

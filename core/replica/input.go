@@ -297,6 +297,8 @@ type Reply struct {
 	UserGroups *UserGroupList // ListUserGroups
 
 	Emoji *EmojiList // ListEmoji
+
+	Email *EmailState // ShowEmail
 }
 
 // Page is a page of names in key order.
@@ -571,6 +573,8 @@ type Output struct {
 
 	Proofs    []CheckProof // see proof.go
 	Refreshes []Refresh    // see internal/refresh
+
+	Mails []Mail // see mail.go
 }
 
 // Reset empties o and keeps its capacity.

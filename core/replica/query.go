@@ -31,6 +31,7 @@ var queries = []Query{
 	Barrier{}, Require{}, Operate{}, Change{},
 	MayUpload{}, Upload{}, OpenFile{}, SurveyFiles{},
 	ListEmoji{},
+	ShowEmail{},
 }
 
 // Queries gives the zero value of each type of query.

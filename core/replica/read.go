@@ -145,6 +145,7 @@ func (m *Machine) serve(now time.Duration, p *pendingRead, out *Output) {
 	switch {
 	case p.forNotifier:
 		m.notifier.LeadConfirmed(p.until - m.cfg.HoldCalls)
+		m.mailer.Wake(now)
 	case p.attach != nil:
 		m.attachConfirmed(*p.attach, out)
 	case p.query == nil:

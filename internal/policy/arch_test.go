@@ -91,12 +91,13 @@ var rooms = []room{
 	{name: "core/replica/internal/logsurvey", ours: "core/raft", std: coreStd, tests: rapid},
 	{name: "core/replica/internal/part", ours: "core/chat core/raft", std: coreStd},
 	{name: "core/replica/internal/files", ours: "core/chat core/raft core/replica/internal/part", std: coreStd},
+	{name: "core/replica/internal/mailer", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/notify", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/refresh", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/wallclock", ours: "core/raft core/replica/internal/part", std: coreStd},
 	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session core/replica/internal/logsurvey " +
 		"core/replica/internal/part core/replica/internal/files core/replica/internal/notify " +
-		"core/replica/internal/refresh core/replica/internal/wallclock",
+		"core/replica/internal/mailer core/replica/internal/refresh core/replica/internal/wallclock",
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},
 	{name: "core/watch", ours: machines, std: coreStd},

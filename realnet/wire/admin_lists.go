@@ -41,6 +41,8 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.UserGroups, err = decodeUserGroups(w.UserGroups)
 	case w.Emoji != nil:
 		r.Emoji, err = decodeEmojiList(w.Emoji)
+	case w.Email != nil:
+		r.Email, err = decodeEmailState(w.Email)
 	case w.Hooks != nil:
 		r.Hooks, err = decodeHooks(w.Hooks)
 	}
@@ -100,6 +102,7 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 				LegacyApi: a.Options.LegacyAPI, Events: uint32(a.Options.Events), RetryForever: a.Options.RetryForever,
 				LegacyMentions: a.Options.LegacyMentions, LegacyRetries: a.Options.LegacyRetries,
 				LastRefusal: encodeBotRefusal(a.LastRefusal), GivenUp: encodeGivenUp(a.GivenUp),
+				Email:        a.Email,
 				OutsideRules: a.OutsideRules, InDoubt: a.InDoubt, App: a.App, Passkeys: uint32(a.Passkeys),
 				PasskeyHost: a.PasskeyHost})
 	}
@@ -121,6 +124,7 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 				TokenHolder: a.GetTokenHolder(),
 				Linked:      a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()),
 				PasskeyHost:  a.GetPasskeyHost(),
+				Email:        a.GetEmail(),
 				OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal, GivenUp: givenUp,
 				Options: chat.BotOptions{
 					RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(),

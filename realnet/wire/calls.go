@@ -443,7 +443,7 @@ var callRows = slices.Concat([]*callRow{
 	),
 }, conversationRows, choiceRows, fileRows, emojiRows, notifyRows, erasureRows, programRows, departureRows,
 	signInRows, factorRows,
-	scheduledRows, userGroupRows)
+	scheduledRows, userGroupRows, emailRows)
 
 // rowsByType finds a row by any of its types.
 var rowsByType = func() map[reflect.Type]*callRow {

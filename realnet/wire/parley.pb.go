@@ -3003,6 +3003,7 @@ type Account struct {
 	Passkeys     uint32                 `protobuf:"varint,171,opt,name=passkeys,proto3" json:"passkeys,omitempty"`
 	PasskeyHost  string                 `protobuf:"bytes,172,opt,name=passkey_host,json=passkeyHost,proto3" json:"passkey_host,omitempty"`     // the name at which the newest one works
 	OutsideRules bool                   `protobuf:"varint,140,opt,name=outside_rules,json=outsideRules,proto3" json:"outside_rules,omitempty"` // it is linked, and no allowed domain or group has admitted it
+	Email        string                 `protobuf:"bytes,1250,opt,name=email,proto3" json:"email,omitempty"`                                   // its confirmed or SSO address
 	// These are for bots.
 	RepeatSec      uint64      `protobuf:"varint,880,opt,name=repeat_sec,json=repeatSec,proto3" json:"repeat_sec,omitempty"`
 	BacklogSec     uint64      `protobuf:"varint,881,opt,name=backlog_sec,json=backlogSec,proto3" json:"backlog_sec,omitempty"`
@@ -3193,6 +3194,13 @@ func (x *Account) GetOutsideRules() bool {
 		return x.OutsideRules
 	}
 	return false
+}
+
+func (x *Account) GetEmail() string {
+	if x != nil {
+		return x.Email
+	}
+	return ""
 }
 
 func (x *Account) GetRepeatSec() uint64 {
@@ -4572,6 +4580,12 @@ type Call struct {
 	//	*Call_HoldScheduled
 	//	*Call_ChangeUserGroup
 	//	*Call_ListUserGroups
+	//	*Call_SetEmail
+	//	*Call_ConfirmEmail
+	//	*Call_RemoveEmail
+	//	*Call_SetEmailNotify
+	//	*Call_MailInvite
+	//	*Call_ShowEmail
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5646,6 +5660,60 @@ func (x *Call) GetListUserGroups() *ListUserGroups {
 	return nil
 }
 
+func (x *Call) GetSetEmail() *SetEmail {
+	if x != nil {
+		if x, ok := x.What.(*Call_SetEmail); ok {
+			return x.SetEmail
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetConfirmEmail() *ConfirmEmail {
+	if x != nil {
+		if x, ok := x.What.(*Call_ConfirmEmail); ok {
+			return x.ConfirmEmail
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetRemoveEmail() *RemoveEmail {
+	if x != nil {
+		if x, ok := x.What.(*Call_RemoveEmail); ok {
+			return x.RemoveEmail
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetSetEmailNotify() *SetEmailNotify {
+	if x != nil {
+		if x, ok := x.What.(*Call_SetEmailNotify); ok {
+			return x.SetEmailNotify
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetMailInvite() *MailInvite {
+	if x != nil {
+		if x, ok := x.What.(*Call_MailInvite); ok {
+			return x.MailInvite
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetShowEmail() *ShowEmail {
+	if x != nil {
+		if x, ok := x.What.(*Call_ShowEmail); ok {
+			return x.ShowEmail
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -6062,6 +6130,30 @@ type Call_ListUserGroups struct {
 	ListUserGroups *ListUserGroups `protobuf:"bytes,931,opt,name=list_user_groups,json=listUserGroups,proto3,oneof"`
 }
 
+type Call_SetEmail struct {
+	SetEmail *SetEmail `protobuf:"bytes,1250,opt,name=set_email,json=setEmail,proto3,oneof"`
+}
+
+type Call_ConfirmEmail struct {
+	ConfirmEmail *ConfirmEmail `protobuf:"bytes,1251,opt,name=confirm_email,json=confirmEmail,proto3,oneof"`
+}
+
+type Call_RemoveEmail struct {
+	RemoveEmail *RemoveEmail `protobuf:"bytes,1252,opt,name=remove_email,json=removeEmail,proto3,oneof"`
+}
+
+type Call_SetEmailNotify struct {
+	SetEmailNotify *SetEmailNotify `protobuf:"bytes,1253,opt,name=set_email_notify,json=setEmailNotify,proto3,oneof"`
+}
+
+type Call_MailInvite struct {
+	MailInvite *MailInvite `protobuf:"bytes,1254,opt,name=mail_invite,json=mailInvite,proto3,oneof"`
+}
+
+type Call_ShowEmail struct {
+	ShowEmail *ShowEmail `protobuf:"bytes,1255,opt,name=show_email,json=showEmail,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -6267,6 +6359,18 @@ func (*Call_HoldScheduled) isCall_What() {}
 func (*Call_ChangeUserGroup) isCall_What() {}
 
 func (*Call_ListUserGroups) isCall_What() {}
+
+func (*Call_SetEmail) isCall_What() {}
+
+func (*Call_ConfirmEmail) isCall_What() {}
+
+func (*Call_RemoveEmail) isCall_What() {}
+
+func (*Call_SetEmailNotify) isCall_What() {}
+
+func (*Call_MailInvite) isCall_What() {}
+
+func (*Call_ShowEmail) isCall_What() {}
 
 // SignIn is a login without a password. The result's label is the account's name, and sent says that the account is new.
 type SignIn struct {
@@ -12335,6 +12439,8 @@ type Policy struct {
 	ProviderRequired   bool                   `protobuf:"varint,192,opt,name=provider_required,json=providerRequired,proto3" json:"provider_required,omitempty"` // only guests and bots sign in without it
 	MaxQueue           uint64                 `protobuf:"varint,300,opt,name=max_queue,json=maxQueue,proto3" json:"max_queue,omitempty"`                         // events that may wait for a device's acknowledgement
 	EmojiVersion       []byte                 `protobuf:"bytes,950,opt,name=emoji_version,json=emojiVersion,proto3" json:"emoji_version,omitempty"`              // differs when the custom emoji do; empty: there are none
+	Mail               bool                   `protobuf:"varint,1250,opt,name=mail,proto3" json:"mail,omitempty"`                                                // the cluster can send email
+	MailResets         bool                   `protobuf:"varint,1251,opt,name=mail_resets,json=mailResets,proto3" json:"mail_resets,omitempty"`                  // users can request a reset link by email
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -12488,6 +12594,20 @@ func (x *Policy) GetEmojiVersion() []byte {
 	return nil
 }
 
+func (x *Policy) GetMail() bool {
+	if x != nil {
+		return x.Mail
+	}
+	return false
+}
+
+func (x *Policy) GetMailResets() bool {
+	if x != nil {
+		return x.MailResets
+	}
+	return false
+}
+
 // Reply answers a call.
 type Reply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12528,6 +12648,7 @@ type Reply struct {
 	Scheduled     *ScheduledList         `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`                     // ListScheduled, ListRoomReminders
 	UserGroups    *UserGroupList         `protobuf:"bytes,930,opt,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"` // ListUserGroups
 	Emoji         *EmojiList             `protobuf:"bytes,950,opt,name=emoji,proto3" json:"emoji,omitempty"`                             // ListEmoji
+	Email         *EmailState            `protobuf:"bytes,960,opt,name=email,proto3" json:"email,omitempty"`                             // ShowEmail
 	Forwarded     bool                   `protobuf:"varint,980,opt,name=forwarded,proto3" json:"forwarded,omitempty"`                    // the reply is the leader's: see Call.forward_to
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -12818,6 +12939,13 @@ func (x *Reply) GetUserGroups() *UserGroupList {
 func (x *Reply) GetEmoji() *EmojiList {
 	if x != nil {
 		return x.Emoji
+	}
+	return nil
+}
+
+func (x *Reply) GetEmail() *EmailState {
+	if x != nil {
+		return x.Email
 	}
 	return nil
 }
@@ -14120,6 +14248,7 @@ type StatusReply struct {
 	RefusedGuesses   uint64                 `protobuf:"varint,111,opt,name=refused_guesses,json=refusedGuesses,proto3" json:"refused_guesses,omitempty"`
 	Files            *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
 	WebPush          *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
+	Mail             *MailStatus            `protobuf:"bytes,1250,opt,name=mail,proto3" json:"mail,omitempty"` // absent if email is off
 	Scheduled        *ScheduledStatus       `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
 	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
@@ -14556,6 +14685,13 @@ func (x *StatusReply) GetFiles() *FileStatus {
 func (x *StatusReply) GetWebPush() *WebPushStatus {
 	if x != nil {
 		return x.WebPush
+	}
+	return nil
+}
+
+func (x *StatusReply) GetMail() *MailStatus {
+	if x != nil {
+		return x.Mail
 	}
 	return nil
 }
@@ -18438,6 +18574,7 @@ type OutsideReply struct {
 	PushInherited      bool                   `protobuf:"varint,250,opt,name=push_inherited,json=pushInherited,proto3" json:"push_inherited,omitempty"`                // it sends no notifications until the restore is confirmed
 	ProviderInherited  bool                   `protobuf:"varint,180,opt,name=provider_inherited,json=providerInherited,proto3" json:"provider_inherited,omitempty"`    // nor does it renew company sign-ins
 	ScheduledInherited bool                   `protobuf:"varint,910,opt,name=scheduled_inherited,json=scheduledInherited,proto3" json:"scheduled_inherited,omitempty"` // and it holds the scheduled messages that it has inherited
+	MailInherited      bool                   `protobuf:"varint,20,opt,name=mail_inherited,json=mailInherited,proto3" json:"mail_inherited,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -18531,6 +18668,13 @@ func (x *OutsideReply) GetProviderInherited() bool {
 func (x *OutsideReply) GetScheduledInherited() bool {
 	if x != nil {
 		return x.ScheduledInherited
+	}
+	return false
+}
+
+func (x *OutsideReply) GetMailInherited() bool {
+	if x != nil {
+		return x.MailInherited
 	}
 	return false
 }
@@ -22279,6 +22423,683 @@ func (x *PostCounts) GetFailed() uint64 {
 	return 0
 }
 
+type MailRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TestTo        string                 `protobuf:"bytes,1,opt,name=test_to,json=testTo,proto3" json:"test_to,omitempty"` // send a test email to this address from every server
+	Check         []byte                 `protobuf:"bytes,2,opt,name=check,proto3" json:"check,omitempty"`                 // an encoded chat.SetMailRelay, whose relay this server connects and authenticates to
+	Password      string                 `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"`           // for check; empty: the stored password
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MailRequest) Reset() {
+	*x = MailRequest{}
+	mi := &file_parley_proto_msgTypes[260]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MailRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MailRequest) ProtoMessage() {}
+
+func (x *MailRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[260]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MailRequest.ProtoReflect.Descriptor instead.
+func (*MailRequest) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{260}
+}
+
+func (x *MailRequest) GetTestTo() string {
+	if x != nil {
+		return x.TestTo
+	}
+	return ""
+}
+
+func (x *MailRequest) GetCheck() []byte {
+	if x != nil {
+		return x.Check
+	}
+	return nil
+}
+
+func (x *MailRequest) GetPassword() string {
+	if x != nil {
+		return x.Password
+	}
+	return ""
+}
+
+type MailReply struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Relay            []byte                 `protobuf:"bytes,1,opt,name=relay,proto3" json:"relay,omitempty"` // an encoded chat.SetMailRelay with the current configuration
+	Trials           []*MailTrial           `protobuf:"bytes,2,rep,name=trials,proto3" json:"trials,omitempty"`
+	Unconfirmed      bool                   `protobuf:"varint,3,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                                   // the cluster was restored and sends no email yet
+	ExternalPassword bool                   `protobuf:"varint,4,opt,name=external_password,json=externalPassword,proto3" json:"external_password,omitempty"` // this server runs with --mail-password-file
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *MailReply) Reset() {
+	*x = MailReply{}
+	mi := &file_parley_proto_msgTypes[261]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MailReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MailReply) ProtoMessage() {}
+
+func (x *MailReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[261]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MailReply.ProtoReflect.Descriptor instead.
+func (*MailReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{261}
+}
+
+func (x *MailReply) GetRelay() []byte {
+	if x != nil {
+		return x.Relay
+	}
+	return nil
+}
+
+func (x *MailReply) GetTrials() []*MailTrial {
+	if x != nil {
+		return x.Trials
+	}
+	return nil
+}
+
+func (x *MailReply) GetUnconfirmed() bool {
+	if x != nil {
+		return x.Unconfirmed
+	}
+	return false
+}
+
+func (x *MailReply) GetExternalPassword() bool {
+	if x != nil {
+		return x.ExternalPassword
+	}
+	return false
+}
+
+// The result of one server's attempt to use the SMTP relay.
+type MailTrial struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Server        uint64                 `protobuf:"varint,1,opt,name=server,proto3" json:"server,omitempty"`
+	Problem       string                 `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"` // empty on success
+	Hint          string                 `protobuf:"bytes,3,opt,name=hint,proto3" json:"hint,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MailTrial) Reset() {
+	*x = MailTrial{}
+	mi := &file_parley_proto_msgTypes[262]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MailTrial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MailTrial) ProtoMessage() {}
+
+func (x *MailTrial) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[262]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MailTrial.ProtoReflect.Descriptor instead.
+func (*MailTrial) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{262}
+}
+
+func (x *MailTrial) GetServer() uint64 {
+	if x != nil {
+		return x.Server
+	}
+	return 0
+}
+
+func (x *MailTrial) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *MailTrial) GetHint() string {
+	if x != nil {
+		return x.Hint
+	}
+	return ""
+}
+
+// SetEmail sends a confirmation link to a new address for the caller. The device needs a fresh Prove.
+type SetEmail struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetEmail) Reset() {
+	*x = SetEmail{}
+	mi := &file_parley_proto_msgTypes[263]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetEmail) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetEmail) ProtoMessage() {}
+
+func (x *SetEmail) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[263]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetEmail.ProtoReflect.Descriptor instead.
+func (*SetEmail) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{263}
+}
+
+func (x *SetEmail) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+// ConfirmEmail makes the caller's pending address the account's address.
+type ConfirmEmail struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"` // SHA-256 of the link's code
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmEmail) Reset() {
+	*x = ConfirmEmail{}
+	mi := &file_parley_proto_msgTypes[264]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmEmail) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmEmail) ProtoMessage() {}
+
+func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[264]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmEmail.ProtoReflect.Descriptor instead.
+func (*ConfirmEmail) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{264}
+}
+
+func (x *ConfirmEmail) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+// RemoveEmail removes an account's address.
+type RemoveEmail struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // empty: the caller's own account. Only administrators may name another
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveEmail) Reset() {
+	*x = RemoveEmail{}
+	mi := &file_parley_proto_msgTypes[265]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveEmail) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveEmail) ProtoMessage() {}
+
+func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[265]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveEmail.ProtoReflect.Descriptor instead.
+func (*RemoveEmail) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{265}
+}
+
+func (x *RemoveEmail) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// SetEmailNotify turns the caller's missed-message emails on or off.
+type SetEmailNotify struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	On            bool                   `protobuf:"varint,1,opt,name=on,proto3" json:"on,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetEmailNotify) Reset() {
+	*x = SetEmailNotify{}
+	mi := &file_parley_proto_msgTypes[266]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetEmailNotify) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetEmailNotify) ProtoMessage() {}
+
+func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[266]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetEmailNotify.ProtoReflect.Descriptor instead.
+func (*SetEmailNotify) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{266}
+}
+
+func (x *SetEmailNotify) GetOn() bool {
+	if x != nil {
+		return x.On
+	}
+	return false
+}
+
+// MailInvite creates a single-use invitation and emails it. Only administrators may call it.
+type MailInvite struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`                    // an unclaimed imported account; empty: a new user
+	LifeNs        int64                  `protobuf:"varint,3,opt,name=life_ns,json=lifeNs,proto3" json:"life_ns,omitempty"` // cluster time
+	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`
+	Guest         bool                   `protobuf:"varint,5,opt,name=guest,proto3" json:"guest,omitempty"`
+	KeepOpen      bool                   `protobuf:"varint,6,opt,name=keep_open,json=keepOpen,proto3" json:"keep_open,omitempty"` // do nothing if the imported account already has an open link
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MailInvite) Reset() {
+	*x = MailInvite{}
+	mi := &file_parley_proto_msgTypes[267]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MailInvite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MailInvite) ProtoMessage() {}
+
+func (x *MailInvite) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[267]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MailInvite.ProtoReflect.Descriptor instead.
+func (*MailInvite) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{267}
+}
+
+func (x *MailInvite) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *MailInvite) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *MailInvite) GetLifeNs() int64 {
+	if x != nil {
+		return x.LifeNs
+	}
+	return 0
+}
+
+func (x *MailInvite) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
+func (x *MailInvite) GetGuest() bool {
+	if x != nil {
+		return x.Guest
+	}
+	return false
+}
+
+func (x *MailInvite) GetKeepOpen() bool {
+	if x != nil {
+		return x.KeepOpen
+	}
+	return false
+}
+
+// ShowEmail asks for the caller's EmailState.
+type ShowEmail struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShowEmail) Reset() {
+	*x = ShowEmail{}
+	mi := &file_parley_proto_msgTypes[268]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShowEmail) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShowEmail) ProtoMessage() {}
+
+func (x *ShowEmail) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[268]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShowEmail.ProtoReflect.Descriptor instead.
+func (*ShowEmail) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{268}
+}
+
+// EmailState is an account's address and its status. Push.notify_changed says when to ask again.
+type EmailState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Pending       string                 `protobuf:"bytes,2,opt,name=pending,proto3" json:"pending,omitempty"`                 // an address that is waiting for confirmation
+	FromSso       bool                   `protobuf:"varint,3,opt,name=from_sso,json=fromSso,proto3" json:"from_sso,omitempty"` // the identity provider verified the address, so it only receives notifications
+	Off           bool                   `protobuf:"varint,4,opt,name=off,proto3" json:"off,omitempty"`                        // the user has turned off missed-message emails
+	Bounced       bool                   `protobuf:"varint,5,opt,name=bounced,proto3" json:"bounced,omitempty"`                // the relay permanently rejected the address
+	Available     bool                   `protobuf:"varint,6,opt,name=available,proto3" json:"available,omitempty"`            // the cluster has a relay
+	Resets        bool                   `protobuf:"varint,7,opt,name=resets,proto3" json:"resets,omitempty"`                  // the cluster offers password resets by email
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EmailState) Reset() {
+	*x = EmailState{}
+	mi := &file_parley_proto_msgTypes[269]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EmailState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EmailState) ProtoMessage() {}
+
+func (x *EmailState) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[269]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EmailState.ProtoReflect.Descriptor instead.
+func (*EmailState) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{269}
+}
+
+func (x *EmailState) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *EmailState) GetPending() string {
+	if x != nil {
+		return x.Pending
+	}
+	return ""
+}
+
+func (x *EmailState) GetFromSso() bool {
+	if x != nil {
+		return x.FromSso
+	}
+	return false
+}
+
+func (x *EmailState) GetOff() bool {
+	if x != nil {
+		return x.Off
+	}
+	return false
+}
+
+func (x *EmailState) GetBounced() bool {
+	if x != nil {
+		return x.Bounced
+	}
+	return false
+}
+
+func (x *EmailState) GetAvailable() bool {
+	if x != nil {
+		return x.Available
+	}
+	return false
+}
+
+func (x *EmailState) GetResets() bool {
+	if x != nil {
+		return x.Resets
+	}
+	return false
+}
+
+// MailStatus describes the email queue, and this server's delivery attempts since it started.
+type MailStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Unconfirmed   bool                   `protobuf:"varint,1,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"` // the cluster was restored, and sends nothing until an operator confirms that
+	Waiting       int64                  `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Accepted      uint64                 `protobuf:"varint,3,opt,name=accepted,proto3" json:"accepted,omitempty"`
+	Bounced       uint64                 `protobuf:"varint,4,opt,name=bounced,proto3" json:"bounced,omitempty"`
+	Failed        uint64                 `protobuf:"varint,5,opt,name=failed,proto3" json:"failed,omitempty"`
+	FailingForMs  int64                  `protobuf:"varint,6,opt,name=failing_for_ms,json=failingForMs,proto3" json:"failing_for_ms,omitempty"` // from the first to the last failure since the last success
+	Failure       string                 `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"`                                  // the last reason
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MailStatus) Reset() {
+	*x = MailStatus{}
+	mi := &file_parley_proto_msgTypes[270]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MailStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MailStatus) ProtoMessage() {}
+
+func (x *MailStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[270]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MailStatus.ProtoReflect.Descriptor instead.
+func (*MailStatus) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{270}
+}
+
+func (x *MailStatus) GetUnconfirmed() bool {
+	if x != nil {
+		return x.Unconfirmed
+	}
+	return false
+}
+
+func (x *MailStatus) GetWaiting() int64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *MailStatus) GetAccepted() uint64 {
+	if x != nil {
+		return x.Accepted
+	}
+	return 0
+}
+
+func (x *MailStatus) GetBounced() uint64 {
+	if x != nil {
+		return x.Bounced
+	}
+	return 0
+}
+
+func (x *MailStatus) GetFailed() uint64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *MailStatus) GetFailingForMs() int64 {
+	if x != nil {
+		return x.FailingForMs
+	}
+	return 0
+}
+
+func (x *MailStatus) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
 var File_parley_proto protoreflect.FileDescriptor
 
 const file_parley_proto_rawDesc = "" +
@@ -22414,7 +23235,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xbe\a\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xd5\a\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -22437,7 +23258,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x03app\x18\xaa\x01 \x01(\bR\x03app\x12\x1b\n" +
 	"\bpasskeys\x18\xab\x01 \x01(\rR\bpasskeys\x12\"\n" +
 	"\fpasskey_host\x18\xac\x01 \x01(\tR\vpasskeyHost\x12$\n" +
-	"\routside_rules\x18\x8c\x01 \x01(\bR\foutsideRules\x12\x1e\n" +
+	"\routside_rules\x18\x8c\x01 \x01(\bR\foutsideRules\x12\x15\n" +
+	"\x05email\x18\xe2\t \x01(\tR\x05email\x12\x1e\n" +
 	"\n" +
 	"repeat_sec\x18\xf0\x06 \x01(\x04R\trepeatSec\x12 \n" +
 	"\vbacklog_sec\x18\xf1\x06 \x01(\x04R\n" +
@@ -22538,7 +23360,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\x832\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xf24\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -22681,7 +23503,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x13list_room_reminders\x18\x93\a \x01(\v2\x1c.parley.v1.ListRoomRemindersH\x00R\x11listRoomReminders\x12B\n" +
 	"\x0ehold_scheduled\x18\xcb\a \x01(\v2\x18.parley.v1.HoldScheduledH\x00R\rholdScheduled\x12I\n" +
 	"\x11change_user_group\x18\xa2\a \x01(\v2\x1a.parley.v1.ChangeUserGroupH\x00R\x0fchangeUserGroup\x12F\n" +
-	"\x10list_user_groups\x18\xa3\a \x01(\v2\x19.parley.v1.ListUserGroupsH\x00R\x0elistUserGroupsB\x06\n" +
+	"\x10list_user_groups\x18\xa3\a \x01(\v2\x19.parley.v1.ListUserGroupsH\x00R\x0elistUserGroups\x123\n" +
+	"\tset_email\x18\xe2\t \x01(\v2\x13.parley.v1.SetEmailH\x00R\bsetEmail\x12?\n" +
+	"\rconfirm_email\x18\xe3\t \x01(\v2\x17.parley.v1.ConfirmEmailH\x00R\fconfirmEmail\x12<\n" +
+	"\fremove_email\x18\xe4\t \x01(\v2\x16.parley.v1.RemoveEmailH\x00R\vremoveEmail\x12F\n" +
+	"\x10set_email_notify\x18\xe5\t \x01(\v2\x19.parley.v1.SetEmailNotifyH\x00R\x0esetEmailNotify\x129\n" +
+	"\vmail_invite\x18\xe6\t \x01(\v2\x15.parley.v1.MailInviteH\x00R\n" +
+	"mailInvite\x126\n" +
+	"\n" +
+	"show_email\x18\xe7\t \x01(\v2\x14.parley.v1.ShowEmailH\x00R\tshowEmailB\x06\n" +
 	"\x04what\"b\n" +
 	"\x06SignIn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -23131,7 +23961,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"\xd2\x04\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\"\x89\x05\n" +
 	"\x06Policy\x12\x1b\n" +
 	"\topen_auth\x18\x01 \x01(\bR\bopenAuth\x12\x1f\n" +
 	"\vmulti_login\x18\x02 \x01(\bR\n" +
@@ -23152,7 +23982,10 @@ const file_parley_proto_rawDesc = "" +
 	"\rprovider_name\x18\xbf\x01 \x01(\tR\fproviderName\x12,\n" +
 	"\x11provider_required\x18\xc0\x01 \x01(\bR\x10providerRequired\x12\x1c\n" +
 	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\x12$\n" +
-	"\remoji_version\x18\xb6\a \x01(\fR\femojiVersion\"\xfc\v\n" +
+	"\remoji_version\x18\xb6\a \x01(\fR\femojiVersion\x12\x13\n" +
+	"\x04mail\x18\xe2\t \x01(\bR\x04mail\x12 \n" +
+	"\vmail_resets\x18\xe3\t \x01(\bR\n" +
+	"mailResets\"\xaa\f\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -23194,7 +24027,8 @@ const file_parley_proto_rawDesc = "" +
 	"\tscheduled\x18\x8e\a \x01(\v2\x18.parley.v1.ScheduledListR\tscheduled\x12:\n" +
 	"\vuser_groups\x18\xa2\a \x01(\v2\x18.parley.v1.UserGroupListR\n" +
 	"userGroups\x12+\n" +
-	"\x05emoji\x18\xb6\a \x01(\v2\x14.parley.v1.EmojiListR\x05emoji\x12\x1d\n" +
+	"\x05emoji\x18\xb6\a \x01(\v2\x14.parley.v1.EmojiListR\x05emoji\x12,\n" +
+	"\x05email\x18\xc0\a \x01(\v2\x15.parley.v1.EmailStateR\x05email\x12\x1d\n" +
 	"\tforwarded\x18\xd4\a \x01(\bR\tforwarded\"\xcf\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
@@ -23320,7 +24154,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xd9\x12\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\x85\x13\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -23382,7 +24216,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x0fwrong_passwords\x18n \x01(\x04R\x0ewrongPasswords\x12'\n" +
 	"\x0frefused_guesses\x18o \x01(\x04R\x0erefusedGuesses\x12,\n" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileStatusR\x05files\x124\n" +
-	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x129\n" +
+	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x12*\n" +
+	"\x04mail\x18\xe2\t \x01(\v2\x15.parley.v1.MailStatusR\x04mail\x129\n" +
 	"\tscheduled\x18\x8e\a \x01(\v2\x1a.parley.v1.ScheduledStatusR\tscheduled\x123\n" +
 	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
 	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12\x1c\n" +
@@ -23699,7 +24534,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05write\x18\x02 \x01(\bR\x05write\"*\n" +
 	"\x0eTryBucketReply\x12\x18\n" +
 	"\aproblem\x18\x01 \x01(\tR\aproblem\"\x10\n" +
-	"\x0eOutsideRequest\"\xe3\x02\n" +
+	"\x0eOutsideRequest\"\x8a\x03\n" +
 	"\fOutsideReply\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12#\n" +
 	"\rbucket_folder\x18\x02 \x01(\tR\fbucketFolder\x12!\n" +
@@ -23709,7 +24544,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x0ekeys_inherited\x18\x82\x01 \x01(\bR\rkeysInherited\x12&\n" +
 	"\x0epush_inherited\x18\xfa\x01 \x01(\bR\rpushInherited\x12.\n" +
 	"\x12provider_inherited\x18\xb4\x01 \x01(\bR\x11providerInherited\x120\n" +
-	"\x13scheduled_inherited\x18\x8e\a \x01(\bR\x12scheduledInherited\"\xb5\x01\n" +
+	"\x13scheduled_inherited\x18\x8e\a \x01(\bR\x12scheduledInherited\x12%\n" +
+	"\x0email_inherited\x18\x14 \x01(\bR\rmailInherited\"\xb5\x01\n" +
 	"\x0fProviderRequest\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\fR\x05check\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\tR\x06secret\x12\x1c\n" +
@@ -24006,7 +24842,55 @@ const file_parley_proto_rawDesc = "" +
 	"\x06stored\x18\x01 \x01(\x04R\x06stored\x12\x1a\n" +
 	"\brepeated\x18\x02 \x01(\x04R\brepeated\x12\x18\n" +
 	"\arefused\x18\x03 \x01(\x04R\arefused\x12\x16\n" +
-	"\x06failed\x18\x04 \x01(\x04R\x06failed*\xaa\x02\n" +
+	"\x06failed\x18\x04 \x01(\x04R\x06failed\"X\n" +
+	"\vMailRequest\x12\x17\n" +
+	"\atest_to\x18\x01 \x01(\tR\x06testTo\x12\x14\n" +
+	"\x05check\x18\x02 \x01(\fR\x05check\x12\x1a\n" +
+	"\bpassword\x18\x03 \x01(\tR\bpassword\"\x9e\x01\n" +
+	"\tMailReply\x12\x14\n" +
+	"\x05relay\x18\x01 \x01(\fR\x05relay\x12,\n" +
+	"\x06trials\x18\x02 \x03(\v2\x14.parley.v1.MailTrialR\x06trials\x12 \n" +
+	"\vunconfirmed\x18\x03 \x01(\bR\vunconfirmed\x12+\n" +
+	"\x11external_password\x18\x04 \x01(\bR\x10externalPassword\"Q\n" +
+	"\tMailTrial\x12\x16\n" +
+	"\x06server\x18\x01 \x01(\x04R\x06server\x12\x18\n" +
+	"\aproblem\x18\x02 \x01(\tR\aproblem\x12\x12\n" +
+	"\x04hint\x18\x03 \x01(\tR\x04hint\"$\n" +
+	"\bSetEmail\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\"\"\n" +
+	"\fConfirmEmail\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\"!\n" +
+	"\vRemoveEmail\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\" \n" +
+	"\x0eSetEmailNotify\x12\x0e\n" +
+	"\x02on\x18\x01 \x01(\bR\x02on\"\x9c\x01\n" +
+	"\n" +
+	"MailInvite\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x17\n" +
+	"\alife_ns\x18\x03 \x01(\x03R\x06lifeNs\x12\x14\n" +
+	"\x05admin\x18\x04 \x01(\bR\x05admin\x12\x14\n" +
+	"\x05guest\x18\x05 \x01(\bR\x05guest\x12\x1b\n" +
+	"\tkeep_open\x18\x06 \x01(\bR\bkeepOpen\"\v\n" +
+	"\tShowEmail\"\xbd\x01\n" +
+	"\n" +
+	"EmailState\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x18\n" +
+	"\apending\x18\x02 \x01(\tR\apending\x12\x19\n" +
+	"\bfrom_sso\x18\x03 \x01(\bR\afromSso\x12\x10\n" +
+	"\x03off\x18\x04 \x01(\bR\x03off\x12\x18\n" +
+	"\abounced\x18\x05 \x01(\bR\abounced\x12\x1c\n" +
+	"\tavailable\x18\x06 \x01(\bR\tavailable\x12\x16\n" +
+	"\x06resets\x18\a \x01(\bR\x06resets\"\xd6\x01\n" +
+	"\n" +
+	"MailStatus\x12 \n" +
+	"\vunconfirmed\x18\x01 \x01(\bR\vunconfirmed\x12\x18\n" +
+	"\awaiting\x18\x02 \x01(\x03R\awaiting\x12\x1a\n" +
+	"\baccepted\x18\x03 \x01(\x04R\baccepted\x12\x18\n" +
+	"\abounced\x18\x04 \x01(\x04R\abounced\x12\x16\n" +
+	"\x06failed\x18\x05 \x01(\x04R\x06failed\x12$\n" +
+	"\x0efailing_for_ms\x18\x06 \x01(\x03R\ffailingForMs\x12\x18\n" +
+	"\afailure\x18\a \x01(\tR\afailure*\xaa\x02\n" +
 	"\bRaftKind\x12\x19\n" +
 	"\x15RAFT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12RAFT_KIND_PRE_VOTE\x10\x01\x12\x1c\n" +
@@ -24155,12 +25039,13 @@ const file_parley_proto_rawDesc = "" +
 	"\x18PREVIEW_KIND_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16PREVIEW_KIND_RETENTION\x10\x01\x12\x15\n" +
 	"\x11PREVIEW_KIND_ROOM\x10\x02\x12\x18\n" +
-	"\x14PREVIEW_KIND_ACCOUNT\x10\x032\xf4\x01\n" +
+	"\x14PREVIEW_KIND_ACCOUNT\x10\x032\xae\x02\n" +
 	"\x05Peers\x126\n" +
 	"\x04Link\x12\x14.parley.v1.PeerFrame\x1a\x14.parley.v1.PeerFrame(\x010\x01\x124\n" +
 	"\x04Join\x12\x16.parley.v1.JoinRequest\x1a\x14.parley.v1.JoinReply\x12?\n" +
 	"\tFetchFile\x12\x1b.parley.v1.FetchFileRequest\x1a\x13.parley.v1.FilePart0\x01\x12<\n" +
-	"\x06Tunnel\x12\x16.parley.v1.TunnelFrame\x1a\x16.parley.v1.TunnelFrame(\x010\x012B\n" +
+	"\x06Tunnel\x12\x16.parley.v1.TunnelFrame\x1a\x16.parley.v1.TunnelFrame(\x010\x01\x128\n" +
+	"\bTestMail\x12\x16.parley.v1.MailRequest\x1a\x14.parley.v1.MailTrial2B\n" +
 	"\n" +
 	"Succession\x124\n" +
 	"\x04Meet\x12\x16.parley.v1.MeetRequest\x1a\x14.parley.v1.MeetReply2\x81\x01\n" +
@@ -24169,7 +25054,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\x89\v\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xbf\v\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
@@ -24188,7 +25073,8 @@ const file_parley_proto_rawDesc = "" +
 	"\tTryBucket\x12\x1b.parley.v1.TryBucketRequest\x1a\x19.parley.v1.TryBucketReply\x12=\n" +
 	"\aOutside\x12\x19.parley.v1.OutsideRequest\x1a\x17.parley.v1.OutsideReply\x12L\n" +
 	"\fRevokeDomain\x12\x1e.parley.v1.RevokeDomainRequest\x1a\x1c.parley.v1.RevokeDomainReply\x12@\n" +
-	"\bProvider\x12\x1a.parley.v1.ProviderRequest\x1a\x18.parley.v1.ProviderReply\x126\n" +
+	"\bProvider\x12\x1a.parley.v1.ProviderRequest\x1a\x18.parley.v1.ProviderReply\x124\n" +
+	"\x04Mail\x12\x16.parley.v1.MailRequest\x1a\x14.parley.v1.MailReply\x126\n" +
 	"\aPreview\x12\x19.parley.v1.PreviewErasure\x1a\x10.parley.v1.Reply\x12F\n" +
 	"\n" +
 	"ImportSite\x12\x1c.parley.v1.ImportSiteRequest\x1a\x1a.parley.v1.ImportSiteReply\x12:\n" +
@@ -24211,7 +25097,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 260)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 271)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -24493,6 +25379,17 @@ var file_parley_proto_goTypes = []any{
 	(*ReadImportedReply)(nil),    // 277: parley.v1.ReadImportedReply
 	(*ImportBatch)(nil),          // 278: parley.v1.ImportBatch
 	(*PostCounts)(nil),           // 279: parley.v1.PostCounts
+	(*MailRequest)(nil),          // 280: parley.v1.MailRequest
+	(*MailReply)(nil),            // 281: parley.v1.MailReply
+	(*MailTrial)(nil),            // 282: parley.v1.MailTrial
+	(*SetEmail)(nil),             // 283: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),         // 284: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),          // 285: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),       // 286: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),           // 287: parley.v1.MailInvite
+	(*ShowEmail)(nil),            // 288: parley.v1.ShowEmail
+	(*EmailState)(nil),           // 289: parley.v1.EmailState
+	(*MailStatus)(nil),           // 290: parley.v1.MailStatus
 }
 var file_parley_proto_depIdxs = []int32{
 	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -24646,232 +25543,245 @@ var file_parley_proto_depIdxs = []int32{
 	187, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
 	127, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
 	128, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	72,  // 151: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 152: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	86,  // 153: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	161, // 154: parley.v1.Hit.message:type_name -> parley.v1.Message
-	100, // 155: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	103, // 156: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	109, // 157: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 158: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	110, // 159: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	110, // 160: parley.v1.Edit.in:type_name -> parley.v1.Where
-	110, // 161: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	110, // 162: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	110, // 163: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	110, // 164: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	118, // 165: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	119, // 166: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	110, // 167: parley.v1.React.in:type_name -> parley.v1.Where
-	110, // 168: parley.v1.Pin.in:type_name -> parley.v1.Where
-	110, // 169: parley.v1.Follow.in:type_name -> parley.v1.Where
-	110, // 170: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 171: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	110, // 172: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	6,   // 173: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	130, // 174: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	131, // 175: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	131, // 176: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	110, // 177: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 178: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	136, // 179: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	137, // 180: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
-	7,   // 181: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
-	8,   // 182: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	110, // 183: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	142, // 184: parley.v1.People.list:type_name -> parley.v1.Person
-	110, // 185: parley.v1.Typing.in:type_name -> parley.v1.Where
-	146, // 186: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	145, // 187: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	52,  // 188: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	152, // 189: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	163, // 190: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	164, // 191: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	156, // 192: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	165, // 193: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	57,  // 194: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	154, // 195: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	155, // 196: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	153, // 197: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	9,   // 198: parley.v1.Reply.class:type_name -> parley.v1.Class
-	157, // 199: parley.v1.Reply.result:type_name -> parley.v1.Result
-	158, // 200: parley.v1.Reply.page:type_name -> parley.v1.Page
-	159, // 201: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	160, // 202: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	85,  // 203: parley.v1.Reply.found:type_name -> parley.v1.Found
-	120, // 204: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	99,  // 205: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	102, // 206: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	41,  // 207: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	108, // 208: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	38,  // 209: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	135, // 210: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	71,  // 211: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	141, // 212: parley.v1.Reply.people:type_name -> parley.v1.People
-	234, // 213: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	246, // 214: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	249, // 215: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	251, // 216: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	254, // 217: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	260, // 218: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	266, // 219: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	191, // 220: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	129, // 221: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	200, // 222: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	161, // 223: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 224: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	145, // 225: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	182, // 226: parley.v1.Message.files:type_name -> parley.v1.File
-	10,  // 227: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	11,  // 228: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	162, // 229: parley.v1.Push.event:type_name -> parley.v1.Event
-	161, // 230: parley.v1.Push.message:type_name -> parley.v1.Message
-	118, // 231: parley.v1.Push.read:type_name -> parley.v1.Summary
-	147, // 232: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	144, // 233: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	12,  // 234: parley.v1.Closing.why:type_name -> parley.v1.Why
-	13,  // 235: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	175, // 236: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	155, // 237: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	176, // 238: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	174, // 239: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	168, // 240: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	173, // 241: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	213, // 242: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	236, // 243: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	193, // 244: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	256, // 245: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	279, // 246: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	172, // 247: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	169, // 248: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	181, // 249: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	49,  // 250: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 251: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	183, // 252: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 253: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	110, // 254: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	183, // 255: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 256: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 257: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	110, // 258: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	192, // 259: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 260: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 261: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	183, // 262: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 263: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	182, // 264: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	110, // 265: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	49,  // 266: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	49,  // 267: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	201, // 268: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	182, // 269: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	204, // 270: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	156, // 271: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	182, // 272: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	156, // 273: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	182, // 274: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	212, // 275: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	212, // 276: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	212, // 277: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	212, // 278: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	212, // 279: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	212, // 280: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	212, // 281: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	215, // 282: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	182, // 283: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	225, // 284: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	225, // 285: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	226, // 286: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	110, // 287: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 288: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	226, // 289: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	235, // 290: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 291: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	237, // 292: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	110, // 293: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	110, // 294: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	110, // 295: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	247, // 296: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 297: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	212, // 298: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	252, // 299: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	86,  // 300: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	255, // 301: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	110, // 302: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	110, // 303: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	261, // 304: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	109, // 305: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	261, // 306: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	100, // 307: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	103, // 308: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	267, // 309: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	23,  // 310: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 311: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	209, // 312: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 313: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	21,  // 314: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	55,  // 315: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	166, // 316: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	205, // 317: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	207, // 318: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	177, // 319: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	37,  // 320: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	40,  // 321: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	98,  // 322: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	101, // 323: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	265, // 324: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	107, // 325: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	178, // 326: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	36,  // 327: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 328: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	216, // 329: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	217, // 330: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	219, // 331: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	221, // 332: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	170, // 333: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	223, // 334: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	248, // 335: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	274, // 336: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	278, // 337: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	276, // 338: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	205, // 339: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	207, // 340: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 341: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 342: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	210, // 343: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 344: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	22,  // 345: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	151, // 346: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	167, // 347: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	206, // 348: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	208, // 349: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	180, // 350: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	38,  // 351: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	41,  // 352: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	99,  // 353: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	156, // 354: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	156, // 355: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	108, // 356: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	179, // 357: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	156, // 358: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 359: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	214, // 360: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	218, // 361: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	220, // 362: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	222, // 363: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	171, // 364: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	224, // 365: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	156, // 366: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	275, // 367: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	156, // 368: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	277, // 369: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	206, // 370: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	208, // 371: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	341, // [341:372] is the sub-list for method output_type
-	310, // [310:341] is the sub-list for method input_type
-	310, // [310:310] is the sub-list for extension type_name
-	310, // [310:310] is the sub-list for extension extendee
-	0,   // [0:310] is the sub-list for field type_name
+	283, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	284, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	285, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	286, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	287, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	288, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	72,  // 157: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 158: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	86,  // 159: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	161, // 160: parley.v1.Hit.message:type_name -> parley.v1.Message
+	100, // 161: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	103, // 162: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	109, // 163: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 164: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	110, // 165: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	110, // 166: parley.v1.Edit.in:type_name -> parley.v1.Where
+	110, // 167: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	110, // 168: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	110, // 169: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	110, // 170: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	118, // 171: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	119, // 172: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	110, // 173: parley.v1.React.in:type_name -> parley.v1.Where
+	110, // 174: parley.v1.Pin.in:type_name -> parley.v1.Where
+	110, // 175: parley.v1.Follow.in:type_name -> parley.v1.Where
+	110, // 176: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 177: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	110, // 178: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 179: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	130, // 180: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	131, // 181: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	131, // 182: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	110, // 183: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 184: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	136, // 185: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	137, // 186: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
+	7,   // 187: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
+	8,   // 188: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	110, // 189: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	142, // 190: parley.v1.People.list:type_name -> parley.v1.Person
+	110, // 191: parley.v1.Typing.in:type_name -> parley.v1.Where
+	146, // 192: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	145, // 193: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	52,  // 194: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	152, // 195: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	163, // 196: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	164, // 197: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	156, // 198: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	165, // 199: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	57,  // 200: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	154, // 201: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	155, // 202: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	153, // 203: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	9,   // 204: parley.v1.Reply.class:type_name -> parley.v1.Class
+	157, // 205: parley.v1.Reply.result:type_name -> parley.v1.Result
+	158, // 206: parley.v1.Reply.page:type_name -> parley.v1.Page
+	159, // 207: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	160, // 208: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	85,  // 209: parley.v1.Reply.found:type_name -> parley.v1.Found
+	120, // 210: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	99,  // 211: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	102, // 212: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	41,  // 213: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	108, // 214: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	38,  // 215: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	135, // 216: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	71,  // 217: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	141, // 218: parley.v1.Reply.people:type_name -> parley.v1.People
+	234, // 219: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	246, // 220: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	249, // 221: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	251, // 222: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	254, // 223: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	260, // 224: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	266, // 225: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	191, // 226: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	129, // 227: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	200, // 228: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	289, // 229: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	161, // 230: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 231: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	145, // 232: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	182, // 233: parley.v1.Message.files:type_name -> parley.v1.File
+	10,  // 234: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	11,  // 235: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	162, // 236: parley.v1.Push.event:type_name -> parley.v1.Event
+	161, // 237: parley.v1.Push.message:type_name -> parley.v1.Message
+	118, // 238: parley.v1.Push.read:type_name -> parley.v1.Summary
+	147, // 239: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	144, // 240: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	12,  // 241: parley.v1.Closing.why:type_name -> parley.v1.Why
+	13,  // 242: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	175, // 243: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	155, // 244: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	176, // 245: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	174, // 246: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	168, // 247: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	173, // 248: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	213, // 249: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	236, // 250: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	290, // 251: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	193, // 252: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	256, // 253: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	279, // 254: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	172, // 255: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	169, // 256: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	181, // 257: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	49,  // 258: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 259: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	183, // 260: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 261: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	110, // 262: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	183, // 263: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 264: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 265: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	110, // 266: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	192, // 267: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 268: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 269: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	183, // 270: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 271: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	182, // 272: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	110, // 273: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	49,  // 274: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	49,  // 275: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	201, // 276: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	182, // 277: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	204, // 278: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	156, // 279: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	182, // 280: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	156, // 281: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	182, // 282: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	212, // 283: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	212, // 284: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	212, // 285: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	212, // 286: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	212, // 287: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	212, // 288: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	212, // 289: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	215, // 290: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	182, // 291: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	225, // 292: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	225, // 293: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	226, // 294: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	110, // 295: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 296: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	226, // 297: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	235, // 298: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 299: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	237, // 300: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	110, // 301: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	110, // 302: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	110, // 303: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	247, // 304: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 305: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	212, // 306: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	252, // 307: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	86,  // 308: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	255, // 309: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	110, // 310: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	110, // 311: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	261, // 312: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	109, // 313: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	261, // 314: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	100, // 315: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	103, // 316: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	267, // 317: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	282, // 318: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	23,  // 319: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 320: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	209, // 321: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 322: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	280, // 323: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	21,  // 324: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	55,  // 325: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	166, // 326: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	205, // 327: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	207, // 328: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	177, // 329: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	37,  // 330: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	40,  // 331: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	98,  // 332: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	101, // 333: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	265, // 334: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	107, // 335: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	178, // 336: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	36,  // 337: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 338: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	216, // 339: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	217, // 340: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	219, // 341: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	221, // 342: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	170, // 343: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	223, // 344: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	280, // 345: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	248, // 346: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	274, // 347: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	278, // 348: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	276, // 349: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	205, // 350: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	207, // 351: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 352: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 353: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	210, // 354: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 355: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	282, // 356: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	22,  // 357: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	151, // 358: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	167, // 359: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	206, // 360: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	208, // 361: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	180, // 362: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	38,  // 363: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	41,  // 364: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	99,  // 365: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	156, // 366: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	156, // 367: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	108, // 368: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	179, // 369: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	156, // 370: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 371: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	214, // 372: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	218, // 373: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	220, // 374: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	222, // 375: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	171, // 376: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	224, // 377: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	281, // 378: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	156, // 379: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	275, // 380: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	156, // 381: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	277, // 382: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	206, // 383: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	208, // 384: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	352, // [352:385] is the sub-list for method output_type
+	319, // [319:352] is the sub-list for method input_type
+	319, // [319:319] is the sub-list for extension type_name
+	319, // [319:319] is the sub-list for extension extendee
+	0,   // [0:319] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -25003,6 +25913,12 @@ func file_parley_proto_init() {
 		(*Call_HoldScheduled)(nil),
 		(*Call_ChangeUserGroup)(nil),
 		(*Call_ListUserGroups)(nil),
+		(*Call_SetEmail)(nil),
+		(*Call_ConfirmEmail)(nil),
+		(*Call_RemoveEmail)(nil),
+		(*Call_SetEmailNotify)(nil),
+		(*Call_MailInvite)(nil),
+		(*Call_ShowEmail)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -25010,7 +25926,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      20,
-			NumMessages:   260,
+			NumMessages:   271,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

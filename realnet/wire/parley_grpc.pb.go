@@ -29,6 +29,7 @@ const (
 	Peers_Join_FullMethodName      = "/parley.v1.Peers/Join"
 	Peers_FetchFile_FullMethodName = "/parley.v1.Peers/FetchFile"
 	Peers_Tunnel_FullMethodName    = "/parley.v1.Peers/Tunnel"
+	Peers_TestMail_FullMethodName  = "/parley.v1.Peers/TestMail"
 )
 
 // PeersClient is the client API for Peers service.
@@ -51,6 +52,8 @@ type PeersClient interface {
 	// Tunnel connects a member to another member that it cannot reach directly. The caller's first frame names the target, and the
 	// callee sends an empty frame once it has connected. All later frames carry the bytes of that connection.
 	Tunnel(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[TunnelFrame, TunnelFrame], error)
+	// Sends a test email from this server. Only members may call it.
+	TestMail(ctx context.Context, in *MailRequest, opts ...grpc.CallOption) (*MailTrial, error)
 }
 
 type peersClient struct {
@@ -116,6 +119,16 @@ func (c *peersClient) Tunnel(ctx context.Context, opts ...grpc.CallOption) (grpc
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Peers_TunnelClient = grpc.BidiStreamingClient[TunnelFrame, TunnelFrame]
 
+func (c *peersClient) TestMail(ctx context.Context, in *MailRequest, opts ...grpc.CallOption) (*MailTrial, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MailTrial)
+	err := c.cc.Invoke(ctx, Peers_TestMail_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeersServer is the server API for Peers service.
 // All implementations must embed UnimplementedPeersServer
 // for forward compatibility.
@@ -136,6 +149,8 @@ type PeersServer interface {
 	// Tunnel connects a member to another member that it cannot reach directly. The caller's first frame names the target, and the
 	// callee sends an empty frame once it has connected. All later frames carry the bytes of that connection.
 	Tunnel(grpc.BidiStreamingServer[TunnelFrame, TunnelFrame]) error
+	// Sends a test email from this server. Only members may call it.
+	TestMail(context.Context, *MailRequest) (*MailTrial, error)
 	mustEmbedUnimplementedPeersServer()
 }
 
@@ -157,6 +172,9 @@ func (UnimplementedPeersServer) FetchFile(*FetchFileRequest, grpc.ServerStreamin
 }
 func (UnimplementedPeersServer) Tunnel(grpc.BidiStreamingServer[TunnelFrame, TunnelFrame]) error {
 	return status.Error(codes.Unimplemented, "method Tunnel not implemented")
+}
+func (UnimplementedPeersServer) TestMail(context.Context, *MailRequest) (*MailTrial, error) {
+	return nil, status.Error(codes.Unimplemented, "method TestMail not implemented")
 }
 func (UnimplementedPeersServer) mustEmbedUnimplementedPeersServer() {}
 func (UnimplementedPeersServer) testEmbeddedByValue()               {}
@@ -222,6 +240,24 @@ func _Peers_Tunnel_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Peers_TunnelServer = grpc.BidiStreamingServer[TunnelFrame, TunnelFrame]
 
+func _Peers_TestMail_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MailRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeersServer).TestMail(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peers_TestMail_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeersServer).TestMail(ctx, req.(*MailRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Peers_ServiceDesc is the grpc.ServiceDesc for Peers service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -232,6 +268,10 @@ var Peers_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Join",
 			Handler:    _Peers_Join_Handler,
+		},
+		{
+			MethodName: "TestMail",
+			Handler:    _Peers_TestMail_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{
@@ -679,6 +719,7 @@ const (
 	Admin_Outside_FullMethodName        = "/parley.v1.Admin/Outside"
 	Admin_RevokeDomain_FullMethodName   = "/parley.v1.Admin/RevokeDomain"
 	Admin_Provider_FullMethodName       = "/parley.v1.Admin/Provider"
+	Admin_Mail_FullMethodName           = "/parley.v1.Admin/Mail"
 	Admin_Preview_FullMethodName        = "/parley.v1.Admin/Preview"
 	Admin_ImportSite_FullMethodName     = "/parley.v1.Admin/ImportSite"
 	Admin_ImportMessages_FullMethodName = "/parley.v1.Admin/ImportMessages"
@@ -721,6 +762,8 @@ type AdminClient interface {
 	RevokeDomain(ctx context.Context, in *RevokeDomainRequest, opts ...grpc.CallOption) (*RevokeDomainReply, error)
 	// Provider reads or tries the provider of company sign-in.
 	Provider(ctx context.Context, in *ProviderRequest, opts ...grpc.CallOption) (*ProviderReply, error)
+	// Returns the SMTP relay, and optionally tests it. It changes nothing in the cluster.
+	Mail(ctx context.Context, in *MailRequest, opts ...grpc.CallOption) (*MailReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error)
 	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
@@ -920,6 +963,16 @@ func (c *adminClient) Provider(ctx context.Context, in *ProviderRequest, opts ..
 	return out, nil
 }
 
+func (c *adminClient) Mail(ctx context.Context, in *MailRequest, opts ...grpc.CallOption) (*MailReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MailReply)
+	err := c.cc.Invoke(ctx, Admin_Mail_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminClient) Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Reply)
@@ -1026,6 +1079,8 @@ type AdminServer interface {
 	RevokeDomain(context.Context, *RevokeDomainRequest) (*RevokeDomainReply, error)
 	// Provider reads or tries the provider of company sign-in.
 	Provider(context.Context, *ProviderRequest) (*ProviderReply, error)
+	// Returns the SMTP relay, and optionally tests it. It changes nothing in the cluster.
+	Mail(context.Context, *MailRequest) (*MailReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(context.Context, *PreviewErasure) (*Reply, error)
 	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
@@ -1094,6 +1149,9 @@ func (UnimplementedAdminServer) RevokeDomain(context.Context, *RevokeDomainReque
 }
 func (UnimplementedAdminServer) Provider(context.Context, *ProviderRequest) (*ProviderReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Provider not implemented")
+}
+func (UnimplementedAdminServer) Mail(context.Context, *MailRequest) (*MailReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Mail not implemented")
 }
 func (UnimplementedAdminServer) Preview(context.Context, *PreviewErasure) (*Reply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Preview not implemented")
@@ -1408,6 +1466,24 @@ func _Admin_Provider_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_Mail_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MailRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Mail(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Mail_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Mail(ctx, req.(*MailRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Admin_Preview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PreviewErasure)
 	if err := dec(in); err != nil {
@@ -1560,6 +1636,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Provider",
 			Handler:    _Admin_Provider_Handler,
+		},
+		{
+			MethodName: "Mail",
+			Handler:    _Admin_Mail_Handler,
 		},
 		{
 			MethodName: "Preview",

@@ -155,6 +155,8 @@ func (r *reader) reply() *Reply {
 			m.UserGroups = once(&in, m.UserGroups, &UserGroupList{})
 		case 950<<3 | block:
 			m.Emoji = once(&in, m.Emoji, &EmojiList{})
+		case 960<<3 | block:
+			m.Email = once(&in, m.Email, &EmailState{})
 		default:
 			in.odd = true
 		}

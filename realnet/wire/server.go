@@ -38,6 +38,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.Erased, w.Preview = encodeErased(r.Erased), encodePreview(r.Preview)
 	w.Choices = encodeChoices(r.Choices)
 	w.Emoji = encodeEmojiList(r.Emoji)
+	w.Email = encodeEmailState(r.Email)
 	w.Factors = encodeFactors(r.Factors)
 	w.Reports, w.Actions = encodeReports(r.Reports), encodeActions(r.Actions)
 	w.UserGroups = encodeUserGroups(r.UserGroups)

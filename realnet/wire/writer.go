@@ -156,6 +156,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Emoji != nil {
 		w.rare(950, m.Emoji)
 	}
+	if m.Email != nil {
+		w.rare(960, m.Email)
+	}
 	w.bool(980, m.Forwarded)
 	w.close(at)
 }

@@ -105,8 +105,8 @@ func (n *Notifier) TextFetched(alert *chat.Alert, msg *chat.Message) {
 	t.list = slices.Delete(t.list, 0, max(len(t.list)-maxTexts, 0))
 }
 
-// isSilent says whether an account's alerts have to wait: for the end of a pause or of quiet hours, or for the clock.
-func isSilent(h Host, uid chat.UID) bool {
+// IsSilent says whether an account's alerts have to wait: for the end of a pause or of quiet hours, or for the clock.
+func IsSilent(h Host, uid chat.UID) bool {
 	settings := h.Chat().NotifySettings(uid)
 	if settings.PausedUntil == 0 && !settings.HasQuietHours() {
 		return false

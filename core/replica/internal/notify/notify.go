@@ -131,7 +131,7 @@ func (n *Notifier) Tend(h Host) {
 		if len(h.Chat().Alerts(uid)) == 0 {
 			continue
 		}
-		silent := isSilent(h, uid)
+		silent := IsSilent(h, uid)
 		for _, sub := range h.Chat().Subscriptions(uid) {
 			n.serveSubscription(h, uid, &sub, silent)
 		}
@@ -158,7 +158,7 @@ func (n *Notifier) serveSubscription(h Host, uid chat.UID, sub *chat.Subscriptio
 		return
 	}
 	content, complete := n.contentOf(h, uid, due)
-	if n.stillLeads(h) && complete {
+	if n.HoldsLease(h) && complete {
 		t.request = n.startNotification(h, uid, sub, content, t.short, nil)
 		n.next = uid + 1
 		if service.begun++; service.begun == maxInRound {
@@ -207,9 +207,9 @@ func (t *target) hasHanded(alert *chat.Alert) bool {
 	})
 }
 
-// stillLeads says that a majority has lately taken this replica for the leader. A leader that is cut off has an old
+// HoldsLease says that a majority has lately taken this replica for the leader. A leader that is cut off has an old
 // state: it might send to a device that has ended. It asks again before the last answer is too old.
-func (n *Notifier) stillLeads(h Host) bool {
+func (n *Notifier) HoldsLease(h Host) bool {
 	if !n.confirming && h.Now()+n.holdCalls >= n.leadsUntil {
 		n.confirming = true
 		h.ConfirmLead()

@@ -198,6 +198,20 @@ func (c *Clock) EndLocalTimes() {
 	c.local.outdated = false
 }
 
+// ExtendLocalTimes is EndLocalTimes for a second user of LocalTime. Its query also keeps the zones that are already
+// known or wanted, because otherwise the two users would keep replacing each other's zones.
+func (c *Clock) ExtendLocalTimes(now time.Duration) {
+	if l := &c.local; l.outdated {
+		zones := slices.Concat(l.needed, c.wanted.local)
+		if now-l.readAt < clockGoodFor {
+			zones = append(zones, l.covered...)
+		}
+		slices.Sort(zones)
+		l.needed = slices.Compact(zones)
+	}
+	c.EndLocalTimes()
+}
+
 // Zone returns the rules of a zone around a date, or nil if the shell does not know the zone. If known is false, the
 // next query asks for the rules.
 func (c *Clock) Zone(name string, date int64) (rules *ZoneRules, known bool) {

@@ -1,0 +1,192 @@
+package chat
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"parley/core/row"
+)
+
+// Email is specified in rules/email.md. This package decides which emails are owed to whom, and
+// core/replica/internal/mailer sends them.
+
+// Mail is the part of a State that concerns email.
+type Mail struct{ s *State }
+
+// Mail returns the email state.
+func (s *State) Mail() Mail { return Mail{s} }
+
+type mailState struct {
+	config   mailConfig
+	accounts []*emailAccount // by account
+	queue    rowSet[queuedLetter]
+	unsent   int // missed messages and open batches of all accounts
+}
+
+// mailConfig is zero until a relay is first configured.
+type mailConfig struct {
+	MailRelay
+	since uint64 // position of the first SetMailRelay
+	epoch uint64 // of the cluster that may send: see restore.go
+}
+
+// MailRelay is the cluster's SMTP configuration. The zero value turns email off.
+type MailRelay struct {
+	Server    string // host:port
+	From      string // the sender's address
+	PublicURL string // the base of all links
+	Options   string // settings that only the shell interprets. It never contains the password
+	NoResets  bool   // password resets by email are turned off
+	DelayNs   int64  // how long a message must stay unread before it is reported; 0: 15 minutes
+}
+
+const (
+	hourNs         = 3600 * second
+	maxMailOptions = 32 << 10
+	maxMailURL     = 512
+)
+
+// MailOff means that the cluster has no SMTP relay.
+// Rejected: ask an operator to run `parleyd mail set`.
+const MailOff Code = "E_MAIL_OFF"
+
+// IsOn reports whether a relay is configured.
+func (r MailRelay) IsOn() bool { return r.Server != "" }
+
+func (r MailRelay) delayNs() int64 { return cmp.Or(r.DelayNs, hourNs/4) }
+
+// intervalNs is the minimum time between two missed-message emails to one account.
+func (r MailRelay) intervalNs() int64 { return 4 * r.delayNs() }
+
+// Check returns the reason why a cluster would reject the configuration, or nil.
+func (r MailRelay) Check() error {
+	isWord := func(text string) bool {
+		return text != "" && len(text) <= maxMailURL && validLine(text) && !strings.Contains(text, " ")
+	}
+	isWeb := strings.HasPrefix(r.PublicURL, "https://") || strings.HasPrefix(r.PublicURL, "http://")
+	switch {
+	case r == MailRelay{}:
+		return nil
+	case !isWord(r.Server):
+		return fmt.Errorf("invalid relay %.80q: expected HOST:PORT", r.Server)
+	case !isWord(r.PublicURL) || !isWeb:
+		return fmt.Errorf("invalid public URL %.80q: expected one like https://chat.example.com", r.PublicURL)
+	case len(r.Options) > maxMailOptions:
+		return errors.New("the relay's options and CA certificates are too large")
+	case r.DelayNs != 0 && (r.DelayNs < second || r.DelayNs > dayNs):
+		return errors.New("the delay must be between 1 second and 24 hours")
+	}
+	return CheckEmail(r.From)
+}
+
+// Relay returns the current configuration.
+func (m Mail) Relay() MailRelay { return m.s.mail.config.MailRelay }
+
+// IsUnconfirmed reports whether a cluster with this epoch has inherited its email state from a backup, and must send
+// nothing until ConfirmRestore.
+func (m Mail) IsUnconfirmed(epoch uint64) bool {
+	return m.s.mail.config.IsOn() && m.s.mail.config.epoch != epoch
+}
+
+// SetMailRelay configures email. Turning it off discards unsent emails, but keeps the accounts' addresses.
+type SetMailRelay struct {
+	Relay MailRelay
+	Epoch uint64 // of the cluster. Only the first is recorded, so reconfiguring does not confirm a restore
+}
+
+func (SetMailRelay) info() Info {
+	return Info{Kind: 150, Name: "setmailrelay", Level: Safeguards, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
+}
+
+func (c SetMailRelay) appendTo(b []byte) []byte {
+	r := &c.Relay
+	b = appendText(appendText(appendText(appendText(b, r.Server), r.From), r.PublicURL), r.Options)
+	return appendNumber(appendNumber(appendFlag(b, r.NoResets), zigzag(r.DelayNs)), c.Epoch)
+}
+
+func (SetMailRelay) decode(r *reader) Command {
+	return SetMailRelay{MailRelay{r.text(), r.text(), r.text(), r.text(), r.flag(), unzigzag(r.number())}, r.number()}
+}
+
+func (c SetMailRelay) apply(s *State, x execution) {
+	m := s.Mail()
+	config := &s.mail.config
+	switch {
+	case c.Relay.Check() != nil:
+		x.out.Result.Code = BadSetting
+		return
+	case c.Relay == config.MailRelay:
+		return
+	case config.since == 0:
+		config.since = x.at.Index
+		config.epoch = c.Epoch
+	}
+	config.MailRelay = c.Relay
+	for _, text := range []*string{&config.Server, &config.From, &config.PublicURL, &config.Options} {
+		*text = strings.Clone(*text)
+	}
+	s.touchRow(mailRelayTable, rowKey{})
+	x.out.WebPushChanged = true // tells all clients to reload their notification settings
+	if !m.OffersResets() {
+		m.cancelResets()
+	}
+	if !config.IsOn() {
+		m.dropLetters(func(*queuedLetter) bool { return true })
+		for _, e := range s.mail.accounts {
+			m.dropMissed(e, everyAlert)
+		}
+	}
+}
+
+func (c SetMailRelay) audit(*Outcome) string {
+	if !c.Relay.IsOn() {
+		return "turned email off"
+	}
+	return "set the mail relay to " + c.Relay.Server
+}
+
+// confirmRestore also cancels emailed reset links, which may have been used since the backup.
+func (m Mail) confirmRestore(epoch uint64) {
+	if config := &m.s.mail.config; config.since != 0 && config.epoch != epoch {
+		config.epoch = epoch
+		m.s.touchRow(mailRelayTable, rowKey{})
+		m.cancelResets()
+	}
+}
+
+func (r *mailConfig) columns(c *columns) {
+	numberColumn(c, "id", new(uint64))
+	numberColumn(c, "since", &r.since)
+	numberColumn(c, "epoch", &r.epoch)
+	numberColumn(c, "delay", &r.DelayNs)
+	c.flag("no_resets", &r.NoResets)
+	c.text("server", &r.Server)
+	c.text("sender", &r.From)
+	c.text("public_url", &r.PublicURL)
+	c.blob("options", &r.Options)
+}
+
+var mailRelayTable = &row.Table{Name: "mail_relay", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(mailConfig))}
+
+var mailRelayState = &table{
+	Table: mailRelayTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded
+	loadRow: loadMailRelay, salvage: salvagedAt(Safeguards, loadMailRelay),
+	rowAt: mailRelayRow, rows: singleRow(mailRelayRow),
+}
+
+func mailRelayRow(s *State, _ rowKey) (row.Row, bool) {
+	return rowOf(mailRelayTable, &s.mail.config), s.mail.config.since != 0
+}
+
+func loadMailRelay(s *State, v []row.Value) error {
+	var config mailConfig
+	readRow(v, &config)
+	if config.since == 0 || config.Check() != nil {
+		return errors.New("the mail relay is invalid")
+	}
+	s.mail.config = config
+	return nil
+}

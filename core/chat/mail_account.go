@@ -1,0 +1,137 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+
+	"parley/core/row"
+)
+
+// Email is an account's address and its status. Only the owner and administrators may see the address.
+type Email struct {
+	Address string
+	Pending string // an address that is waiting for confirmation
+	FromSSO bool   // the identity provider verified Address, so it only receives notifications
+	Off     bool   // the user has turned off missed-message emails
+	Bounced bool   // the relay permanently rejected Address, which stops missed-message emails
+	Version uint64 // position of the entry that set Address
+}
+
+// emailAccount is the email state of a living account. It outlasts the address, so that removing the address does not
+// reset the rate limits.
+type emailAccount struct {
+	account UID
+	Email
+	confirm, reset emailedLink
+
+	missed []Alert // unread mentions and direct messages that have not been reported, by message
+	batch  uint64  // position of the entry that opened a batch of all earlier missed messages; 0: none is open
+	nextAt int64   // cluster time before which no batch is opened
+}
+
+// Email returns the email status of an account, or zero if there is no such account.
+func (m Mail) Email(uid UID) Email {
+	if e := m.find(uid); e != nil {
+		return e.Email
+	}
+	return Email{}
+}
+
+func compareEmailAccount(e *emailAccount, uid UID) int { return cmp.Compare(e.account, uid) }
+
+func (m Mail) find(uid UID) *emailAccount { return lookup(m.s.mail.accounts, uid, compareEmailAccount) }
+
+// email returns nil for an account that has never used email.
+func (a *account) email() *emailAccount {
+	if a.extra == nil {
+		return nil
+	}
+	return a.extra.email
+}
+
+// edit finds or creates an account's email state, and marks its row as changed.
+func (m Mail) edit(a *account) *emailAccount {
+	if a.email() == nil {
+		m.add(a, &emailAccount{account: a.uid})
+	}
+	m.touch(a.email())
+	return a.email()
+}
+
+func (m Mail) touch(e *emailAccount) { m.s.touchRow(emailTable, rowKey{uint64(e.account)}) }
+
+func (m Mail) add(a *account, e *emailAccount) {
+	a.editExtras().email = e
+	m.s.mail.accounts = insert(m.s.mail.accounts, e, a.uid, compareEmailAccount)
+	m.s.mail.unsent += int(bit(e.batch != 0))
+}
+
+func (e *emailAccount) columns(c *columns) {
+	numberColumn(c, "account", &e.account)
+	numberColumn(c, "version", &e.Version)
+	numberColumn(c, "batch", &e.batch)
+	numberColumn(c, "next_at", &e.nextAt)
+	c.flag("from_sso", &e.FromSSO)
+	c.flag("unsubscribed", &e.Off)
+	c.flag("bounced", &e.Bounced)
+	c.text("address", &e.Address)
+	c.text("pending", &e.Pending)
+	numberColumn(c, "confirm_expires", &e.confirm.expires)
+	numberColumn(c, "confirm_refilled", &e.confirm.refilled)
+	c.array("confirm_hash", e.confirm.hash[:])
+	numberColumn(c, "reset_expires", &e.reset.expires)
+	numberColumn(c, "reset_refilled", &e.reset.refilled)
+	c.array("reset_hash", e.reset.hash[:])
+}
+
+var emailTable = &row.Table{Name: "email", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(emailAccount))}
+
+var emailState = &table{
+	Table: emailTable, check: checkUnsentMail,
+	loadRow: loadEmail, salvage: salvagedAt(Safeguards, loadEmail), forget: forgetEmail,
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if e := s.Mail().find(UID(key[0])); e != nil {
+			return rowOf(emailTable, e), true
+		}
+		return row.Row{}, false
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, e := range s.mail.accounts {
+			each(rowOf(emailTable, e))
+		}
+	},
+}
+
+func loadEmail(s *State, v []row.Value) error {
+	e := new(emailAccount)
+	readRow(v, e)
+	isValid := func(address string) bool { return address == "" || CheckEmail(address) == nil }
+	a := s.byUID(e.account)
+	if !a.isLiving() || a.email() != nil || !isValid(e.Address) || !isValid(e.Pending) {
+		return fmt.Errorf("account %d cannot have this email address", e.account)
+	}
+	s.Mail().add(a, e)
+	return nil
+}
+
+// forgetEmail also deletes the account's missed messages and queued emails.
+func forgetEmail(s *State, d deletion) {
+	m := s.Mail()
+	m.dropLetters(func(l *queuedLetter) bool { return l.account == d.account.uid })
+	if e := d.account.email(); e != nil {
+		m.dropMissed(e, everyAlert)
+		m.setBatch(e, 0)
+		s.mail.accounts = without(s.mail.accounts, e.account, compareEmailAccount)
+	}
+}
+
+func checkUnsentMail(s *State) error {
+	unsent := 0
+	for _, e := range s.mail.accounts {
+		unsent += len(e.missed) + int(bit(e.batch != 0))
+	}
+	if unsent != s.mail.unsent {
+		return fmt.Errorf("%d missed messages and batches, but %d are counted", unsent, s.mail.unsent)
+	}
+	return nil
+}

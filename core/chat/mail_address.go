@@ -1,0 +1,217 @@
+package chat
+
+import "strings"
+
+// The commands in this file manage an account's email address.
+
+// The errors of email addresses.
+const (
+	// TooManyEmails means that the account has requested too many confirmation emails, or the cluster's mail queue is
+	// full.
+	// Rejected: try again in an hour. Operators can check the relay with `parleyd mail test`.
+	TooManyEmails Code = "E_TOO_MANY_EMAILS"
+	// NoSuchConfirmation means that the confirmation link is invalid, expired, already used or for another account.
+	// Rejected: sign in to the account that added the address, or add the address again to get a new link.
+	NoSuchConfirmation Code = "E_NO_SUCH_CONFIRMATION"
+)
+
+const (
+	confirmLifeNs = dayNs
+	confirmBurst  = 5
+)
+
+// SetEmail sends a confirmation link to an address. The account keeps its current address until ConfirmEmail. The
+// device needs a fresh proof, because otherwise a stolen device could take over the account with a password reset.
+type SetEmail struct {
+	Address string
+	Link    MailLink
+}
+
+func (SetEmail) info() Info {
+	return Info{Kind: 151, Name: "setemail", Level: Safeguards, From: FromAccounts, Rate: Writing}
+}
+
+func (c SetEmail) appendTo(b []byte) []byte { return c.Link.appendTo(appendText(b, c.Address)) }
+func (SetEmail) decode(r *reader) Command   { return SetEmail{r.text(), r.mailLink()} }
+
+func (c SetEmail) apply(s *State, x execution) {
+	m := s.Mail()
+	a := x.caller()
+	x.out.Result.Code = c.refusal(s, x)
+	if x.out.Result.Code != OK {
+		return
+	}
+	e := m.edit(a)
+	e.Pending = strings.Clone(c.Address)
+	e.confirm.issue(c.Link, x.at.Time, confirmLifeNs)
+	m.enqueue(x, queuedLetter{kind: ConfirmMail, account: a.uid, to: c.Address, link: c.Link}, confirmLifeNs)
+	x.out.notifyChanged(a)
+}
+
+func (c SetEmail) refusal(s *State, x execution) Code {
+	switch code := s.Mail().refuseLetter(c.Address, c.Link); {
+	case x.caller().program:
+		return IsBot
+	case code != OK:
+		return code
+	case x.caller().email() != nil && !x.caller().email().confirm.mayIssue(x.at.Time, confirmBurst):
+		return TooManyEmails
+	}
+	return s.refuseUnproved(x)
+}
+
+// ConfirmEmail makes the caller's pending address the account's address. The link only works for a signed-in device
+// of that account, so a stranger who receives it because of a typo cannot confirm it and then reset the password.
+type ConfirmEmail struct {
+	Hash InviteHash // of the link's code
+}
+
+func (ConfirmEmail) info() Info {
+	return Info{Kind: 152, Name: "confirmemail", Level: Safeguards, From: FromAccounts, Rate: Writing}
+}
+
+func (c ConfirmEmail) appendTo(b []byte) []byte { return append(b, c.Hash[:]...) }
+func (ConfirmEmail) decode(r *reader) Command   { return ConfirmEmail{InviteHash(r.token())} }
+
+func (c ConfirmEmail) apply(s *State, x execution) {
+	m := s.Mail()
+	a := x.caller()
+	e := a.email()
+	if e == nil || !e.confirm.accepts(c.Hash, x.at.Time) {
+		x.out.Result.Code = NoSuchConfirmation
+		return
+	}
+	if e.Pending != e.Address {
+		m.notifyOldAddress(x, a)
+	}
+	m.edit(a).Email = Email{Address: e.Pending, Version: x.at.Index}
+	m.cancelLinks(a)
+	x.out.notifyChanged(a)
+}
+
+// RemoveEmail removes an account's address and any pending address.
+type RemoveEmail struct {
+	Name string // empty: the caller's own account. Only administrators and operators may name another
+}
+
+func (RemoveEmail) info() Info {
+	return Info{Kind: 153, Name: "removeemail", Level: Safeguards, From: FromAccounts | FromOperators, Rate: Writing,
+		WhenDiskIsShort: true}
+}
+
+func (c RemoveEmail) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+func (RemoveEmail) decode(r *reader) Command   { return RemoveEmail{r.text()} }
+
+func (c RemoveEmail) apply(s *State, x execution) {
+	a, code := s.deviceOwner(x.device, c.Name)
+	if code != OK {
+		x.out.Result.Code = code
+		return
+	}
+	x.out.Result.UID = a.uid
+	if s.Mail().Email(a.uid).Address != "" && a.uid != x.by() {
+		x.out.Name = a.name
+	}
+	s.Mail().revokeAddress(x, a)
+}
+
+// The audit log never contains an address, because erasure does not reach it.
+func (RemoveEmail) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "removed the email address of " + out.Name
+}
+
+// revokeAddress removes an account's address and sends a last email to say so.
+func (m Mail) revokeAddress(x execution, a *account) {
+	m.notifyOldAddress(x, a)
+	m.removeAddress(a, x.out)
+}
+
+func (m Mail) notifyOldAddress(x execution, a *account) {
+	if old := m.Email(a.uid).Address; old != "" && m.Relay().IsOn() {
+		m.enqueue(x, queuedLetter{kind: ChangedMail, account: a.uid, to: old}, AlertLifeNs)
+	}
+}
+
+func (m Mail) removeAddress(a *account, out *Outcome) {
+	if a.email() == nil {
+		return
+	}
+	e := m.edit(a)
+	e.Email = Email{Off: e.Off || e.FromSSO} // the next sign-in restores an SSO address, but must not resume the emails
+	m.cancelLinks(a)
+	m.dropMissed(e, everyAlert)
+	out.notifyChanged(a)
+}
+
+// cancelLinks cancels the confirmation link and the reset link that were emailed for an account.
+func (m Mail) cancelLinks(a *account) {
+	if a.email() != nil {
+		e := m.edit(a)
+		e.Pending = ""
+		e.confirm.cancel()
+		e.reset.cancel()
+	}
+}
+
+// adoptSSOAddress stores an address that the identity provider has verified, unless the user has confirmed one.
+func (m Mail) adoptSSOAddress(at Stamp, a *account, address string) {
+	old := m.Email(a.uid)
+	isReplaceable := old.Address == "" || old.FromSSO
+	if m.Relay().IsOn() && isReplaceable && address != old.Address && CheckEmail(address) == nil {
+		m.edit(a).Email = Email{
+			Address: strings.Clone(address), Pending: old.Pending, FromSSO: true, Off: old.Off, Version: at.Index,
+		}
+	}
+}
+
+// SetEmailNotify turns the caller's missed-message emails on or off. Turning them on also retries an address that has
+// bounced.
+type SetEmailNotify struct{ On bool }
+
+func (SetEmailNotify) info() Info {
+	return Info{Kind: 154, Name: "setemailnotify", Level: Safeguards, From: FromAccounts, Rate: Writing,
+		WhenDiskIsShort: true}
+}
+
+func (c SetEmailNotify) appendTo(b []byte) []byte    { return appendFlag(b, c.On) }
+func (SetEmailNotify) decode(r *reader) Command      { return SetEmailNotify{r.flag()} }
+func (c SetEmailNotify) apply(s *State, x execution) { s.Mail().subscribe(x.caller(), c.On, x.out) }
+
+func (m Mail) subscribe(a *account, on bool, out *Outcome) {
+	e := m.edit(a)
+	e.Off = !on
+	if on {
+		e.Bounced = false
+	} else {
+		m.dropMissed(e, everyAlert)
+	}
+	out.notifyChanged(a)
+}
+
+// StopMail is a one-click unsubscription whose token a server has verified. It does nothing if the account's address
+// has changed since the email was sent. Result.Sent reports whether it applied.
+type StopMail struct {
+	Account UID
+	Version uint64 // see Email.Version
+}
+
+func (StopMail) info() Info {
+	return Info{Kind: 155, Name: "stopmail", Level: Safeguards, From: FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true, Background: true}
+}
+
+func (c StopMail) appendTo(b []byte) []byte {
+	return appendNumber(appendNumber(b, uint64(c.Account)), c.Version)
+}
+
+func (StopMail) decode(r *reader) Command { return StopMail{UID(r.number()), r.number()} }
+
+func (c StopMail) apply(s *State, x execution) {
+	if e := s.Mail().Email(c.Account); e.Address != "" && e.Version == c.Version {
+		s.Mail().subscribe(s.byUID(c.Account), false, x.out)
+		x.out.Result.Sent = true
+	}
+}

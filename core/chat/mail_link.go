@@ -1,0 +1,192 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+)
+
+// MailLink identifies the secret code in an emailed link without revealing it. Servers derive the code from Seed, the
+// recipient and the cluster secret, so any leader can send the email, but a reader of the log or a backup cannot use
+// the link. Only servers fill it in: the client protocol has no such field.
+type MailLink struct {
+	Seed [32]byte
+	Hash InviteHash // of the code
+}
+
+func (l MailLink) appendTo(b []byte) []byte { return append(append(b, l.Seed[:]...), l.Hash[:]...) }
+
+func (r *reader) mailLink() MailLink { return MailLink{r.token(), InviteHash(r.token())} }
+
+// emailedLink is an account's newest link of one kind, with a token bucket that gains one token per hour.
+type emailedLink struct {
+	hash     InviteHash // kept after cancellation, so that a retried request cannot revive the link
+	expires  int64      // cluster time; 0: cancelled
+	refilled int64      // cluster time at which the bucket is full again
+}
+
+func (l *emailedLink) accepts(hash InviteHash, now int64) bool {
+	return l.hash == hash && now < l.expires
+}
+func (l *emailedLink) mayIssue(now, burst int64) bool { return l.refilled-now <= (burst-1)*hourNs }
+func (l *emailedLink) cancel()                        { l.expires = 0 }
+
+func (l *emailedLink) issue(link MailLink, now, lifeNs int64) {
+	*l = emailedLink{hash: link.Hash, expires: now + lifeNs, refilled: max(l.refilled, now) + hourNs}
+}
+
+const (
+	// A reset link lasts until the next one may be requested. Someone who exhausts another user's requests therefore
+	// always leaves a working link in that user's mailbox.
+	mailResetLifeNs = hourNs
+	mailResetBurst  = 3
+	maxMailResets   = 100 // open links in the whole cluster
+)
+
+// RequestReset emails a reset link for UseReset. Anyone can trigger it, so it changes nothing except the account's
+// previous emailed link. It always succeeds, and Result.Sent reports whether an email was queued.
+type RequestReset struct {
+	Account UID
+	Address string // for which Link was derived
+	Link    MailLink
+}
+
+func (RequestReset) info() Info {
+	return Info{Kind: 156, Name: "requestreset", Level: Safeguards, From: FromOperators, Rate: Unlimited,
+		Background: true}
+}
+
+func (c RequestReset) appendTo(b []byte) []byte {
+	return c.Link.appendTo(appendText(appendNumber(b, uint64(c.Account)), c.Address))
+}
+
+func (RequestReset) decode(r *reader) Command {
+	return RequestReset{UID(r.number()), r.text(), r.mailLink()}
+}
+
+func (c RequestReset) apply(s *State, x execution) {
+	m := s.Mail()
+	now := x.at.Time
+	isOpen := func(e *emailAccount) bool { return now < e.reset.expires }
+	switch e := m.find(c.Account); {
+	case !m.mayReset(e), e.Address != c.Address, m.refuseLetter(c.Address, c.Link) != OK:
+	case e.reset.hash == c.Link.Hash: // a retry
+	case !e.reset.mayIssue(now, mailResetBurst), count(s.mail.accounts, isOpen) >= maxMailResets:
+	default:
+		e.reset.issue(c.Link, now, mailResetLifeNs)
+		m.touch(e)
+		m.enqueue(x, queuedLetter{kind: ResetMail, account: e.account, to: e.Address, link: c.Link}, mailResetLifeNs)
+		x.out.Result.Sent = true
+	}
+}
+
+// OffersResets reports whether users can request a reset link by email.
+func (m Mail) OffersResets() bool {
+	return m.Relay().IsOn() && !m.Relay().NoResets && !m.s.settings.OpenAuth
+}
+
+// mayReset is checked when a link is requested, sent and used. A link can only replace a password that would itself be
+// accepted. Accounts that use SSO have no password, even after the provider is turned off.
+func (m Mail) mayReset(e *emailAccount) bool {
+	if e == nil || e.Address == "" || e.FromSSO || !m.OffersResets() {
+		return false
+	}
+	a := m.s.byUID(e.account)
+	return !a.suspended && a.hash != noPassword && !m.s.mustLink(a)
+}
+
+func (m Mail) hasReset(uid UID, hash InviteHash, now int64) bool {
+	e := m.find(uid)
+	return m.mayReset(e) && e.reset.accepts(hash, now)
+}
+
+func (m Mail) cancelResets() {
+	for _, e := range m.s.mail.accounts {
+		if e.reset.expires != 0 {
+			e.reset.cancel()
+			m.touch(e)
+		}
+	}
+}
+
+// maxResetRequests limits how many accounts with the same address get a link from one request.
+const maxResetRequests = 5
+
+// ResetRequests returns a command, without its Link, for each eligible account with this name or address. Servers
+// resolve the text first because it may be a mistyped password, which must not enter the log.
+func (m Mail) ResetRequests(nameOrAddress string) (list []RequestReset) {
+	uid, _ := m.s.Lookup(nameOrAddress)
+	for _, e := range m.s.mail.accounts {
+		matches := e.account == uid || strings.EqualFold(e.Address, nameOrAddress)
+		if matches && m.mayReset(e) && len(list) < maxResetRequests {
+			list = append(list, RequestReset{Account: e.account, Address: e.Address})
+		}
+	}
+	return list
+}
+
+// MailInvite creates a single-use invitation and emails it. The address is forgotten once the email is sent.
+// Result.Sent reports whether an email was queued.
+type MailInvite struct {
+	Address string
+	Name    string // an unclaimed imported account, as in CreateReset; empty: a new user, as in CreateInvite
+	LifeNs  int64
+
+	Admin, Guest bool // the role of a new user
+	KeepOpen     bool // do nothing if the imported account already has an open link
+
+	Link MailLink
+}
+
+func (MailInvite) info() Info {
+	return Info{Kind: 157, Name: "mailinvite", Level: Safeguards, From: FromAdmins | FromOperators, Rate: Writing}
+}
+
+func (c MailInvite) appendTo(b []byte) []byte {
+	b = appendNumber(appendText(appendText(b, c.Address), c.Name), zigzag(c.LifeNs))
+	return c.Link.appendTo(appendFlag(appendFlag(appendFlag(b, c.Admin), c.Guest), c.KeepOpen))
+}
+
+func (MailInvite) decode(r *reader) Command {
+	return MailInvite{r.text(), r.text(), unzigzag(r.number()), r.flag(), r.flag(), r.flag(), r.mailLink()}
+}
+
+func (c MailInvite) apply(s *State, x execution) {
+	result := &x.out.Result
+	result.Code = s.Mail().refuseLetter(c.Address, c.Link)
+	switch a := s.names[fold(c.Name)]; {
+	case result.Code != OK:
+	case a != nil && !s.isUnclaimed(a):
+		result.Code = NotAllowed
+	case c.isRedundant(s, a, x.at.Time):
+		return
+	case c.Name == "":
+		CreateInvite{Hash: c.Link.Hash, Uses: 1, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest}.apply(s, x)
+	default:
+		CreateReset{Name: c.Name, Hash: c.Link.Hash, LifeNs: c.LifeNs}.apply(s, x)
+	}
+	if result.Code == OK {
+		letter := queuedLetter{kind: InviteMail, account: result.UID, by: x.by(), to: c.Address, link: c.Link}
+		s.Mail().enqueue(x, letter, c.LifeNs)
+		result.Sent = true
+	}
+}
+
+// isRedundant reports whether the command is a retry, or KeepOpen applies. a is the account that it names, or nil.
+func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
+	if a == nil {
+		return s.findInvite(c.Link.Hash) >= 0
+	}
+	return slices.ContainsFunc(s.resets, func(l *resetLink) bool {
+		return l.account == a.uid && now < l.expires && (c.KeepOpen || l.hash == c.Link.Hash)
+	})
+}
+
+func (c MailInvite) audit(out *Outcome) string {
+	switch {
+	case !out.Result.Sent:
+		return ""
+	case c.Name != "":
+		return "emailed an invitation for " + c.Name
+	}
+	return "emailed the invite " + c.Link.Hash.ID() + ": role " + roleName(c.Admin, c.Guest)
+}

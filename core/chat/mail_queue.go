@@ -1,0 +1,225 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// MailKind is the purpose of an email.
+type MailKind uint8
+
+// The kinds of email.
+const (
+	ConfirmMail MailKind = iota + 1 // the link that confirms a new address
+	ChangedMail                     // tells an old address that it was replaced or removed
+	InviteMail                      // an invitation
+	ResetMail                       // a password reset link
+	MissedMail                      // lists unread mentions and direct messages
+)
+
+// Letter contains what is needed to write one email. Entry and Account identify it across retries and leaders.
+type Letter struct {
+	Kind    MailKind
+	Entry   uint64 // position of the entry that queued it
+	Account UID    // the recipient's; 0 for an invitation to a new user
+	Name    string // of Account
+	To      string
+	By      string // InviteMail: the administrator who sent it; empty: an operator
+
+	Link   MailLink
+	LeftNs int64 // how long Link still works
+
+	Version uint64   // MissedMail: see StopMail
+	Missed  []Missed // MissedMail
+}
+
+// LetterID identifies a Letter.
+type LetterID struct {
+	Entry   uint64
+	Account UID
+}
+
+// queuedLetter is an unsent email of any kind except MissedMail. An entry queues at most one.
+type queuedLetter struct {
+	entry       uint64
+	kind        MailKind
+	account, by UID
+	expires     int64 // cluster time
+	to          string
+	link        MailLink
+}
+
+const maxQueuedLetters = 10_000
+
+// refuseLetter returns the reason why a link cannot be emailed to an address.
+func (m Mail) refuseLetter(address string, link MailLink) Code {
+	switch {
+	case !m.Relay().IsOn():
+		return MailOff
+	case CheckEmail(address) != nil, link.Hash == InviteHash{}:
+		return BadEmail
+	case len(m.s.mail.queue) >= maxQueuedLetters:
+		return TooManyEmails
+	}
+	return OK
+}
+
+func (m Mail) enqueue(x execution, l queuedLetter, lifeNs int64) {
+	l.entry = x.at.Index
+	l.expires = x.at.Time + lifeNs
+	l.to = strings.Clone(l.to)
+	m.s.mail.queue.put(m.s, l)
+	x.out.MailQueued = true
+}
+
+func (m Mail) dropLetters(drops func(*queuedLetter) bool) {
+	m.s.mail.queue = slices.DeleteFunc(m.s.mail.queue, func(l queuedLetter) bool {
+		dropped := drops(&l)
+		if dropped {
+			m.s.touchRow(mailQueueTable, l.key())
+		}
+		return dropped
+	})
+}
+
+// IsIdle reports whether no email is queued and none can become due without another entry.
+func (m Mail) IsIdle() bool { return len(m.s.mail.queue)+m.s.mail.unsent == 0 }
+
+// Queued lists the unsent emails. Those that a user is waiting for come first.
+func (m Mail) Queued() []LetterID {
+	var urgent, bulk []LetterID
+	for i := range m.s.mail.queue {
+		if l := &m.s.mail.queue[i]; l.kind == InviteMail {
+			bulk = append(bulk, LetterID{l.entry, l.account})
+		} else {
+			urgent = append(urgent, LetterID{l.entry, l.account})
+		}
+	}
+	for _, e := range m.s.mail.accounts {
+		if e.batch != 0 {
+			bulk = append(bulk, LetterID{e.batch, e.account})
+		}
+	}
+	return append(urgent, bulk...)
+}
+
+// Letter returns an email as it should be sent at a cluster time. It returns false if the email is obsolete, for
+// example because its link was cancelled or its messages were read.
+func (m Mail) Letter(id LetterID, now int64) (Letter, bool) {
+	letter := Letter{Entry: id.Entry, Account: id.Account}
+	if a := m.s.byUID(id.Account); a != nil {
+		letter.Name = a.name
+	}
+	if e := m.batchOwner(id); e != nil {
+		letter.Kind = MissedMail
+		letter.To = e.Address
+		letter.Version = e.Version
+		letter.Missed = m.describeBatch(e, now)
+		return letter, len(letter.Missed) > 0
+	}
+	l, found := m.s.mail.queue.find(rowKey{id.Entry})
+	if !found || now >= l.expires || !m.isCurrent(&l, letter.Name, now) {
+		return Letter{}, false
+	}
+	letter.Kind = l.kind
+	letter.To = l.to
+	letter.Link = l.link
+	letter.LeftNs = l.expires - now
+	if l.by != 0 {
+		letter.By = m.s.AuthorLabel(l.by)
+	}
+	return letter, true
+}
+
+// isCurrent reports whether a letter's link still works. name is that of its account.
+func (m Mail) isCurrent(l *queuedLetter, name string, now int64) bool {
+	switch e := m.find(l.account); {
+	case l.kind == ChangedMail:
+		return true
+	case l.kind == ConfirmMail:
+		return e != nil && e.confirm.accepts(l.link.Hash, now)
+	case l.account == 0:
+		return m.s.findInvite(l.link.Hash) >= 0
+	}
+	return m.s.HasReset(name, l.link.Hash, now)
+}
+
+// Mailed records the leader's progress. Every item is checked again, so a late or repeated entry is harmless.
+type Mailed struct {
+	Done []MailedItem // emails that need no further attempt
+	Due  []UID        // accounts for which to open a batch of missed messages: see Mail.Due
+}
+
+// MailedItem is an email that was accepted, was permanently rejected or has become obsolete.
+type MailedItem struct {
+	Letter  LetterID
+	Bounced bool // the relay rejected the recipient's address
+}
+
+func (Mailed) info() Info {
+	return Info{Kind: 100, Name: "mailed", Level: Safeguards, From: FromLeader, Rate: Unlimited}
+}
+
+func (c Mailed) appendTo(b []byte) []byte {
+	b = appendNumber(b, uint64(len(c.Done)))
+	for _, item := range c.Done {
+		b = appendFlag(appendNumber(appendNumber(b, item.Letter.Entry), uint64(item.Letter.Account)), item.Bounced)
+	}
+	b = appendNumber(b, uint64(len(c.Due)))
+	for _, uid := range c.Due {
+		b = appendNumber(b, uint64(uid))
+	}
+	return b
+}
+
+func (Mailed) decode(r *reader) Command {
+	return Mailed{
+		Done: readList(r, 3, func() MailedItem { return MailedItem{LetterID{r.number(), UID(r.number())}, r.flag()} }),
+		Due:  readList(r, 1, func() UID { return UID(r.number()) }),
+	}
+}
+
+func (c Mailed) apply(s *State, x execution) {
+	m := s.Mail()
+	done := map[uint64]bool{}
+	for _, item := range c.Done {
+		done[item.Letter.Entry] = true
+		if e := m.batchOwner(item.Letter); e != nil {
+			m.closeBatch(x, e, item.Bounced)
+		}
+	}
+	m.dropLetters(func(l *queuedLetter) bool { return done[l.entry] })
+	for _, uid := range c.Due {
+		if e := m.find(uid); e != nil {
+			m.openBatch(x, e)
+		}
+	}
+}
+
+func (l *queuedLetter) columns(c *columns) {
+	numberColumn(c, "entry", &l.entry)
+	numberColumn(c, "kind", &l.kind)
+	numberColumn(c, "account", &l.account)
+	numberColumn(c, "maker", &l.by)
+	numberColumn(c, "expires", &l.expires)
+	c.text("recipient", &l.to)
+	c.array("seed", l.link.Seed[:])
+	c.array("hash", l.link.Hash[:])
+}
+
+func (l queuedLetter) key() rowKey  { return rowKey{l.entry} }
+func (l queuedLetter) row() row.Row { return rowOf(mailQueueTable, &l) }
+
+var mailQueueTable = &row.Table{
+	Name: "mail_queue", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(queuedLetter)),
+}
+
+// forgetEmail deletes the letters of a deleted account.
+var mailQueueState = unownedRowSetTable(mailQueueTable, Safeguards,
+	func(s *State) *rowSet[queuedLetter] { return &s.mail.queue },
+	readIf(func(s *State, l queuedLetter) bool {
+		hasAccounts := (l.account == 0 || s.byUID(l.account).isLiving()) && (l.by == 0 || s.byUID(l.by) != nil)
+		return hasAccounts && l.kind >= ConfirmMail && l.kind < MissedMail && CheckEmail(l.to) == nil
+	}))

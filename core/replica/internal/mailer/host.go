@@ -1,0 +1,71 @@
+package mailer
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica/internal/part"
+)
+
+// Host is the replica as the mailer sees it.
+type Host interface {
+	part.Host
+
+	// Decides reports whether this replica believes that it is the leader, and may propose entries.
+	Decides() bool
+	// HoldsLease reports whether a majority has recently confirmed this leader. If not, the host requests a
+	// confirmation and later calls Wake.
+	HoldsLease() bool
+	// Applied returns the position of the last applied entry.
+	Applied() uint64
+
+	// IsSilent reports whether an account has paused its notifications or is in quiet hours. It also returns true if
+	// the clock has to be read first.
+	IsSilent(chat.UID) bool
+	// EndLocalTimes reads the clock if IsSilent needed it, and then calls Wake.
+	EndLocalTimes()
+
+	// Send passes a request to the shell, which responds with a MailDone.
+	Send(Mail)
+}
+
+// Mail asks the shell for one delivery attempt.
+type Mail struct {
+	ID    uint64
+	Relay chat.MailRelay
+	Team  string // the team's name; may be empty
+	chat.Letter
+}
+
+// MailDone is the result of a Mail.
+type MailDone struct {
+	ID      uint64
+	Outcome Outcome
+	Why     string // explains a failure, and never contains the recipient
+}
+
+// Outcome is the result of a delivery attempt.
+type Outcome uint8
+
+// The outcomes, which package replica documents.
+const (
+	Accepted Outcome = iota + 1
+	Bounced
+	Dropped
+	Deferred
+	Failed
+)
+
+// Status describes the queue, and the attempts that this replica has made since it started.
+type Status struct {
+	On          bool
+	Unconfirmed bool // the cluster was restored, and sends nothing until chat.ConfirmRestore
+	Waiting     int  // queued emails
+
+	Accepted, Bounced, Failed uint64
+
+	// FailingFor is the time from the first to the last failure since the relay last accepted an email, and Failure is
+	// the last reason.
+	FailingFor time.Duration
+	Failure    string
+}

@@ -1,0 +1,262 @@
+package mailer
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica/internal/part"
+)
+
+// Mailer decides which emails to attempt, and when. Its state is not persisted, and its zero value is ready to use.
+type Mailer struct {
+	lastID uint64
+	open   []request // that the shell has not responded to
+
+	accepted, bounced, failed uint64
+
+	leading
+}
+
+// leading is the state that only a leader needs.
+type leading struct {
+	attempts map[chat.LetterID]attempt // of emails that are still queued; looked up only
+	ready    []chat.LetterID           // from the last scan. Its elements are never modified
+	scanAt   time.Duration
+	sendAt   time.Duration // when to continue with ready
+	proposed uint64        // position of the last chat.Mailed
+
+	relay  chat.MailRelay // the configuration to which the backoffs apply
+	outage backoff
+
+	// The failures since the last success. There are none if failure is empty.
+	failure                 string
+	firstFailed, lastFailed time.Duration
+}
+
+type request struct {
+	id     uint64
+	letter chat.LetterID
+}
+
+// attempt is what this leader knows about a queued email.
+type attempt struct {
+	final Outcome // 0: it still has to be sent
+	backoff
+}
+
+type backoff struct {
+	failures int // consecutive
+	retryAt  time.Duration
+}
+
+func (b *backoff) fail(now, longest time.Duration) {
+	b.retryAt = now + min(time.Second<<min(b.failures, 16), longest)
+	b.failures++
+}
+
+const (
+	// MaxOpen limits the concurrent requests to the shell.
+	MaxOpen = 8
+
+	scanEvery = time.Second
+	scanSoon  = 20 * time.Millisecond // after a Wake, so that a burst of entries shares one scan
+
+	longestOutageWait = time.Minute
+	longestLetterWait = 10 * time.Minute
+
+	// maxChecked limits the emails that one step examines, because the chat waits for the step.
+	maxChecked = 256
+)
+
+// Deadline returns the time at which Tend next has work.
+func (m *Mailer) Deadline(h Host) time.Duration {
+	mail := h.Chat().Mail()
+	if mail.IsIdle() || !h.Decides() || !mail.Relay().IsOn() || mail.IsUnconfirmed(h.Epoch()) {
+		return part.Never
+	}
+	return max(min(m.scanAt, m.sendAt), h.Now())
+}
+
+// Wake schedules a scan, because an email was queued or something that emails were waiting for has arrived.
+func (m *Mailer) Wake(now time.Duration) { m.scanAt = min(m.scanAt, now+scanSoon) }
+
+// Tend scans the queue and starts attempts, if either is due.
+func (m *Mailer) Tend(h Host) {
+	if h.Now() < m.Deadline(h) {
+		return
+	}
+	var progress chat.Mailed
+	if h.Now() >= m.scanAt {
+		progress = m.scan(h)
+	}
+	m.send(h)
+	h.EndLocalTimes()
+	if len(progress.Done)+len(progress.Due) > 0 && h.Applied() >= m.proposed {
+		m.proposed = uint64(h.Propose(progress).First)
+	}
+}
+
+// scan lists the emails to attempt, and returns the progress that has not been committed yet.
+func (m *Mailer) scan(h Host) (progress chat.Mailed) {
+	mail := h.Chat().Mail()
+	reconfigured := m.relay != mail.Relay()
+	if reconfigured {
+		m.relay = mail.Relay()
+		m.outage = backoff{}
+	}
+	previous := m.attempts
+	m.attempts = map[chat.LetterID]attempt{}
+	m.scanAt = h.Now() + scanEvery
+	m.ready = nil
+	var retries []chat.LetterID // go last, so that an email that always fails cannot block the others
+	for _, id := range mail.Queued() {
+		a, attempted := previous[id]
+		if !attempted || (reconfigured && a.final == 0) {
+			m.ready = append(m.ready, id)
+			continue
+		}
+		m.attempts[id] = a
+		if a.final != 0 {
+			progress.Done = append(progress.Done, chat.MailedItem{Letter: id, Bounced: a.final == Bounced})
+		} else if h.Now() >= a.retryAt {
+			retries = append(retries, id)
+		}
+	}
+	slices.SortStableFunc(retries, func(a, b chat.LetterID) int {
+		return cmp.Compare(previous[a].retryAt, previous[b].retryAt)
+	})
+	m.ready = append(m.ready, retries...)
+	due := slices.DeleteFunc(mail.Due(h.ClusterNow()), h.IsSilent)
+	progress.Due = due[:min(len(due), chat.MaxItems)]
+	progress.Done = progress.Done[:min(len(progress.Done), chat.MaxItems)]
+	return progress
+}
+
+// send starts as many of the listed emails as it may.
+func (m *Mailer) send(h Host) {
+	m.sendAt = part.Never
+	limit := MaxOpen
+	if m.outage.failures > 0 {
+		limit = 1
+	}
+	for checked := 0; len(m.ready) > 0 && len(m.open) < limit && h.Now() >= m.outage.retryAt; checked++ {
+		if checked == maxChecked {
+			m.sendAt = h.Now() + time.Millisecond
+			return
+		}
+		id := m.ready[0]
+		m.ready = m.ready[1:]
+		if m.needsAttempt(id, h.Now()) {
+			m.start(h, id)
+		}
+	}
+}
+
+func (m *Mailer) needsAttempt(id chat.LetterID, now time.Duration) bool {
+	a := m.attempts[id]
+	isOpen := slices.ContainsFunc(m.open, func(r request) bool { return r.letter == id })
+	return a.final == 0 && now >= a.retryAt && !isOpen
+}
+
+func (m *Mailer) start(h Host, id chat.LetterID) {
+	switch letter, isCurrent := h.Chat().Mail().Letter(id, h.ClusterNow()); {
+	case !isCurrent:
+		m.attempts[id] = attempt{final: Dropped}
+	case letter.Kind == chat.MissedMail && h.IsSilent(id.Account):
+	case !h.HoldsLease():
+		m.ready = nil
+	default:
+		m.lastID++
+		m.open = append(m.open, request{m.lastID, id})
+		h.Send(Mail{ID: m.lastID, Relay: h.Chat().Mail().Relay(), Team: h.Chat().TeamName(), Letter: letter})
+	}
+}
+
+// Done handles the result of a Mail.
+func (m *Mailer) Done(now time.Duration, in MailDone) {
+	i := slices.IndexFunc(m.open, func(r request) bool { return r.id == in.ID })
+	if i < 0 {
+		panic(fmt.Sprintf("replica: email %d is not open", in.ID))
+	}
+	id := m.open[i].letter
+	m.open = slices.Delete(m.open, i, i+1)
+	m.count(now, in)
+	if m.attempts == nil { // deposed in the meantime
+		return
+	}
+	a := m.attempts[id]
+	switch in.Outcome {
+	case Accepted, Bounced, Dropped:
+		a.final = in.Outcome
+		m.outage = backoff{}
+	case Deferred:
+		a.fail(now, longestLetterWait)
+		m.outage = backoff{}
+	default:
+		a.fail(now, longestOutageWait)
+		if now >= m.outage.retryAt { // concurrent requests fail together, and count once
+			m.outage.fail(now, longestOutageWait)
+		}
+	}
+	m.attempts[id] = a
+	m.sendAt = now
+}
+
+func (m *Mailer) count(now time.Duration, in MailDone) {
+	switch in.Outcome {
+	case Accepted:
+		m.accepted++
+		m.failure = ""
+	case Bounced:
+		m.bounced++
+	case Deferred, Failed:
+		if !m.isFailing(now) {
+			m.firstFailed = now
+		}
+		m.failed++
+		m.lastFailed = now
+		m.failure = cmp.Or(in.Why, "unknown error")
+	}
+}
+
+// isFailing becomes false when the emails that failed are no longer being retried.
+func (m *Mailer) isFailing(now time.Duration) bool {
+	return m.failure != "" && now-m.lastFailed < 2*longestLetterWait
+}
+
+// Status describes the queue and the relay.
+func (m *Mailer) Status(h Host) Status {
+	mail := h.Chat().Mail()
+	status := Status{
+		On: mail.Relay().IsOn(), Unconfirmed: mail.IsUnconfirmed(h.Epoch()), Waiting: len(mail.Queued()),
+		Accepted: m.accepted, Bounced: m.bounced, Failed: m.failed,
+	}
+	if m.isFailing(h.Now()) {
+		status.FailingFor = m.lastFailed - m.firstFailed
+		status.Failure = m.failure
+	}
+	return status
+}
+
+// Deposed discards the state that only a leader needs. Requests remain open until the shell responds to them.
+func (m *Mailer) Deposed() { m.leading = leading{} }
+
+// Clone returns a copy that shares no mutable state with m.
+func (m *Mailer) Clone() Mailer {
+	c := *m
+	c.open = slices.Clone(m.open)
+	c.attempts = maps.Clone(m.attempts)
+	return c
+}
+
+// Summary describes the state for the replica's hash. It is empty until there has been something to send.
+func (m *Mailer) Summary() string {
+	if m.lastID == 0 && m.attempts == nil {
+		return ""
+	}
+	return fmt.Sprint(m.lastID, m.open, len(m.attempts), m.ready, m.scanAt, m.sendAt, m.proposed, m.outage)
+}

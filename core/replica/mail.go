@@ -1,0 +1,76 @@
+package replica
+
+import (
+	"parley/core/chat"
+	"parley/core/replica/internal/mailer"
+	"parley/core/replica/internal/notify"
+)
+
+// Mail asks the shell for one attempt to deliver a chat.Letter through Relay. Team is the team's name, or empty. The
+// shell starts immediately, because permissions have just been checked. It responds with a MailDone, and leaves retries
+// to the replica.
+type Mail = mailer.Mail
+
+// MaxOpenMails is how many Mails can be waiting for their MailDone.
+const MaxOpenMails = mailer.MaxOpen
+
+// MailDone reports the Outcome of the Mail with the same ID. Why explains a failure, and never contains the recipient.
+type MailDone mailer.MailDone
+
+func (MailDone) isInput() {}
+
+// MailOutcome is the result of a delivery attempt.
+type MailOutcome = mailer.Outcome
+
+// The results of a delivery attempt.
+const (
+	MailAccepted = mailer.Accepted // the relay will deliver the email
+	MailBounced  = mailer.Bounced  // the relay permanently rejected the recipient's address
+	MailDropped  = mailer.Dropped  // this email can never be sent
+	MailDeferred = mailer.Deferred // the relay temporarily rejected this email
+	MailFailed   = mailer.Failed   // any other error. The relay may still have accepted the email
+)
+
+// MailStatus reports whether email is On, how many emails are Waiting, and how many of this replica's attempts were
+// Accepted, Bounced or Failed. Unconfirmed means that the cluster was restored and sends nothing until
+// chat.ConfirmRestore. FailingFor is the time from the first to the last failure since the last success, and Failure is
+// the last reason.
+type MailStatus = mailer.Status
+
+// MailStatus describes email as of the last step.
+func (m *Machine) MailStatus() MailStatus { return m.mailer.Status(m.mailHost()) }
+
+// ShowEmail asks for the email status of the device's account. The response is Reply.Email.
+type ShowEmail struct{}
+
+// EmailState is the response to ShowEmail. Push.NotifyChanged says when to ask again.
+type EmailState struct {
+	Address, Pending      string // as in chat.Email
+	FromSSO, Off, Bounced bool   // as in chat.Email
+
+	Available bool // the cluster has a relay
+	Resets    bool // the cluster offers password resets by email
+}
+
+func (ShowEmail) level() uint8                         { return chat.Safeguards }
+func (ShowEmail) price(*Machine) (messages, bytes int) { return 0, 0 }
+
+func (ShowEmail) answer(m *Machine, a asking) {
+	mail := m.chat.Mail()
+	e := mail.Email(a.uid)
+	m.answerNow(a, Reply{Email: &EmailState{
+		Address: e.Address, Pending: e.Pending, FromSSO: e.FromSSO, Off: e.Off, Bounced: e.Bounced,
+		Available: mail.Relay().IsOn(), Resets: mail.OffersResets(),
+	}})
+}
+
+// mailHost implements mailer.Host. The mailer shares the notifier's lease and its rule for quiet hours.
+type mailHost struct{ host }
+
+func (m *Machine) mailHost() mailHost { return mailHost{host{m}} }
+
+func (h mailHost) HoldsLease() bool           { return h.m.notifier.HoldsLease(h.m.notifyHost()) }
+func (h mailHost) Applied() uint64            { return uint64(h.m.applied) }
+func (h mailHost) IsSilent(uid chat.UID) bool { return notify.IsSilent(h.m.notifyHost(), uid) }
+func (h mailHost) EndLocalTimes()             { h.m.wall.ExtendLocalTimes(h.m.now) }
+func (h mailHost) Send(mail Mail)             { h.m.out.Mails = append(h.m.out.Mails, mail) }
