@@ -66,6 +66,7 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 	}
 	if level >= Safeguards {
 		w.createSection("lea", "Job search", 7)
+		w.addEmail("lea", "lea@example.org")
 	}
 	w.upload("lea", "unsent.png", 1)
 	w.must(dev("bob"), ReportMessage{In: w.board, Seq: hers})
@@ -198,6 +199,12 @@ var fates = []struct {
 	{"++++ +++ ---- --", "scheduled", "account", nil},
 	{"+++- --- ---- --", "subscription", "account", nil},
 	{"+++- --- ---- --", "alert", "account", nil},
+	{"++++ +++ ---- --", "email", "account", nil},
+	{"+++- ++- ---- --", "email", "her address is stored", func(w *leaver) bool {
+		return w.stores(emailTable, "address", row.S("lea@example.org"))
+	}},
+	{"+++- ++- ---- --", "missed_message", "account", nil},
+	{"++++ +++ ---- --", "mail_queue", "account", nil},
 
 	{"++++ -++ ++-+ ++", "post", "her webhook posts", func(w *leaver) bool { return w.posts(hookHash) }},
 	{"++++ -++ ++-+ ++", "program", "it is listed as working", func(w *leaver) bool {
@@ -220,7 +227,7 @@ var impersonalTables = strings.Fields(`
 	stretch limit_value team_setting contact team_name provider domain certificate bucket backup_recipient web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
-	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url missed_mention
+	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url missed_mention mail_relay
 	import_calendar import_continued import_update import_note imported_message restored_room`)
 
 func (w *world) stores(t *row.Table, column string, v row.Value) bool {

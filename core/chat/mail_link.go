@@ -1,9 +1,6 @@
 package chat
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // MailLink identifies the secret code in an emailed link without revealing it. Servers derive the code from Seed, the
 // recipient and the cluster secret, so any leader can send the email, but a reader of the log or a backup cannot use
@@ -132,7 +129,7 @@ type MailInvite struct {
 	LifeNs  int64
 
 	Admin, Guest bool // the role of a new user
-	KeepOpen     bool // do nothing if the imported account already has an open link
+	KeepOpen     bool // do nothing if the imported account was already emailed a link that is still open
 
 	Link MailLink
 }
@@ -153,7 +150,8 @@ func (MailInvite) decode(r *reader) Command {
 func (c MailInvite) apply(s *State, x execution) {
 	result := &x.out.Result
 	result.Code = s.Mail().refuseLetter(c.Address, c.Link)
-	switch a := s.names[fold(c.Name)]; {
+	a := s.names[fold(c.Name)]
+	switch {
 	case result.Code != OK:
 	case a != nil && !s.isUnclaimed(a):
 		result.Code = NotAllowed
@@ -164,11 +162,15 @@ func (c MailInvite) apply(s *State, x execution) {
 	default:
 		CreateReset{Name: c.Name, Hash: c.Link.Hash, LifeNs: c.LifeNs}.apply(s, x)
 	}
-	if result.Code == OK {
-		letter := queuedLetter{kind: InviteMail, account: result.UID, by: x.by(), to: c.Address, link: c.Link}
-		s.Mail().enqueue(x, letter, c.LifeNs)
-		result.Sent = true
+	if result.Code != OK {
+		return
 	}
+	if a != nil {
+		s.Mail().edit(a).reset = emailedLink{hash: c.Link.Hash} // only a record for KeepOpen, so it is not open
+	}
+	letter := queuedLetter{kind: InviteMail, account: result.UID, by: x.by(), to: c.Address, link: c.Link}
+	s.Mail().enqueue(x, letter, c.LifeNs)
+	result.Sent = true
 }
 
 // isRedundant reports whether the command is a retry, or KeepOpen applies. a is the account that it names, or nil.
@@ -176,9 +178,8 @@ func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 	if a == nil {
 		return s.findInvite(c.Link.Hash) >= 0
 	}
-	return slices.ContainsFunc(s.resets, func(l *resetLink) bool {
-		return l.account == a.uid && now < l.expires && (c.KeepOpen || l.hash == c.Link.Hash)
-	})
+	wasEmailed := a.email() != nil && s.HasReset(a.name, a.email().reset.hash, now)
+	return s.HasReset(a.name, c.Link.Hash, now) || (c.KeepOpen && wasEmailed)
 }
 
 func (c MailInvite) audit(out *Outcome) string {

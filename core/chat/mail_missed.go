@@ -38,6 +38,15 @@ func (m Mail) update(out *Outcome) {
 		m.revise(out.Edited, out.Mentions)
 	}
 	m.dropRead(out.Reader, out.Result.Conversation)
+	if out.ErasedChanged {
+		for _, e := range m.s.mail.accounts {
+			m.dropMissed(e, m.isErased)
+		}
+	}
+}
+
+func (m Mail) isErased(alert *Alert) bool {
+	return alert.Seq <= m.s.threadOf(alert.Conversation).erasedPart().through || m.s.IsErased(alert.Author)
 }
 
 // eachMember visits the members of a conversation who use email.
@@ -91,8 +100,7 @@ func (m Mail) isMissed(e *emailAccount, alert *Alert, now int64) bool {
 	if !isMember || v.viewer.suspended || link.removed {
 		return false
 	}
-	isErased := alert.Seq <= v.thread.erasedPart().through || m.s.IsErased(alert.Author)
-	return !isErased && !m.isRead(v, alert) && m.s.wants(v.viewer, alert)
+	return !m.isRead(v, alert) && m.s.wants(v.viewer, alert)
 }
 
 // isRead uses the conversation's read position. A followed thread has its own: see dropThreadAlerts.

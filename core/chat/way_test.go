@@ -64,6 +64,10 @@ var waysIn = []struct {
 	{"- 1- --- --- -", UseReset{Name: "ada"}, ByCode, linkCode},
 	{"- 1- --- --- -", UseReset{Name: "ada"}, ByRecoveryCode, linkCode},
 	{"1 -1 --- --1 -", UseReset{Name: "ada"}, ByNewFactor, linkCode},
+	{"1 -- --- --1 -", UseReset{Name: "ada"}, ByPassword, emailedCode},
+	{"- 1- --- --- -", UseReset{Name: "ada"}, ByCode, emailedCode},
+	{"1 -1 --- --1 -", UseReset{Name: "ada"}, ByNewFactor, emailedCode},
+	{"- -- +++ --- -", SignIn{Name: "ada"}, ByProvider, emailedCode},
 	{"- -- --- --- -", SignIn{Name: "ada"}, ByPassword, rescueCode},
 	{"- -- +++ --- -", SignIn{Name: "ada"}, ByProvider, InviteHash{}},
 	{"- -- +++ --- -", SignIn{Name: "ada"}, ByProvider, inviteCode},
@@ -97,6 +101,8 @@ func underDemand(t *testing.T, impose func(*world)) *world {
 	w := withProvider(t)
 	w.linkOwn("root")
 	w.signup("ada")
+	w.addEmail("ada", adasAddress)
+	w.requestReset(emailedCode)
 	w.provePassword("ada")
 	w.must(dev("ada"), ApproveDevice{Approval{1}})
 	w.must(dev("ada"), CreateSinglePassword{InviteHash{5}})

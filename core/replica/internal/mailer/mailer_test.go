@@ -1,0 +1,111 @@
+package mailer
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+)
+
+// fakeLeader is a Host that applies every proposal immediately.
+type fakeLeader struct {
+	mailer  Mailer
+	state   *chat.State
+	now     time.Duration
+	applied uint64
+	sent    []Mail
+}
+
+func (l *fakeLeader) Now() time.Duration     { return l.now }
+func (l *fakeLeader) ClusterNow() int64      { return int64(l.now) }
+func (l *fakeLeader) Epoch() uint64          { return 1 }
+func (l *fakeLeader) Chat() *chat.State      { return l.state }
+func (l *fakeLeader) Decides() bool          { return true }
+func (l *fakeLeader) HoldsLease() bool       { return true }
+func (l *fakeLeader) Applied() uint64        { return l.applied }
+func (l *fakeLeader) IsSilent(chat.UID) bool { return false }
+func (l *fakeLeader) EndLocalTimes()         {}
+func (l *fakeLeader) Send(mail Mail)         { l.sent = append(l.sent, mail) }
+
+func (l *fakeLeader) Propose(cmd chat.Command) raft.Placed {
+	l.applied++
+	at := chat.Stamp{Index: l.applied, Time: l.ClusterNow(), Level: chat.NewestLevel}
+	l.state.ApplyInternal(at, cmd, new(chat.Outcome))
+	return raft.Placed{First: raft.Index(l.applied)}
+}
+
+func (l *fakeLeader) operate(cmd chat.Command) {
+	l.Propose(chat.ByOperator{Seq: l.state.OperatorSeq() + 1, Command: cmd})
+}
+
+func (l *fakeLeader) setRelay(server string) {
+	relay := chat.MailRelay{Server: server, From: "chat@example.org", PublicURL: "https://example.org"}
+	l.operate(chat.SetMailRelay{Relay: relay, Epoch: 1})
+}
+
+func withInvitations(n byte) *fakeLeader {
+	l := &fakeLeader{state: chat.New(chat.DefaultSettings())}
+	l.Propose(chat.Raise{Level: chat.NewestLevel})
+	l.setRelay("relay:587")
+	for i := range n {
+		l.operate(chat.MailInvite{Address: fmt.Sprint(i, "@example.org"), LifeNs: int64(24 * time.Hour),
+			Link: chat.MailLink{Hash: chat.InviteHash{1, i}}})
+	}
+	return l
+}
+
+// run lets time pass with a relay that responds immediately, and returns the number of attempts.
+func (l *fakeLeader) run(d time.Duration, respond func(Mail) Outcome) (attempts int) {
+	end := l.now + d
+	for l.mailer.Deadline(l) <= end {
+		l.now = l.mailer.Deadline(l)
+		l.mailer.Tend(l)
+		for _, mail := range l.sent {
+			l.mailer.Done(l.now, MailDone{ID: mail.ID, Outcome: respond(mail)})
+		}
+		attempts += len(l.sent)
+		l.sent = nil
+	}
+	l.now = end
+	return attempts
+}
+
+// A relay that is down gets about one attempt a minute, and correcting the configuration ends the backoff.
+func TestOutageBacksOff(t *testing.T) {
+	l := withInvitations(100)
+	if n := l.run(time.Hour, func(Mail) Outcome { return Failed }); n < 60 || n > 80 {
+		t.Errorf("%d attempts in an hour", n)
+	}
+	if s := l.mailer.Status(l); s.Waiting != 100 || s.FailingFor < 59*time.Minute {
+		t.Errorf("status during the outage: %+v", s)
+	}
+	l.setRelay("other:587")
+	l.run(2*time.Second, func(Mail) Outcome { return Accepted })
+	if s := l.mailer.Status(l); s.Waiting != 0 || s.Accepted != 100 || s.Failure != "" {
+		t.Errorf("status after the outage: %+v", s)
+	}
+}
+
+// An email that always fails does not hold up the others, and is given up when its link expires.
+func TestFailingEmailBlocksNoOther(t *testing.T) {
+	for _, outcome := range []Outcome{Deferred, Failed} {
+		l := withInvitations(100)
+		l.run(time.Minute, func(Mail) Outcome { return Failed })
+		failsFirst := func(mail Mail) Outcome {
+			if mail.To == "0@example.org" {
+				return outcome
+			}
+			return Accepted
+		}
+		l.run(2*time.Minute, failsFirst)
+		if s := l.mailer.Status(l); s.Waiting != 1 || s.Accepted != 99 {
+			t.Errorf("outcome %d: %+v", outcome, s)
+		}
+		l.now += 24 * time.Hour
+		if n := l.run(time.Minute, failsFirst); n != 0 || !l.state.Mail().IsIdle() {
+			t.Errorf("outcome %d: %d attempts for an expired link, %+v", outcome, n, l.mailer.Status(l))
+		}
+	}
+}
