@@ -15,11 +15,16 @@ var notifyWorlds = flag.Int("notification-worlds", 1, "how many worlds TestNotif
 //
 //	go test ./sim -run TestNotificationsUnderFaults -count=1 -v -timeout 2h -profile=std -notification-worlds=1000
 func TestNotificationsUnderFaults(t *testing.T) {
+	runFirstPlans(t, *notifyWorlds, "notifi|subscri|summary", (*Plan).HasNotifications)
+}
+
+// runFirstPlans runs the first plans that have a feature, and logs how many reached each mark that matches a pattern.
+func runFirstPlans(t *testing.T, runs int, pattern string, hasFeature func(*Plan) bool) {
 	met := map[Mark]int{}
 	seed, _ := seedRange(t, 1)
-	for n := 0; n < *notifyWorlds; seed++ {
+	for n := 0; n < runs; seed++ {
 		p := Generate(seed, Profile(*profileFlag))
-		if !p.HasNotifications() {
+		if !hasFeature(&p) {
 			continue
 		}
 		n++
@@ -29,9 +34,9 @@ func TestNotificationsUnderFaults(t *testing.T) {
 			met[m]++
 		}
 	}
-	ofNotifications := regexp.MustCompile("notifi|subscri|summary")
+	ofFeature := regexp.MustCompile(pattern)
 	for _, m := range slices.Sorted(maps.Keys(met)) {
-		if ofNotifications.MatchString(string(m)) {
+		if ofFeature.MatchString(string(m)) {
 			t.Logf("%5d worlds: %s", met[m], m)
 		}
 	}

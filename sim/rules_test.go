@@ -164,6 +164,10 @@ var wantedRefusals = map[string][]chat.Code{
 	"ManageReminder":  {chat.Gone, chat.BadSchedule, chat.BadTime},
 	"Fire":            {chat.Suspended, chat.NoSuchUser, chat.NoSuchRoom, chat.Blocked, chat.NotAllowed},
 
+	"SetEmail":     {chat.MailOff, chat.BadEmail, chat.ProofNeeded},
+	"ConfirmEmail": {chat.NoSuchConfirmation},
+	"MailInvite":   {chat.MailOff, chat.BadEmail, chat.NotAdmin, chat.NotAllowed},
+
 	"Signup":   {chat.FactorNeeded, chat.CompanySignIn},
 	"Login":    {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof},
 	"UseReset": {chat.CodeNeeded},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/row"
 )
@@ -27,6 +28,9 @@ func redactedValue(v reflect.Value, harmless bool) string {
 			return known.String() // it names entries only by their indexes
 		case *row.Table:
 			return known.Name
+		case chat.Letter:
+			known.To = "" // an email address, unlike other fields of that name
+			return redactedStruct(reflect.ValueOf(known))
 		}
 	}
 	switch v.Kind() {

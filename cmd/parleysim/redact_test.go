@@ -36,6 +36,7 @@ func TestReplayShowsNoKeys(t *testing.T) {
 			Rows: replica.Rows{Sets: [][]row.Row{{{Table: table, Values: []row.Value{{Str: key}}}}}},
 		},
 		"Private:(7 bytes)": replica.Output{
+			Mails:         []replica.Mail{{Letter: chat.Letter{To: key}}},
 			Notifications: []replica.Notification{{Auth: key, Key: chat.PushKey{Private: key}}},
 		},
 		"Offset:5": replica.Output{Stages: []replica.Stage{{Offset: 5, Data: []byte(key)}}},

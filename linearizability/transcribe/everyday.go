@@ -31,7 +31,7 @@ func everyday(cmd chat.Command) lin.Event {
 	case chat.RemoveEmoji:
 		return other("remove-emoji")
 	}
-	return lin.Event{}
+	return email(cmd)
 }
 
 func schedule(c chat.Schedule) lin.Event {

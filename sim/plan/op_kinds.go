@@ -64,12 +64,13 @@ const DoSearch OpKind = "search"
 const (
 	DoSubscribe OpKind = "subscribe" // again, at another endpoint or at a bad one; or unsubscribe
 	DoAlert     OpKind = "alert"     // write to somebody who has a subscription
+	DoEmail     OpKind = "email"     // manage an address, request a link or send a direct message
 )
 
 // HasNotifications says that servers get a key for Web Push, and that there are push services.
 func (p *Plan) HasNotifications() bool {
 	return p.AllRules || slices.ContainsFunc(p.Ops, func(o Op) bool {
-		return o.Kind == DoSubscribe || o.Kind == DoAlert
+		return o.Kind == DoSubscribe || o.Kind == DoAlert || o.Kind == DoEmail
 	})
 }
 

@@ -59,6 +59,8 @@ type Account struct {
 	grants     [chat.BySinglePassword + 1]grant // by way
 
 	refused []string // the addresses that its offboarding has named
+
+	mail mailbox
 }
 
 // Lives says that the account is not deleted.
@@ -235,12 +237,15 @@ func (m *Model) suspend(a *Account) {
 	a.Suspended = true
 	clear(a.grants[:])
 	m.dropToken(a, false)
+	m.cancelEmailedLinks(a)
 	m.endResets(a, true)
 	m.endInvitesOf(a)
 	m.closeDevices(a, nil, chat.DeviceClosed)
 }
 
 func (m *Model) resetPassword(a *Account) {
+	m.tellOldAddress(a)
+	m.removeEmail(a)
 	m.newPassword(a)
 	m.closeDevices(a, nil, chat.DeviceClosed)
 }

@@ -156,14 +156,19 @@ func (member *Membership) isMentioned(msg *Message, level uint8) bool {
 	return msg.Author == 0 || slices.Contains(member.mentions, msg.Seq)
 }
 
+func (m *Model) newAlert(member *Membership, msg *Message) *Alert {
+	alert := &Alert{Message: msg, Member: member, span: span{since: msg.Index}}
+	alert.mentioned.set(msg.Index, member.isMentioned(msg, m.Level()))
+	alert.followed = msg.root() != 0 && member.In.Messages[msg.root()-1].activityAt(Now).mark(member.Account) != 0
+	return alert
+}
+
 func (m *Model) raiseAlert(member *Membership, msg *Message) {
 	a := member.Account
 	if a.UID == msg.Author || first(a.Devices, func(d *Device) bool { return d.Subscription(Now) != nil }) == nil {
 		return
 	}
-	alert := &Alert{Message: msg, Member: member, span: span{since: msg.Index}}
-	alert.mentioned.set(msg.Index, member.isMentioned(msg, m.Level()))
-	alert.followed = msg.root() != 0 && member.In.Messages[msg.root()-1].activityAt(Now).mark(a) != 0
+	alert := m.newAlert(member, msg)
 	if m.Unwanted(alert, Now) != "" {
 		return
 	}

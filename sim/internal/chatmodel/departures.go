@@ -98,6 +98,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	}
 	m.dismissFromWarningRooms()
 	m.leaveUserGroups(a)
+	m.removeEmail(a)
 	m.want.action = "offboarded " + c.Name
 	r := chat.Result{UID: a.UID}
 	for _, p := range when(m.at.Level >= chat.Safeguards && !c.KeepTokens, m.programs) {

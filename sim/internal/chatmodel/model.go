@@ -41,6 +41,7 @@ type Model struct {
 	files         []*File         // by id
 	buckets       []chat.Bucket   // all that were set
 	push          webPush
+	mail          mail
 	later         schedule
 	olderRooms    bool  // below level Teams somebody joined a room, or a creator left
 	olderTokens   bool  // below level Upkeep an administrator got the token of a bot
@@ -188,6 +189,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 		a.inDoubt.set(e.Index, a.InDoubt())
 		a.ownsNothing.set(e.Index, a.Suspended && m.Level() >= chat.Upkeep)
 	}
+	m.followEmails(e.Command)
 	m.compare(got)
 	m.compareMentions(got)
 	m.compareFiles(got)
@@ -234,7 +236,7 @@ func forAdministrators(cmd chat.Command) bool {
 		chat.CleanRooms, chat.CreateReset,
 		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken,
 		chat.Offboard, chat.Unlink, chat.ResetFactors,
-		chat.SetBotOption:
+		chat.SetBotOption, chat.MailInvite:
 		return true
 	}
 	return false
@@ -330,6 +332,10 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.ConfirmRestore:
 		m.confirmRestore(c)
 		m.confirmItems(c.Epoch)
+		m.confirmMail(c.Epoch)
+	case chat.SetMailRelay, chat.SetEmail, chat.ConfirmEmail, chat.RemoveEmail, chat.SetEmailNotify, chat.StopMail,
+		chat.RequestReset, chat.MailInvite, chat.Mailed:
+		return m.emailCommand(d, c)
 	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.HoldScheduled, chat.Fire, chat.TellWriter,
 		chat.ManageReminder, chat.Rewind:
 		return m.laterCommand(e, by, c, got)

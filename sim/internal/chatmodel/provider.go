@@ -265,6 +265,7 @@ func (m *Model) unlink(a *Account) {
 	m.newPassword(a)
 	m.setCredential(a, false)
 	m.endAllDevices(a, ender)
+	m.removeEmail(a)
 	m.want.action = "unlinked " + a.Name
 }
 

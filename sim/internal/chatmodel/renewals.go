@@ -78,6 +78,7 @@ func (m *Model) confirmLink(a *Account, c chat.Claims, t *refreshToken) {
 	l.matched = l.matched || (c.Subject != "" && m.matches(c))
 	l.removed = false
 	a.link.set(m.at.Index, l)
+	m.takeSSOAddress(a, c.Address)
 	announced := when(c.TokenLifeSec > 0, m.at.Time+int64(c.TokenLifeSec)*int64(time.Second))
 	kept := when(m.at.Time-t.expires <= int64(2*time.Second), t.expires)
 	*t = refreshToken{version: m.at.Index, of: t.of, checked: m.at.Time, expires: cmp.Or(announced, kept)}

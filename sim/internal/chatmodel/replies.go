@@ -141,7 +141,7 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	case replica.PreviewErasure:
 		s.previewed(d.Account, q, c, r)
 		return
-	case replica.ShowNotify, replica.ListErased: // they are never refused
+	case replica.ShowNotify, replica.ShowEmail, replica.ListErased: // they are never refused
 	case replica.ListInvites:
 		want.code = when(!d.Account.admin.at(pos), chat.NotAdmin)
 	default:
@@ -235,6 +235,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		(r.Erased != nil) != (granted && asks[replica.ListErased](c)),
 		(r.Reports != nil) != (granted && asks[replica.ListReports](c)),
 		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil,
+		(r.Email != nil) != (granted && asks[replica.ShowEmail](c)),
 		(r.Hooks == nil) != (want.hooks == nil),
 		(r.Factors == nil) != (want.factors == nil), (r.UserGroups == nil) != (want.userGroups == nil),
 		(r.Emoji == nil) != (want.emoji == nil), (r.Scheduled == nil) != (want.scheduled == nil),
@@ -258,6 +259,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		return contentsDiffer(r.Factors, want.factors)
 	case r.UserGroups != nil:
 		return userGroupsDifference(r.UserGroups, want.userGroups)
+	case r.Email != nil:
+		return m.emailDifference(d.Account, r.Email, uint64(r.Pos.Index))
 	case r.Emoji != nil:
 		return emojiDifference(r.Emoji, want.emoji)
 	case r.Scheduled != nil:

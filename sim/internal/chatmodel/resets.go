@@ -54,7 +54,7 @@ func (m *Model) refuseLink(by *Account, c chat.CreateReset, longest int64) chat.
 func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 	a := m.Named(c.Name, Now)
 	switch {
-	case a == nil || a.reset.now().hash != e.Evidence.Invite || m.at.Time >= a.reset.now().expires:
+	case a == nil || !m.hasReset(a, e.Evidence.Invite):
 		m.observer.Met(coverage.ResetLinkRefused)
 		return refusal(chat.NoSuchReset)
 	case d != nil:
@@ -199,7 +199,7 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos),
 			Devices: len(m.loggedIn(a, pos)), Recreated: a.recreated,
 			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos),
-			Unclaimed: m.Unclaimed(a, pos),
+			Unclaimed: m.Unclaimed(a, pos), Email: a.Email(pos).Address,
 			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos)})
 		m.showSignIn(&want[len(want)-1], a, pos)
 		m.showBot(&want[len(want)-1], a.program, pos)

@@ -306,5 +306,6 @@ func (m *Model) setCredential(a *Account, password bool) {
 	a.noPassword.set(m.at.Index, !password)
 	a.link.set(m.at.Index, link{})
 	a.tokens = nil
+	m.cancelEmailedLinks(a)
 	clear(a.grants[:])
 }

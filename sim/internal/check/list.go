@@ -49,6 +49,7 @@ var checkers = [...]func() Checker{
 	signInChecker,
 	availabilityChecker,
 	laterChecker,
+	emailChecker,
 }
 
 // Evaluations counts how often each checker has looked: one that never looks is blind.

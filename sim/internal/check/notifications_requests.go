@@ -84,9 +84,6 @@ func (x *sending) wrongMoment() (rule, why string) {
 	t := x.s.target(x.sub.ID)
 	a := x.sub.Device.Account
 	settings := a.NotifySettings(x.pos)
-	awake := func(r reading) bool {
-		return s.now-r.at <= clockGoodFor && !a.Silent(x.pos, r.date+(s.now-r.at).Milliseconds())
-	}
 	switch {
 	case s.term == 0:
 		return "sends a notification, and does not lead", ""
@@ -98,12 +95,21 @@ func (x *sending) wrongMoment() (rule, why string) {
 	case s.now < t.notBefore:
 		return "sends a notification too soon after the service's last answer",
 			fmt.Sprint("it had to wait for another ", t.notBefore-s.now)
-	case (settings.PausedUntil != 0 || settings.QuietFrom != settings.QuietTo || settings.QuietDays != 0) &&
-		!slices.ContainsFunc(s.readings, awake):
+	case s.mustBeSilent(a, x.pos):
 		return "sends a notification during a pause or quiet hours",
 			fmt.Sprintf("the settings are %s, and its wall clock has said %v", describe.Value(settings), s.readings)
 	}
 	return "", ""
+}
+
+// mustBeSilent reports whether an account has a pause or quiet hours that no recent clock reading rules out.
+func (s *sender) mustBeSilent(a *chatmodel.Account, pos uint64) bool {
+	settings := a.NotifySettings(pos)
+	awake := func(r reading) bool {
+		return s.now-r.at <= clockGoodFor && !a.Silent(pos, r.date+(s.now-r.at).Milliseconds())
+	}
+	return (settings.PausedUntil != 0 || settings.QuietFrom != settings.QuietTo || settings.QuietDays != 0) &&
+		!slices.ContainsFunc(s.readings, awake)
 }
 
 // age bounds how old a message is for the server, in cluster time. The server counts on from the last

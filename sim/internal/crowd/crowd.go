@@ -131,6 +131,9 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 			c.showOldValues()
 		}
 	}
+	if c.all && c.turn("email", 0) {
+		c.tellEmailStory()
+	}
 	c.turn("end of chat", 0)
 	c.commit()
 	for _, name := range slices.Concat(c.names, c.names) {

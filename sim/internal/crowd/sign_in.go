@@ -72,6 +72,9 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 		c.letTimePass, c.overtakeProof,
 		c.returnAfterLeaving, c.moveProvider, c.sufferRefusals, c.endNewestSession, c.resetWithFactor,
 		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.sufferOutage, c.logOutAtProvider}
+	if o.AllRules {
+		moves = append(moves, c.resetByEmail, c.resetByEmail)
+	}
 	for n := 1; c.left > 0 && !cluster.Over(); n, c.left = n+1, c.left-1 {
 		if !c.turn("sign-in", n) {
 			continue
@@ -340,6 +343,10 @@ func (c *signInCrowd) useResetLink(name string) {
 	code := chatmodel.HashOf(c.next())
 	c.administer(name, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
 	c.commit()
+	c.tryResetCode(name, code)
+}
+
+func (c *signInCrowd) tryResetCode(name string, code chat.InviteHash) {
 	if c.oneIn(4) {
 		c.disturb(pick(c.crowd, name, c.names[0]))
 	}

@@ -82,6 +82,8 @@ func Input(in replica.Input) string {
 	case replica.NotificationDone:
 		return fmt.Sprintf("notification %d %s", in.ID,
 			either(in.Outcome == replica.Accepted, "is accepted", "fails: "+in.Why))
+	case replica.MailDone:
+		return fmt.Sprintf("email %d %s", in.ID, either(in.Outcome == replica.MailAccepted, "is accepted", "fails"))
 	case replica.ClockRead:
 		return fmt.Sprint("its wall clock shows ", in.Date)
 	case replica.Purged:

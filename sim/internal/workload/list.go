@@ -79,6 +79,7 @@ func Features() []world.Feature {
 		world.ServerRollbacks(),
 		world.UnattendedRecovery(),
 		sidebarFeature(),
+		emailFeature(),
 	}
 }
 

@@ -24,14 +24,8 @@ const notHanded = "a message is due and unread, and not handed to its push servi
 // awaitNotifications demands that within a time nothing is owed any more but to one service or endpoint.
 func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	w.Checks.Looked("notifications")
-	date := func() int64 {
-		if lead := w.leader(); lead != nil {
-			return lead.date()
-		}
-		return w.Date()
-	}
-	began := date() // a silence that ends meanwhile leaves less than the limit
-	owed := func() string { return w.Checks.NotificationOwed(chatmodel.Now, except, began, date()) }
+	began := w.leadersDate() // a silence that ends meanwhile leaves less than the limit
+	owed := func() string { return w.Checks.NotificationOwed(chatmodel.Now, except, began, w.leadersDate()) }
 	for end := w.now + limit; w.failure == nil && !w.atlas.excused() &&
 		owed() != ""; w.run(w.now + 100*time.Millisecond) {
 		if w.now > end {
@@ -40,19 +34,29 @@ func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	}
 }
 
+func (w *World) leadersDate() int64 {
+	if lead := w.leader(); lead != nil {
+		return lead.date()
+	}
+	return w.Date()
+}
+
 // settleNotifications allows for the delay, a request that hangs, an old reading of the wall clock, and
 // the pause after failures.
 func (w *World) settleNotifications() {
 	if w.push.on && w.failure == nil {
 		w.awaitNotifications(time.Minute+min(w.now, longestRetryPause), "", "all has healed")
 		w.mustConverge("the last notification")
+		w.settleEmails()
 	}
 }
 
 // confirmNotifications is the operator who says that a restored cluster replaces the old one. What has waited for that
 // is then sent.
 func (w *World) confirmNotifications() {
-	unconfirmed := func() bool { return w.model().PushUnconfirmed(chatmodel.Now, w.epoch) }
+	unconfirmed := func() bool {
+		return w.model().PushUnconfirmed(chatmodel.Now, w.epoch) || w.model().MailUnconfirmed(chatmodel.Now, w.epoch)
+	}
 	if !unconfirmed() || w.failure != nil || w.atlas.excused() {
 		return
 	}

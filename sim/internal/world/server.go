@@ -457,6 +457,7 @@ func (s *Server) perform() {
 	s.fileJobs(out)
 	s.answerTransfers(out)
 	s.notifications(out)
+	s.sendMails(out)
 	s.toClients(out)
 	w.degradation.noteReplies(out.Replies)
 }

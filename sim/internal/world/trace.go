@@ -202,6 +202,10 @@ func (t *trace) toShell(o *replica.Output) {
 		t.text(n.Endpoint)
 		t.text(n.Content.Text)
 	}
+	for i := range o.Mails {
+		m := &o.Mails[i]
+		t.add(m.ID, m.Entry, uint64(m.Account), uint64(len(m.Missed)))
+	}
 	if p := o.Purge; p != nil {
 		t.add(uint64(p.Through))
 	}

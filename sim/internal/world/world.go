@@ -75,6 +75,7 @@ type World struct {
 	operators operators
 	files     worldFiles
 	push      pushServices
+	mail      mailRelay
 	signIns   signIns
 	people    people
 	release   release

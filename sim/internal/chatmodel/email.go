@@ -1,0 +1,253 @@
+package chatmodel
+
+import (
+	"cmp"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// Addresses and emailed links, as specified in core/chat/rules/email.md. email_owed.go has the emails that follow.
+
+// mail is the cluster's email state.
+type mail struct {
+	relay   past[chat.MailRelay]
+	epoch   past[uint64] // of the cluster that may send
+	letters []*Letter    // including finished ones
+}
+
+// mailbox is an account's email state.
+type mailbox struct {
+	status          past[chat.Email]
+	confirm, reset  *Letter // the newest of each kind, or nil
+	invitation      chat.InviteHash
+	confirms, links allowance
+	missed          []*Alert // including finished ones
+	batch           past[uint64]
+}
+
+// allowance counts emails, of which one is forgiven per hour.
+type allowance struct{ debt, at int64 }
+
+func (b allowance) owed(now int64) int64 { return max(0, b.debt-(now-b.at)) }
+
+func (b allowance) isSpent(now, most int64) bool { return b.owed(now)+hour > most*hour }
+
+func (b *allowance) spend(now int64) { *b = allowance{b.owed(now) + hour, now} }
+
+// MailRelay returns the configuration at a position.
+func (m *Model) MailRelay(pos uint64) chat.MailRelay { return m.mail.relay.at(pos) }
+
+func (m *Model) hasRelay(pos uint64) bool { return m.MailRelay(pos).Server != "" }
+
+// MailUnconfirmed reports whether the cluster of an epoch has inherited a relay that it may not use yet.
+func (m *Model) MailUnconfirmed(pos, epoch uint64) bool {
+	return m.hasRelay(pos) && m.mail.epoch.at(pos) != epoch
+}
+
+// Email returns the account's address and its status at a position.
+func (a *Account) Email(pos uint64) chat.Email { return when(a.has(pos), a.mail.status.at(pos)) }
+
+// EmailedCodes returns the hashes of the account's newest confirmation link and reset link.
+func (a *Account) EmailedCodes() (confirm, reset chat.InviteHash) {
+	return cmp.Or(a.mail.confirm, &Letter{}).Link.Hash, cmp.Or(a.mail.reset, &Letter{}).Link.Hash
+}
+
+func (m *Model) changeEmail(a *Account, change func(*chat.Email)) {
+	e := a.Email(Now)
+	change(&e)
+	a.mail.status.set(m.at.Index, e)
+}
+
+// isEmail knows only the flaws that workloads produce.
+func isEmail(address string) bool {
+	local, domain, _ := strings.Cut(address, "@")
+	return strings.Contains(domain, ".") && !strings.HasSuffix(local, ".") && !strings.ContainsAny(address, " \n")
+}
+
+func (m *Model) emailCommand(d *Device, cmd chat.Command) (r chat.Result) {
+	by := m.want.caller
+	switch c := cmd.(type) {
+	case chat.SetMailRelay:
+		m.setMailRelay(c)
+	case chat.SetEmail:
+		r.Code = m.setEmail(d, c)
+	case chat.ConfirmEmail:
+		r.Code = m.confirmEmail(by, c)
+	case chat.RemoveEmail:
+		a, code := m.devicesOf(c.Name, by, Now)
+		if code != chat.OK {
+			return refusal(code)
+		}
+		m.want.action = when(a != by && a.Email(Now).Address != "", "removed the email address of "+a.Name)
+		m.tellOldAddress(a)
+		m.removeEmail(a)
+		r.UID = a.UID
+	case chat.SetEmailNotify:
+		m.changeEmail(by, func(e *chat.Email) {
+			e.Off = !c.On
+			e.Bounced = e.Bounced && !c.On
+		})
+	case chat.StopMail:
+		a := m.Account(c.Account)
+		r.Sent = a != nil && a.Email(Now).Address != "" && a.Email(Now).Version == c.Version
+		if r.Sent {
+			m.changeEmail(a, func(e *chat.Email) { e.Off = true })
+		}
+	case chat.RequestReset:
+		r.Sent = m.requestReset(m.Account(c.Account), c)
+	case chat.MailInvite:
+		return m.mailInvite(by, c)
+	case chat.Mailed:
+		for _, item := range c.Done {
+			m.mailed(item)
+		}
+	}
+	return r
+}
+
+// setMailRelay assumes a valid configuration, because workloads produce no other.
+func (m *Model) setMailRelay(c chat.SetMailRelay) {
+	m.want.action = cmp.Or(when(c.Relay.Server == "", "turned email off"), "set the mail relay")
+	if len(m.mail.relay) == 0 {
+		m.mail.epoch.set(m.at.Index, c.Epoch)
+	}
+	m.mail.relay.set(m.at.Index, c.Relay)
+	if !m.offersResets(Now) {
+		m.cancelEmailedResets()
+	}
+}
+
+func (m *Model) confirmMail(epoch uint64) {
+	if m.mail.epoch.now() != epoch {
+		m.mail.epoch.set(m.at.Index, epoch)
+		m.cancelEmailedResets()
+	}
+}
+
+func (m *Model) cancelEmailedResets() {
+	for _, a := range m.accounts {
+		a.mail.reset.cancel()
+	}
+}
+
+func (m *Model) refuseLetter(address string, link chat.MailLink) chat.Code {
+	return cmp.Or(when(!m.hasRelay(Now), chat.MailOff),
+		when(!isEmail(address) || link.Hash == chat.InviteHash{}, chat.BadEmail))
+}
+
+func (m *Model) setEmail(d *Device, c chat.SetEmail) chat.Code {
+	a := d.Account
+	code := cmp.Or(when(a.IsProgram(), chat.IsBot), m.refuseLetter(c.Address, c.Link),
+		when(a.mail.confirms.isSpent(m.at.Time, 5), chat.TooManyEmails), m.refuseUnproved(d))
+	if code == chat.OK {
+		a.mail.confirms.spend(m.at.Time)
+		a.mail.confirm = m.queueLetter(chat.ConfirmMail, a, c.Address, c.Link, day)
+		m.changeEmail(a, func(e *chat.Email) { e.Pending = c.Address })
+	}
+	return code
+}
+
+func (m *Model) confirmEmail(a *Account, c chat.ConfirmEmail) chat.Code {
+	if !a.mail.confirm.accepts(c.Hash, m.at.Time) {
+		return chat.NoSuchConfirmation
+	}
+	if a.mail.confirm.To != a.Email(Now).Address {
+		m.tellOldAddress(a)
+	}
+	a.mail.status.set(m.at.Index, chat.Email{Address: a.mail.confirm.To, Version: m.at.Index})
+	m.cancelEmailedLinks(a)
+	return chat.OK
+}
+
+func (m *Model) tellOldAddress(a *Account) {
+	if old := a.Email(Now).Address; old != "" && m.hasRelay(Now) {
+		m.queueLetter(chat.ChangedMail, a, old, chat.MailLink{}, 7*day)
+	}
+}
+
+func (m *Model) removeEmail(a *Account) {
+	m.changeEmail(a, func(e *chat.Email) { *e = chat.Email{Off: e.Off || e.FromSSO} })
+	m.cancelEmailedLinks(a)
+}
+
+func (m *Model) cancelEmailedLinks(a *Account) {
+	a.mail.confirm.cancel()
+	a.mail.reset.cancel()
+	m.changeEmail(a, func(e *chat.Email) { e.Pending = "" })
+}
+
+func (m *Model) takeSSOAddress(a *Account, address string) {
+	m.changeEmail(a, func(e *chat.Email) {
+		isConfirmed := e.Address != "" && !e.FromSSO
+		if m.hasRelay(Now) && isEmail(address) && !isConfirmed && address != e.Address {
+			*e = chat.Email{Address: address, Pending: e.Pending, Off: e.Off, FromSSO: true, Version: m.at.Index}
+		}
+	})
+}
+
+func (m *Model) offersResets(pos uint64) bool {
+	return m.hasRelay(pos) && !m.MailRelay(pos).NoResets && m.settings.passwords
+}
+
+func (m *Model) mayResetByEmail(a *Account) bool {
+	isConfirmed := a.Email(Now).Address != "" && !a.Email(Now).FromSSO
+	usesSSO := m.isLinked(a, Now) || m.mustLink(a, Now) || a.noPassword.now()
+	return m.offersResets(Now) && isConfirmed && !usesSSO && !a.Suspended
+}
+
+// hasReset reports whether a code is that of an open reset link of either kind.
+func (m *Model) hasReset(a *Account, code chat.InviteHash) bool {
+	isEmailed := m.mayResetByEmail(a) && a.mail.reset.accepts(code, m.at.Time)
+	return isEmailed || (a.reset.now().hash == code && m.at.Time < a.reset.now().expires)
+}
+
+func (m *Model) requestReset(a *Account, c chat.RequestReset) bool {
+	if a == nil || !m.mayResetByEmail(a) || c.Address != a.Email(Now).Address {
+		return false
+	}
+	if _, last := a.EmailedCodes(); last == c.Link.Hash || a.mail.links.isSpent(m.at.Time, 3) {
+		return false
+	}
+	a.mail.links.spend(m.at.Time)
+	a.mail.reset = m.queueLetter(chat.ResetMail, a, c.Address, c.Link, hour)
+	return true
+}
+
+func (m *Model) mailInvite(by *Account, c chat.MailInvite) (r chat.Result) {
+	a := m.Named(c.Name, Now)
+	switch code := m.refuseLetter(c.Address, c.Link); {
+	case code != chat.OK:
+		return refusal(code)
+	case a == nil && m.openInvite(c.Link.Hash) != nil:
+		return r
+	case c.Name == "":
+		r = m.createInvite(by,
+			chat.CreateInvite{Hash: c.Link.Hash, Uses: 1, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest})
+	case a == nil:
+		return refusal(chat.NoSuchUser)
+	case !m.Unclaimed(a, Now):
+		return refusal(chat.NotAllowed)
+	case m.hasReset(a, c.Link.Hash), c.KeepOpen && m.hasReset(a, a.mail.invitation):
+		return r
+	default:
+		r = m.createReset(by, chat.CreateReset{Name: c.Name, Hash: c.Link.Hash, LifeNs: c.LifeNs})
+	}
+	if r.Code != chat.OK {
+		return r
+	}
+	if a != nil {
+		a.mail.invitation = c.Link.Hash
+	}
+	m.queueLetter(chat.InviteMail, a, c.Address, c.Link, c.LifeNs)
+	m.want.action = "emailed "
+	r.Sent = true
+	return r
+}
+
+func (m *Model) emailDifference(a *Account, got *replica.EmailState, pos uint64) *difference {
+	e := a.Email(pos)
+	return differ(*got, replica.EmailState{Address: e.Address, Pending: e.Pending, FromSSO: e.FromSSO, Off: e.Off,
+		Bounced: e.Bounced, Available: m.hasRelay(pos), Resets: m.offersResets(pos)}, fields)
+}

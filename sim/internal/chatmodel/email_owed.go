@@ -1,0 +1,206 @@
+package chatmodel
+
+import (
+	"slices"
+
+	"parley/core/chat"
+)
+
+// This file derives from the log which emails may be sent, and which must be. The two differ because a leader discards
+// an email that is unwanted when it looks, even if the email becomes wanted again. The checker "email" uses both.
+
+// Letter is an email of any kind except chat.MissedMail.
+type Letter struct {
+	Kind    chat.MailKind
+	Entry   uint64
+	Account *Account // nil: it invites a new user
+	To      string
+	Link    chat.MailLink
+	Expires int64 // cluster time
+
+	cancelled bool // its confirmation or reset link
+	finished  bool
+	wanted    past[bool]
+}
+
+func (m *Model) queueLetter(kind chat.MailKind, a *Account, to string, link chat.MailLink, life int64) *Letter {
+	l := &Letter{Kind: kind, Entry: m.at.Index, Account: a, To: to, Link: link, Expires: m.at.Time + life}
+	m.mail.letters = append(m.mail.letters, l)
+	return l
+}
+
+func (l *Letter) cancel() {
+	if l != nil {
+		l.cancelled = true
+	}
+}
+
+func (l *Letter) accepts(code chat.InviteHash, now int64) bool {
+	return l != nil && !l.cancelled && l.Link.Hash == code && now < l.Expires
+}
+
+// Letters lists all that were ever queued.
+func (m *Model) Letters() []*Letter { return m.mail.letters }
+
+// Letter returns the letter that an entry queued, or nil.
+func (m *Model) Letter(entry uint64) *Letter {
+	return first(m.mail.letters, func(l *Letter) bool { return l.Entry == entry })
+}
+
+// IsWanted reports whether the letter may be sent at a position.
+func (l *Letter) IsWanted(pos uint64) bool { return l.wanted.at(pos) }
+
+// IsOwed reports whether the letter has been wanted ever since it was queued, and has not expired at a cluster time.
+func (l *Letter) IsOwed(now int64) bool { return len(l.wanted) == 1 && now < l.Expires }
+
+func (m *Model) linkWorks(l *Letter) bool {
+	switch a := l.Account; {
+	case a == nil:
+		return m.openInvite(l.Link.Hash) != nil
+	case !a.Lives():
+		return false
+	case l.Kind == chat.ConfirmMail:
+		return a.mail.confirm.accepts(l.Link.Hash, m.at.Time)
+	default:
+		return l.Kind == chat.ChangedMail || m.hasReset(a, l.Link.Hash)
+	}
+}
+
+// MissedAt lists the messages that an email to the account may report at a position.
+func (m *Model) MissedAt(a *Account, pos uint64) []*Alert {
+	return filter(a.mail.missed, func(alert *Alert) bool { return alert.has(pos) && m.isMissed(alert, pos) })
+}
+
+// MissedOwed lists the messages that an email must report, unless they are too old at a cluster time.
+func (a *Account) MissedOwed(now int64) []*Alert {
+	return filter(a.mail.missed, func(alert *Alert) bool {
+		return alert.until == 0 && !alert.interrupted && now-alert.Time < 7*day
+	})
+}
+
+func (m *Model) isMissed(alert *Alert, pos uint64) bool {
+	a := alert.Member.Account
+	isPersonal := alert.mentioned.at(pos) || alert.Member.In.IsDirect() || alert.Member.In.IsGroup()
+	hasLeft := a.suspended.at(pos) || a.link.at(pos).removed
+	return isPersonal && !hasLeft && m.Unwanted(alert, pos) == ""
+}
+
+func (m *Model) getsEmails(a *Account) bool {
+	e := a.Email(Now)
+	return m.hasRelay(Now) && e.Address != "" && !e.Off && !e.Bounced
+}
+
+// followEmails runs after each command.
+func (m *Model) followEmails(cmd chat.Command) {
+	if len(m.mail.relay) == 0 {
+		return
+	}
+	for _, l := range m.mail.letters {
+		l.finished = l.finished || !m.hasRelay(Now)
+		l.wanted.set(m.at.Index, !l.finished && m.linkWorks(l))
+	}
+	if msg := m.want.message; msg != nil && !msg.Notice && !m.want.unheard {
+		for _, member := range m.Conversation(msg.Conversation).Members {
+			m.miss(member, msg)
+		}
+	}
+	for _, a := range m.accounts {
+		for _, alert := range a.mail.missed {
+			if alert.until == 0 {
+				m.followMissed(alert, cmd)
+			}
+		}
+	}
+}
+
+func (m *Model) followMissed(alert *Alert, cmd chat.Command) {
+	member := alert.Member
+	text := alert.At(Now)
+	if text.Edited == m.at.Index {
+		alert.mentioned.set(m.at.Index, alert.mentioned.now() && member.isMentioned(alert.Message, m.Level()))
+	}
+	isGone := text.Unsent() || m.IsErased(alert.Message, Now) || !member.has(Now)
+	if isGone || alert.isRead() || m.readsThreadOf(alert, cmd) || !m.getsEmails(member.Account) {
+		alert.until = m.at.Index
+	} else if !m.isMissed(alert, Now) {
+		alert.interrupted = true
+	}
+}
+
+func (m *Model) readsThreadOf(alert *Alert, cmd chat.Command) bool {
+	r := m.want.result
+	if r.Code != chat.OK || m.want.caller != alert.Member.Account || r.Conversation != alert.Conversation {
+		return false
+	}
+	switch c := cmd.(type) {
+	case chat.MarkThread:
+		return !c.Back && c.Root == alert.root() && alert.Seq <= c.Seq
+	case chat.Follow:
+		return c.Stop && c.Seq == alert.root()
+	}
+	return false
+}
+
+func (m *Model) miss(member *Membership, msg *Message) {
+	a := member.Account
+	if a.UID == msg.Author || !m.getsEmails(a) {
+		return
+	}
+	alert := m.newAlert(member, msg)
+	if !m.isMissed(alert, Now) {
+		return
+	}
+	// The model does not know which unwanted messages core still holds, so it counts all that may take up space.
+	held := filter(a.mail.missed, func(old *Alert) bool { return old.Index > a.mail.batch.now() })
+	near := filter(held, func(old *Alert) bool { return old.Member == member && old.root() == alert.root() })
+	if len(held) >= m.sizes.Alerts {
+		excuseNewest(held)
+	}
+	if len(held) >= m.sizes.Alerts || len(near) >= m.sizes.AlertsInPlace {
+		excuseNewest(near)
+	}
+	a.mail.missed = append(a.mail.missed, alert)
+}
+
+// excuseNewest allows the newest message that is still owed to make room for another.
+func excuseNewest(list []*Alert) {
+	for _, alert := range slices.Backward(list) {
+		if alert.until == 0 && !alert.interrupted {
+			alert.interrupted = true
+			return
+		}
+	}
+}
+
+// LastBatch returns the positions of the entries that opened and closed the account's last batch that was closed at a
+// position, or zeros.
+func (a *Account) LastBatch(pos uint64) (opened, closed uint64) {
+	for _, v := range slices.Backward(a.mail.batch) {
+		if v.since <= pos {
+			return v.value, v.since
+		}
+	}
+	return 0, 0
+}
+
+// mailed believes the leader, because the checker "email" has already verified the item.
+func (m *Model) mailed(item chat.MailedItem) {
+	entry := item.Letter.Entry
+	if l := m.Letter(entry); l != nil {
+		l.finished = true
+		return
+	}
+	a := m.Account(item.Letter.Account)
+	if a == nil || entry <= a.mail.batch.now() {
+		return
+	}
+	a.mail.batch.set(m.at.Index, entry)
+	for _, alert := range a.mail.missed {
+		if alert.until == 0 && alert.Index < entry {
+			alert.until = m.at.Index
+		}
+	}
+	if e := a.Email(Now); item.Bounced && e.Address != "" && e.Version < entry {
+		m.changeEmail(a, func(e *chat.Email) { e.Bounced = true })
+	}
+}

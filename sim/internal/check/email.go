@@ -1,0 +1,232 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The checker "email" is guarantee G25. It compares each attempt and each committed result with package chatmodel, and
+// never reads core's queue. It uses what the checker "notifications" knows about each server's term and clock.
+
+const ofEmail = "email"
+
+// The moments at which simulation runs aim faults.
+const (
+	EmailSent     plan.Mark = "email sent"
+	EmailAccepted plan.Mark = "email accepted, and the result not committed yet"
+)
+
+const (
+	emailedAgain    plan.Mark = "accepted email repeated by another leader"
+	emailedLate     plan.Mark = "email from an earlier term"
+	emailedMissed   plan.Mark = "email about missed messages"
+	emailedRestored plan.Mark = "email sent by a restored cluster"
+)
+
+func emailChecker() Checker {
+	return Checker{
+		Name:   ofEmail,
+		Demand: "every email that is owed reaches the relay under one identity, and no other email does",
+		Marks:  []plan.Mark{EmailSent, EmailAccepted, emailedAgain, emailedLate, emailedMissed, emailedRestored},
+		Begin: func(k *Checks) Hooks {
+			if !k.w.Plan().HasNotifications() {
+				return Hooks{}
+			}
+			c := &emailCheck{k: k, attempts: map[attemptID]mailAttempt{}, final: map[chat.LetterID]raft.Term{},
+				batches: map[chat.UID]uint64{}}
+			return Hooks{Output: c.follow, Replying: c.stepped, Committed: c.committed}
+		},
+	}
+}
+
+// The maps are looked up only.
+type emailCheck struct {
+	k        *Checks
+	attempts map[attemptID]mailAttempt
+	final    map[chat.LetterID]raft.Term // the term of an attempt that got a final response
+	batches  map[chat.UID]uint64         // the newest that was attempted
+}
+
+type attemptID struct {
+	server raft.ID
+	life   int
+	id     uint64
+}
+
+type mailAttempt struct {
+	letter chat.LetterID
+	term   raft.Term
+}
+
+func (c *emailCheck) follow(step view.Step) {
+	in, ok := step.In.(replica.MailDone)
+	if v := step.Server; ok && (in.Outcome == replica.MailAccepted || in.Outcome == replica.MailBounced) {
+		a := c.attempts[attemptID{v.ID, v.Life, in.ID}]
+		c.final[a.letter] = a.term
+		c.k.markOn(in.Outcome == replica.MailAccepted, EmailAccepted, v.Name)
+	}
+}
+
+func (c *emailCheck) stepped(step view.Step) {
+	k := c.k
+	v := step.Server
+	for i := range v.Out.Mails {
+		mail := &v.Out.Mails[i]
+		k.Looked(ofEmail)
+		if rule := c.flaw(v, mail); rule != "" {
+			k.fail(ofEmail, "n%d %s\nit has applied %d entries, and sends %s",
+				v.ID, rule, v.Status.Applied, describe.Value(mail.Letter))
+			return
+		}
+		id := chat.LetterID{Entry: mail.Entry, Account: mail.Account}
+		c.attempts[attemptID{v.ID, v.Life, mail.ID}] = mailAttempt{id, v.Leads()}
+		if mail.Kind == chat.MissedMail {
+			c.batches[mail.Account] = max(c.batches[mail.Account], mail.Entry)
+		}
+		k.markOn(true, EmailSent, v.Name)
+		k.markOn(c.final[id] != 0, emailedAgain, v.Name)
+		k.markOn(k.Log[mail.Entry-1].Term < v.Leads(), emailedLate, v.Name)
+		k.markOn(mail.Kind == chat.MissedMail, emailedMissed, v.Name)
+		k.markOn(k.w.Epoch() > 1, emailedRestored, v.Name)
+	}
+}
+
+// flaw names the first rule that an attempt breaks.
+func (c *emailCheck) flaw(v *view.Server, mail *replica.Mail) string {
+	m := c.k.Ledger.Model
+	s := &c.k.notify.senders[v.ID]
+	pos := uint64(v.Status.Applied)
+	switch l := m.Letter(mail.Entry); {
+	case s.term == 0 || int(pos) < s.committed[0].entries:
+		return "sends an email although it is not a recently confirmed leader"
+	case mail.Relay != m.MailRelay(pos) || mail.Relay.Server == "":
+		return "uses a relay that is not configured"
+	case m.MailUnconfirmed(pos, c.k.w.Epoch()):
+		return "sends an email from a restored cluster that no operator has confirmed"
+	case c.final[chat.LetterID{Entry: mail.Entry, Account: mail.Account}] == s.term:
+		return "repeats an email after the relay's final response"
+	case mail.Kind == chat.MissedMail:
+		a := m.Account(mail.Account)
+		return cmp.Or(c.wrongBatch(a, mail.Entry), c.wrongContent(a, mail, pos), wrongHour(a, s, pos))
+	case l == nil || !l.IsWanted(pos):
+		return "sends an email that was never queued, or whose link is cancelled"
+	case l.Kind != mail.Kind || l.To != mail.To || l.Link != mail.Link:
+		return "sends a link to the wrong address, or sends the wrong link"
+	}
+	return ""
+}
+
+// wrongBatch checks the identity and the time of a missed-message email.
+func (c *emailCheck) wrongBatch(a *chatmodel.Account, entry uint64) string {
+	m := c.k.Ledger.Model
+	cmd, _ := m.Decided(entry)
+	mailed, _ := cmd.(chat.Mailed)
+	previous, closed := a.LastBatch(entry)
+	attempted := c.batches[a.UID]
+	if !slices.Contains(mailed.Due, a.UID) || (previous < attempted && attempted < entry) {
+		return "sends an email under an identity that a retry does not keep"
+	}
+	delay := cmp.Or(m.MailRelay(entry).DelayNs, int64(15*time.Minute))
+	opened := int64(c.k.Log[entry-1].Time)
+	if missed := m.MissedAt(a, entry); len(missed) == 0 || opened-missed[0].Time < delay {
+		return "emails about messages before the delay is over"
+	}
+	if closed != 0 && opened-int64(c.k.Log[closed-1].Time) < 4*m.MailRelay(closed).DelayNs {
+		return "emails an account too often"
+	}
+	return ""
+}
+
+func (c *emailCheck) wrongContent(a *chatmodel.Account, mail *replica.Mail, pos uint64) string {
+	m := c.k.Ledger.Model
+	if e := a.Email(pos); mail.To != e.Address || mail.Version != e.Version {
+		return "emails an address that the account does not have"
+	}
+	reports := func(p chat.Missed, author string, alert *chatmodel.Alert) bool {
+		want := m.Content(alert, pos)
+		isPlace := p.Conversation == want.Conversation && p.Root == want.Root && p.Room == want.Room
+		isAuthor := author == want.Author || alert.Author == 0
+		return isPlace && isAuthor && p.Seq <= alert.Seq && alert.Index < mail.Entry
+	}
+	allowed := m.MissedAt(a, pos)
+	owed := a.MissedOwed(c.k.clusterTimeBound())
+	for _, p := range mail.Missed {
+		for i, author := range p.Authors {
+			if !slices.ContainsFunc(allowed, func(alert *chatmodel.Alert) bool {
+				return reports(p, author, alert) && (i > 0 || alert.Seq == p.Seq)
+			}) {
+				return "reports a message that is read, deleted, muted or not in the batch"
+			}
+			owed = slices.DeleteFunc(owed, func(alert *chatmodel.Alert) bool { return reports(p, author, alert) })
+		}
+	}
+	if len(mail.Missed) == 0 || (len(owed) > 0 && owed[0].Index < mail.Entry) {
+		return "leaves a missed message out of its email"
+	}
+	return ""
+}
+
+func wrongHour(a *chatmodel.Account, s *sender, pos uint64) string {
+	if s.mustBeSilent(a, pos) {
+		return "sends an email during a pause or quiet hours"
+	}
+	return ""
+}
+
+// committed demands that an email that is owed leaves the queue only after the relay's final response.
+func (c *emailCheck) committed(e *raft.Entry) {
+	k := c.k
+	req, _ := k.RequestAt(e.Index)
+	mailed, _ := req.Command.(chat.Mailed)
+	for _, item := range mailed.Done {
+		k.Looked(ofEmail)
+		if !k.rewinding && c.final[item.Letter] == 0 && c.isOwed(item.Letter, int64(e.Time)) {
+			k.fail(ofEmail, "an email is lost before the relay has accepted it\nentry %d removes the email of entry %d",
+				e.Index, item.Letter.Entry)
+		}
+	}
+}
+
+func (c *emailCheck) isOwed(id chat.LetterID, now int64) bool {
+	m := c.k.Ledger.Model
+	if l := m.Letter(id.Entry); l != nil {
+		return l.IsOwed(now)
+	}
+	owed := m.Account(id.Account).MissedOwed(now)
+	return len(owed) > 0 && owed[0].Index < id.Entry
+}
+
+// clusterTimeBound allows for cluster time running on after the last entry.
+func (k *Checks) clusterTimeBound() int64 {
+	return int64(k.Log[len(k.Log)-1].Time) + int64(10*time.Minute)
+}
+
+// EmailOwed describes an email whose result has yet to be committed, or returns "". It leaves out missed messages of
+// accounts that want silence at one of the dates.
+func (k *Checks) EmailOwed(dates ...int64) string {
+	m := k.Ledger.Model
+	if m.MailUnconfirmed(chatmodel.Now, k.w.Epoch()) {
+		return ""
+	}
+	for _, l := range m.Letters() {
+		if l.IsOwed(k.clusterTimeBound()) {
+			return "it is for " + l.To + ", from entry " + describe.Value(l.Entry)
+		}
+	}
+	for _, a := range m.Accounts() {
+		isSilent := slices.ContainsFunc(dates, func(date int64) bool { return a.Silent(chatmodel.Now, date) })
+		if owed := a.MissedOwed(k.clusterTimeBound()); len(owed) > 0 && !isSilent {
+			return "the message is " + m.AlertText(owed[0])
+		}
+	}
+	return ""
+}

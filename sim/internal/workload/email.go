@@ -1,0 +1,81 @@
+package workload
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/check"
+	"parley/sim/internal/crowd"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Clients manage their addresses and request links. They do so in runs with notifications, whose workload already
+// sends, reads, mutes and deletes the messages that matter. Package world has the relay.
+
+func emailFeature() world.Feature {
+	return world.Feature{Name: "email", Mix: addEmail, Ops: []world.Operation{{Kind: plan.DoEmail, Do: useEmail}},
+		Epilogue: world.EmailDrill()}
+}
+
+// addEmail replaces a quarter of the ops in a third of the plans with notifications, and aims faults at the time
+// between an attempt and the commit of its result.
+func addEmail(p *plan.Plan, r *plan.Roll) {
+	if !p.HasNotifications() || r.UpTo(3) != 0 {
+		return
+	}
+	for i := range p.Ops {
+		if op := &p.Ops[i]; r.UpTo(4) == 0 && !isScarce(*op) && op.Kind != world.DoSignInCrowd {
+			op.Kind = plan.DoEmail
+		}
+	}
+	for i, mark := range []plan.Mark{check.EmailSent, check.EmailAccepted} {
+		p.Faults = append(p.Faults, plan.Fault{
+			ID: uint64(1<<21 + i), Kind: pick(r, plan.CrashWhen, plan.IsolateWhen, plan.PauseWhen), On: plan.ThatOne,
+			When: mark, Nth: r.LogUpTo(8), For: plan.Span(r.Between(100*time.Millisecond, 1500*time.Millisecond)),
+		})
+	}
+}
+
+func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
+	w := c.World
+	a := account(c)
+	if model(c).Level() < chat.Safeguards || a == nil {
+		askUpgrade(w, r)
+		return
+	}
+	if !model(c).MailRelay(chatmodel.Now).IsOn() {
+		w.AskServer(r, w.SetMailRelay())
+	}
+	e := a.Email(chatmodel.Now)
+	link := crowd.MailLink(r.Next() | 1)
+	confirm, reset := a.EmailedCodes()
+	invite := chat.MailInvite{Address: "new@example.org", LifeNs: int64(time.Hour), Link: link}
+	switch kind := r.UpTo(16); {
+	case e.Pending != "":
+		c.Send(chat.ConfirmEmail{Hash: confirm})
+	case e.Address == "" || kind == 0:
+		address := pick(r, "unknown", "home", "work", "shared", "other") + "@example.org"
+		afterProof(c, chat.SetEmail{Address: address, Link: link}, func() {})
+	case e.Off || kind == 1:
+		c.Send(chat.SetEmailNotify{On: e.Off})
+	case kind == 2:
+		c.Send(chat.RemoveEmail{})
+	case kind == 3:
+		w.AskServer(r, chat.StopMail{Account: a.UID, Version: e.Version})
+	case kind < 6 && isAdmin(c):
+		c.Send(invite)
+	case kind < 6:
+		w.AskServer(r, invite)
+	case kind < 9 && c.Account == c.Number && w.Checks.Ledger.Chat.HasReset(a.Name, reset, 0):
+		c.UseReset(c.Account, reset)
+	case kind < 9:
+		w.AskServer(r, chat.RequestReset{Account: a.UID, Address: e.Address, Link: link})
+	default:
+		c.Send(chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)})
+		c.AskAside(r, replica.ShowEmail{})
+	}
+}

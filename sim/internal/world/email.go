@@ -1,0 +1,174 @@
+package world
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/crowd"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// The simulated SMTP relay, and the deadlines of the checker "email".
+
+type mailRelay struct {
+	attempts uint64
+	down     bool // during a drill
+}
+
+// SetMailRelay returns the command that turns email on for this cluster.
+func (w *World) SetMailRelay() chat.SetMailRelay {
+	return chat.SetMailRelay{Relay: crowd.MailRelay(), Epoch: w.epoch}
+}
+
+// sendMails starts the attempts of a step.
+func (s *Server) sendMails(out *replica.Output) {
+	w := s.w
+	for i := range out.Mails {
+		mail := &out.Mails[i]
+		if w.tape.Tape != nil {
+			w.say(tape.Node(s.ID), "emails %s", describe.Value(mail.Letter))
+		}
+		outcome, after := w.relayResponse(mail.To)
+		done := replica.MailDone{ID: mail.ID, Outcome: outcome}
+		s.later(after, "mail-done", func() { s.take(done) })
+	}
+}
+
+// relayResponse fails, defers or delays half of the attempts until the faults have healed.
+func (w *World) relayResponse(to string) (replica.MailOutcome, time.Duration) {
+	w.mail.attempts++
+	r := w.Roll("mail", w.mail.attempts)
+	after := r.Between(time.Millisecond, 60*time.Millisecond)
+	switch fault := r.UpTo(6); {
+	case w.mail.down:
+		return replica.MailFailed, after
+	case strings.HasPrefix(to, "unknown@"):
+		return replica.MailBounced, after
+	case w.healed:
+	case fault == 0:
+		return replica.MailFailed, r.Between(after, time.Second)
+	case fault == 1:
+		return replica.MailDeferred, after
+	case fault == 2:
+		after = r.Between(after, 2*time.Second)
+	}
+	return replica.MailAccepted, after
+}
+
+// settleEmails demands that everything owed is sent and committed. The limit allows for the interval between two
+// batches, an old reading of the wall clock, and a backoff that is as long as the failures have lasted.
+func (w *World) settleEmails() {
+	if !w.model().MailRelay(chatmodel.Now).IsOn() || w.failure != nil {
+		return
+	}
+	w.Checks.Looked("email")
+	limit := time.Minute + min(w.now, 10*time.Minute)
+	began := w.leadersDate()
+	for end := w.now + limit; w.failure == nil && !w.atlas.excused(); w.run(w.now + 100*time.Millisecond) {
+		owed := w.Checks.EmailOwed(began, w.leadersDate())
+		if owed == "" {
+			break
+		}
+		if w.now > end {
+			w.fail("email", "an email is owed, and does not reach the relay\n%s\nthe faults ended %v ago", owed, limit)
+		}
+	}
+	w.mustConverge("the last email")
+}
+
+// EmailDrill is the epilogue of runs with email. The relay fails while a batch is open, its recipient changes
+// something, and the leader dies or oversleeps.
+func EmailDrill() *Epilogue {
+	return &Epilogue{Run: (*World).drillEmail, Due: func(w *World) bool {
+		return slices.ContainsFunc(w.Plan.Ops, func(op plan.Op) bool { return op.Kind == plan.DoEmail })
+	}}
+}
+
+func (w *World) drillEmail() {
+	if w.model().Level() < chat.Safeguards || w.atlas.excused() {
+		return
+	}
+	saved := w.Plan
+	defer func() { w.Plan = saved }()
+	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network.Streams = true
+	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.restartAll()
+	devices := w.addAddressesForDrill()
+	r := w.Roll("email drill", 0)
+	for round := 0; round < 2 && w.failure == nil && len(devices) > 1; round++ {
+		w.announce("the mail relay fails")
+		w.mail.down = true
+		w.writeInCircle(devices)
+		before := w.mail.attempts
+		w.runUntil(7*time.Second, func() bool { return w.mail.attempts > before })
+		w.changeOpenBatches(devices, r)
+		w.mail.down = false
+		if lead := w.leader(); lead != nil && round == 0 {
+			w.announce("the mail relay is back, and the leader dies")
+			w.run(w.now + r.Between(0, 3*time.Second))
+			w.kill(lead, 100*time.Millisecond)
+		} else if lead != nil {
+			w.announce("the mail relay is back, and the leader oversleeps")
+			lead.oversleep(4 * time.Second)
+			w.run(w.now + 4*time.Second)
+		}
+		w.settleEmails()
+	}
+}
+
+// addAddressesForDrill gives up to three accounts an address, and returns a device of each.
+func (w *World) addAddressesForDrill() (devices []*chatmodel.Device) {
+	w.commitForDrill([]crowd.Order{{Query: replica.Operate{Command: w.SetMailRelay()}}})
+	for _, a := range w.model().Accounts() {
+		i := slices.IndexFunc(a.Devices, func(d *chatmodel.Device) bool { return d.MayRead(chatmodel.Now) })
+		if i < 0 || a.IsProgram() || len(devices) == 3 {
+			continue
+		}
+		d := a.Devices[i]
+		link := crowd.MailLink(1<<40 + uint64(a.UID))
+		w.commitForDrill([]crowd.Order{{Device: d.ID, Command: chat.Prove{}}})
+		w.run(w.now + 100*time.Millisecond) // for the password check
+		w.commitForDrill([]crowd.Order{
+			{Device: d.ID, Command: chat.SetEmail{Address: "drill@example.org", Link: link}},
+			{Device: d.ID, Command: chat.ConfirmEmail{Hash: link.Hash}},
+			{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet}},
+		})
+		devices = append(devices, d)
+	}
+	w.settleEmails()
+	return devices
+}
+
+// writeInCircle sends a direct message from each device to the account of the next.
+func (w *World) writeInCircle(devices []*chatmodel.Device) {
+	var orders []crowd.Order
+	for i, from := range devices {
+		w.calls++
+		orders = append(orders, crowd.Order{Device: from.ID,
+			Command: chat.Send{To: devices[(i+1)%len(devices)].Account.Name, Body: fmt.Sprint("d", w.calls)}})
+	}
+	w.commitForDrill(orders)
+}
+
+// changeOpenBatches adds newer messages, and has one recipient read, mute or pause.
+func (w *World) changeOpenBatches(devices []*chatmodel.Device, r *plan.Roll) {
+	slices.Reverse(devices)
+	w.writeInCircle(devices)
+	if missed := w.model().MissedAt(devices[0].Account, chatmodel.Now); len(missed) > 0 {
+		in := chat.Where{ID: missed[0].Conversation}
+		changes := []chat.Command{
+			chat.MarkRead{In: in, Seq: missed[0].Seq},
+			chat.SetNotifyLevel{In: in, Level: chat.NotifyNothing},
+			chat.SetNotify{Parts: chat.NotifyPause, Settings: chat.NotifySettings{PausedUntil: w.leadersDate() + 6000}},
+		}
+		w.commitForDrill([]crowd.Order{{Device: devices[0].ID, Command: changes[r.UpTo(len(changes))]}})
+	}
+}
