@@ -183,7 +183,7 @@ func newFile(kind string, plain []byte) *file {
 func (f *file) isText() bool { return f.kind != "image/png" }
 
 // pagePaths are those at which index.html is served. page/worker.js has them too.
-var pagePaths = []string{"/", "/join", "/reset", "/rescue", "/signin", "/approve"}
+var pagePaths = []string{"/", "/join", "/reset", "/rescue", "/signin", "/approve", "/email"}
 
 func serveFile(w http.ResponseWriter, r *http.Request) {
 	at := r.URL.Path

@@ -201,6 +201,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetEmoji(); v != nil {
 		b = append(appendEmojiListJSON(append(b, `"emoji":`...), v), ',')
 	}
+	if v := m.GetEmail(); v != nil {
+		b = append(appendEmailStateJSON(append(b, `"email":`...), v), ',')
+	}
 	b = append(strconv.AppendBool(append(b, `"forwarded":`...), m.GetForwarded()), ',')
 	return closeJSON(b, '}')
 }
@@ -256,6 +259,8 @@ func appendPolicyJSON(b []byte, m *wire.Policy) []byte {
 	b = append(strconv.AppendBool(append(b, `"providerRequired":`...), m.GetProviderRequired()), ',')
 	b = append(strconv.AppendUint(append(b, `"maxQueue":`...), m.GetMaxQueue(), 10), ',')
 	b = append(appendBase64(append(b, `"emojiVersion":`...), m.GetEmojiVersion()), ',')
+	b = append(strconv.AppendBool(append(b, `"mail":`...), m.GetMail()), ',')
+	b = append(strconv.AppendBool(append(b, `"mailResets":`...), m.GetMailResets()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -754,6 +759,18 @@ func appendEmojiListJSON(b []byte, m *wire.EmojiList) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendEmailStateJSON(b []byte, m *wire.EmailState) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"address":`...), m.GetAddress()), ',')
+	b = append(appendText(append(b, `"pending":`...), m.GetPending()), ',')
+	b = append(strconv.AppendBool(append(b, `"fromSso":`...), m.GetFromSso()), ',')
+	b = append(strconv.AppendBool(append(b, `"off":`...), m.GetOff()), ',')
+	b = append(strconv.AppendBool(append(b, `"bounced":`...), m.GetBounced()), ',')
+	b = append(strconv.AppendBool(append(b, `"available":`...), m.GetAvailable()), ',')
+	b = append(strconv.AppendBool(append(b, `"resets":`...), m.GetResets()), ',')
+	return closeJSON(b, '}')
+}
+
 func appendActivityJSON(b []byte, m *wire.Activity) []byte {
 	b = append(b, '{')
 	b = append(strconv.AppendUint(append(b, `"changed":`...), m.GetChanged(), 10), ',')
@@ -855,6 +872,7 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	b = append(strconv.AppendUint(append(b, `"passkeys":`...), uint64(m.GetPasskeys()), 10), ',')
 	b = append(appendText(append(b, `"passkeyHost":`...), m.GetPasskeyHost()), ',')
 	b = append(strconv.AppendBool(append(b, `"outsideRules":`...), m.GetOutsideRules()), ',')
+	b = append(appendText(append(b, `"email":`...), m.GetEmail()), ',')
 	b = append(strconv.AppendUint(append(b, `"repeatSec":`...), m.GetRepeatSec(), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"backlogSec":`...), m.GetBacklogSec(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"editEvents":`...), m.GetEditEvents()), ',')

@@ -146,6 +146,12 @@ declare namespace Sent {
     holdScheduled: HoldScheduled;
     changeUserGroup: ChangeUserGroup;
     listUserGroups: ListUserGroups;
+    setEmail: SetEmail;
+    confirmEmail: ConfirmEmail;
+    removeEmail: RemoveEmail;
+    setEmailNotify: SetEmailNotify;
+    mailInvite: MailInvite;
+    showEmail: ShowEmail;
   };
 
   type Way =
@@ -813,6 +819,33 @@ declare namespace Sent {
     only?: string;
   };
 
+  type SetEmail = {
+    address?: string;
+  };
+
+  type ConfirmEmail = {
+    hash?: Base64;
+  };
+
+  type RemoveEmail = {
+    name?: string;
+  };
+
+  type SetEmailNotify = {
+    on?: boolean;
+  };
+
+  type MailInvite = {
+    address?: string;
+    name?: string;
+    lifeNs?: number | `${bigint}`;
+    admin?: boolean;
+    guest?: boolean;
+    keepOpen?: boolean;
+  };
+
+  type ShowEmail = Record<string, never>;
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -906,6 +939,8 @@ declare namespace Received {
     providerRequired: boolean;
     maxQueue: number;
     emojiVersion: Base64 | null;
+    mail: boolean;
+    mailResets: boolean;
   };
 
   type Ancestor = {
@@ -1111,6 +1146,7 @@ declare namespace Received {
     scheduled?: ScheduledList;
     userGroups?: UserGroupList;
     emoji?: EmojiList;
+    email?: EmailState;
     forwarded: boolean;
   };
 
@@ -1259,6 +1295,7 @@ declare namespace Received {
     passkeys: number;
     passkeyHost: string;
     outsideRules: boolean;
+    email: string;
     repeatSec: number;
     backlogSec: number;
     editEvents: boolean;
@@ -1592,6 +1629,16 @@ declare namespace Received {
     file?: File;
     by: string;
     mayRemove: boolean;
+  };
+
+  type EmailState = {
+    address: string;
+    pending: string;
+    fromSso: boolean;
+    off: boolean;
+    bounced: boolean;
+    available: boolean;
+    resets: boolean;
   };
 
   type Closing = {

@@ -43,8 +43,8 @@ var (
 	start = regexp.MustCompile(`(?i)parleyd?://|https?://|parley\d-`)
 
 	withCode  = regexp.MustCompile(`^(?:parleyd?://[^/#]+/?#[\w-]+\.|https?://[^/#]+/join(?:\?[^#]*)?#)[\w-]{22}`)
-	resetLink = regexp.MustCompile(
-		`^(?:parley://[^/#]+/reset#[\w-]+\.|https?://[^/#]+/reset(?:\?[^#]*)?#)[\w.-]{1,32}?\.[\w-]{21}[AQgw]`,
+	resetLink = regexp.MustCompile( // or an email confirmation link, which has the same form
+		`^(?:parley://[^/#]+/reset#[\w-]+\.|https?://[^/#]+/(?:reset|email)(?:\?[^#]*)?#)[\w.-]{1,32}?\.[\w-]{21}[AQgw]`,
 	)
 	withoutCode = regexp.MustCompile(`^(?:parley://[^/#]+/?#([\w-]+)|https?://[^/#]+/join)`)
 	founder     = regexp.MustCompile(`^(parley\d-)([\w-]*)`)

@@ -32,7 +32,7 @@ import { adminSection, closeAdministration, panes, route } from './chat/routes.j
 import { signIn } from './chat/signin.js';
 import { recount } from './chat/waiting.js';
 
-const SIGN_IN_PATHS = ['/approve', '/rescue', '/reset', '/signin'];
+const SIGN_IN_PATHS = ['/approve', '/email', '/rescue', '/reset', '/signin'];
 const RESUME_MS = 3000; // a page that has no answer by then starts without one
 
 let bannerTimer = 0;
@@ -91,7 +91,7 @@ async function awaitSession() {
         : signedIn
           ? 'Parley needs cookies to keep you signed in. Allow cookies for this site.'
           : ways
-            ? 'Sign in to approve your terminal.'
+            ? `Sign in to ${location.pathname === '/email' ? 'confirm your email address' : 'approve your terminal'}.`
             : '',
     );
     signedIn = true;

@@ -17,7 +17,7 @@
 
 const worker = /** @type {ServiceWorkerGlobalScope} */ (/** @type {unknown} */ (self));
 
-const PAGE_PATHS = ['/', '/join', '/reset', '/rescue', '/signin', '/approve', '/index.html'];
+const PAGE_PATHS = ['/', '/join', '/reset', '/rescue', '/signin', '/approve', '/email', '/index.html'];
 const WAIT_MS = 2000; // for each thing that a notification can do without
 const TAB_MS = 4000; // for a tab to answer. It may have been frozen.
 const MAX_TAGS = 200;

@@ -61,6 +61,7 @@ export { request } from './servers.js';
  * @property {'userGroups'} listUserGroups
  * @property {'preview'} previewErasure
  * @property {'found'} search
+ * @property {'email'} showEmail
  * @property {'notify'} showNotify
  * @property {'identity'} whoami
  */

@@ -75,6 +75,7 @@ const TEXTS = {
   E_BAD_EMOJI: 'A reaction must be a single emoji of up to 64 bytes, or an existing custom emoji.',
   E_BAD_GROUP: 'A group DM can have 3 to 9 people, including you. For more people, create a room.',
   E_BAD_CHOICE: 'This preference could not be saved. Reload the page and try again.',
+  E_BAD_EMAIL: 'Enter an email address like ada@example.com, without accented or non-Latin letters.',
   E_BAD_NAME: 'That name is not valid. Check the requirements below the field.',
   E_BAD_PASSWORD: (reply) => (reply.why ? 'Incorrect account name or password.' : 'Incorrect password.'),
   E_BAD_REQUEST: (reply) =>
@@ -92,6 +93,7 @@ const TEXTS = {
   E_GONE: 'This item has already been sent or deleted.',
   E_INVITE_NEEDED: 'You need an invite to sign up. Ask an administrator for one.',
   E_IS_REPLY: 'That message is part of a thread. Reply in the thread instead.',
+  E_MAIL_OFF: 'Email is turned off for this team.',
   E_NAME_TAKEN: 'That name is taken.',
   E_NO_SESSION: 'This browser was signed out.',
   E_NO_SPACE: 'The server’s disk is full. Ask an administrator to free space, or to erase old messages.',
@@ -127,6 +129,7 @@ const TEXTS = {
     'You have reached the limit of 1,000 stars, saved messages and closed conversations. Remove some first.',
   E_TOO_MANY_BLOCKED: `You cannot block more people. ${setting('max-blocked')}`,
   E_TOO_MANY_DEVICES: `This account has too many devices. Sign one out in Settings > Devices, or ask an administrator. ${setting('max-devices')}`,
+  E_TOO_MANY_EMAILS: 'Too many emails were requested. Try again in an hour.',
   E_TOO_MANY_GUESSES: (reply) => `Too many failed sign-in attempts. ${again(reply)}`,
   E_TOO_MANY_NAMES: limited('This room has too many previous names. Release one first.'),
   E_TOO_MANY_REACTIONS: limited('This message has too many reactions.'),
@@ -153,6 +156,7 @@ const FIELDS = {
   E_NO_SUCH_USER: 'name',
   E_NOT_CONFIRMED: 'name',
   E_BAD_PASSWORD: 'password',
+  E_BAD_EMAIL: 'address',
   E_BAD_CODE: 'code',
   E_CODE_USED: 'code',
 };

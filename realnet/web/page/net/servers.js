@@ -30,6 +30,7 @@ import { FAILOVER_MS, isLoss } from './outage.js';
  * @property {{POST: {address: string, code?: string, why?: string}}} provider
  * @property {{POST: {challenge: Base64, code?: string, why?: string}}} challenge
  * @property {{POST: {seed: string, uri: string, qr: boolean[][], code?: string, why?: string}}} authenticator
+ * @property {{POST: {code?: string, why?: string}}} forgot
  */
 
 export const NO_ANSWER = 'The server is not responding.';

@@ -28,6 +28,7 @@ import { newPasswordField } from '../../chat/signin.js';
 import { renderGivenUp, renderRefusal } from './bots.js';
 import { eraseAccount, eraseDeleted } from './erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
+import { offerPersonalInvite, renderAddress } from './email.js';
 import { offboard, offboardDeleted } from './offboard.js';
 
 /** @typedef {Received.Account} Account */
@@ -58,6 +59,7 @@ const stateOf = (a) =>
 const describe = (a) =>
   [
     a.shown && `@${a.name}`,
+    a.email,
     roleOf(a),
     ways?.waysOf(a),
     a.devices ? count(a.devices, 'device') : !isUnclaimed(a) && 'no devices',
@@ -81,6 +83,7 @@ export function accountsSection() {
     },
     words: (a) => [
       `${a.name} ${a.shown}`,
+      a.email ?? '',
       roleOf(a),
       a.suspended ? 'suspended' : '',
       a.online ? 'online' : '',
@@ -165,6 +168,7 @@ export async function manageAccount(name, uid) {
       () => offboard(name, uid),
       () => offerReset(name, uid),
     ),
+    renderAddress(a),
     isUnclaimed(a) && [
       el(
         'p.hint',
@@ -173,6 +177,7 @@ export async function manageAccount(name, uid) {
       el(
         'div.buttons',
         button('Create a personal invite', () => createLink(name, uid, true), '.primary'),
+        offerPersonalInvite(a, INVITE_DAYS),
       ),
     ],
     a.hasToken &&
@@ -347,7 +352,9 @@ async function createLink(name, uid, isInvite = false) {
 function offerReset(name, uid) {
   const setPassword = async () => {
     const { holdField, holdScheduled } = await directory();
-    const hint = 'All their devices will be signed out, and their invites and reset links will be revoked.';
+    const hint =
+      'All their devices will be signed out, and their invites and reset links will be revoked.' +
+      (state.hello.policy.mail ? ' Their email address will be removed.' : '');
     const fields = [newPasswordField('newPassword', hint), holdField()];
     formDialog(`New password for ${name}`, fields, 'Set password', async ({ hold, ...passwords }) => {
       await change(name, uid, { resetPassword: { name } }, passwords);

@@ -8,6 +8,7 @@ import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { drawCode, duration, nanoseconds, setText, showLink, showRows } from './elements.js';
+import { showEmailInvite } from './email.js';
 
 /** idOf is how the commands name an invite. @param {string} hash */
 const idOf = (hash) => [...atob(hash).slice(0, 4)].map((c) => c.charCodeAt(0).toString(16).padStart(2, '0')).join('');
@@ -53,8 +54,8 @@ export function invitesSection() {
 }
 
 export function showInvite() {
-  const fields = [
-    field('Number of people', 'uses', { type: 'number', value: '1', min: '1', max: '10000' }),
+  const people = field('Number of people', 'uses', { type: 'number', value: '1', min: '1', max: '10000' });
+  const options = [
     field('Expires after (days)', 'days', { type: 'number', value: '7', min: '1', max: '365' }),
     el(
       'fieldset',
@@ -68,7 +69,7 @@ export function showInvite() {
   ];
   dialog(
     'Invite people',
-    form(fields, 'Create a link', async ({ uses, days, role }) => {
+    form([people, options], 'Create a link', async ({ uses, days, role }) => {
       const isShown = thisDialog();
       const { code, hash } = await drawCode();
       // a server of version 0.2 does not know the field guest
@@ -88,5 +89,6 @@ export function showInvite() {
           (role === 'guest' ? ' Once a guest has signed up, add them to rooms.' : ''),
       );
     }),
+    state.hello.policy.mail && button('Invite by email', () => showEmailInvite(options)),
   );
 }

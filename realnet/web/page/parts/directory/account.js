@@ -25,6 +25,7 @@ import { renderConsequences, tryBelongings } from './belongings.js';
 import { editProfile } from './card.js';
 import { endedInvites } from './consequences.js';
 import { showDevices } from './devices.js';
+import { reviewEmail } from './email.js';
 import { holdField, holdScheduled } from './hold.js';
 import { byShownName } from './list.js';
 import { renderStatusPresets } from './status_presets.js';
@@ -55,7 +56,7 @@ async function askForProof(task) {
 }
 
 export function showAccount() {
-  const { openAuth, multiLogin, providerPage } = state.hello.policy;
+  const { mail, openAuth, multiLogin, providerPage } = state.hello.policy;
   const { name, admin, guest, bot, linked } = state.me;
   dialog(
     labelOf(name),
@@ -72,6 +73,11 @@ export function showAccount() {
       entry('Notifications', 'This device, do not disturb and quiet hours', () =>
         showPart('Notifications', notifying, (loaded) => loaded.showNotifications()),
       ),
+      mail &&
+        !bot &&
+        entry('Email', 'Your address and emails about missed messages', () =>
+          showPart('Email', signingIn, (loaded) => loaded.showEmail()),
+        ),
       entry('Devices', 'Where you are signed in', showDevices),
       !multiLogin && !guest && entry('Multiple devices', 'This team allows one at a time', offerSeveralDevices),
       !openAuth &&
@@ -165,12 +171,15 @@ async function changePassword() {
     proof.field,
     newPasswordField('newPassword'),
     checkbox('Sign out my other devices', 'others'),
-    holdField('This also signs out your other devices.'),
+    holdField(
+      `This also signs out your other devices${state.hello.policy.mail ? ' and removes your email address' : ''}.`,
+    ),
     endedInvites(state.me.name),
   ];
   formDialog('Change password', fields, 'Change password', async ({ others, hold, ...passwords }) => {
     await proof.run({ passwd: { closeOthers: Boolean(others || hold) } }, passwords);
-    toast(`Password changed.${hold ? ` ${await holdScheduled(state.me.name)}` : ''}`);
+    const notes = await Promise.all([hold && holdScheduled(state.me.name), reviewEmail(Boolean(hold))]);
+    toast(['Password changed.', ...notes].filter(Boolean).join(' '));
   });
 }
 

@@ -14,12 +14,14 @@ import {
   form,
   icon,
   inputOf,
+  load,
   toast,
 } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { on, state, store, stored } from '../../lib/state.js';
 import { Refusal, explain } from '../../net/refusals.js';
 import { callOnce, textsIn } from '../../net/sender.js';
+import { signingIn } from '../../chat/on_demand.js';
 import { clock, dateAndTime } from '../../chat/text.js';
 import {
   PAUSED_FOR_EVER,
@@ -91,6 +93,7 @@ const named = (id, control) => Object.assign(control, { id: `notify-${id}` });
 export function showNotifications() {
   parts = [];
   const tested = el('p', { id: 'notify-test', role: 'status' });
+  const email = state.hello.policy.mail && !state.me.bot && el('div.notify');
   dialog(
     'Notifications',
     el(
@@ -113,6 +116,7 @@ export function showNotifications() {
           'This team allows one device at a time. If you sign in on another device, this one stops receiving notifications.',
         ),
     ),
+    email && section('email', 'By email', email),
     supports('notificationSettings')
       ? [
           section('pause', 'Pause notifications on all devices', part(el('div.notify'), describePause, renderPause)),
@@ -132,6 +136,7 @@ export function showNotifications() {
       : el('p.hint', 'Pausing, quiet hours and hiding message previews also require upgraded servers.'),
   );
   $('dialog-title').focus(); // not a field of the quiet hours, far below
+  if (email) load(email, async () => (await signingIn()).renderEmailNotifications());
   prepare();
 }
 

@@ -16,6 +16,17 @@ export const showDialog = (title, text, ...content) => dialog(title, el('p', tex
 /** @param {string} label @param {() => unknown} action */
 export const textButton = (label, action) => el('p.hint', button(label, action, '.link'));
 
+/** @param {Child} title @param {Child} text @param {Child[]} actions */
+export const row = (title, text, ...actions) => el('li', el('p', el('b', title), ' ', el('small', text)), actions);
+
+/**
+ * action has a short label, and tells a screen reader the rest.
+ * @param {string} label
+ * @param {string} rest
+ * @param {() => unknown} run
+ */
+export const action = (label, rest, run) => button([label, el('span.unseen', ` ${rest}`)], run);
+
 /** @param {string} text */
 export function copyButton(text) {
   const node = button('Copy', () =>

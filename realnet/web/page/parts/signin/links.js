@@ -1,6 +1,6 @@
 // A forgotten password, and choosing a new one with a reset link: /reset#NAME.CODE.
 // A personal invite is such a link for an account without a password, and has /welcome behind it.
-// That changes only the words.
+// That changes only the words. A link that was requested by email ends in /email, and can't be used with SSO.
 // An operator's rescue link, /rescue#NAME.CODE, signs in without any other proof.
 
 /** @import { Flow } from '../../chat/signin.js' */
@@ -8,6 +8,7 @@ import { el, field, fill, form, isolated } from '../../lib/dom.js';
 import { state, teamName } from '../../lib/state.js';
 import { deviceLabel, newPasswordField, openDevice, refreshPolicy, showCard } from '../../chat/signin.js';
 import { textButton } from './elements.js';
+import { showResetRequest } from './email_reset.js';
 import { providerName } from './provider.js';
 import { showChoice } from './steps.js';
 
@@ -22,6 +23,12 @@ function whomToAsk() {
 
 /** @param {() => unknown} showLogin */
 export function showForgotten(showLogin) {
+  if (!state.hello.policy.mailResets) return showWhomToAsk(showLogin);
+  showResetRequest([textButton('Can’t get the email?', () => showWhomToAsk(showLogin)), textButton('Back', showLogin)]);
+}
+
+/** @param {() => unknown} showLogin */
+function showWhomToAsk(showLogin) {
   const whom = el('p', { role: 'status' }, whomToAsk());
   refreshPolicy().then(() => fill(whom, whomToAsk()));
   showCard(
@@ -44,13 +51,15 @@ export function showForgotten(showLogin) {
 // readLink allows for what mail programs add behind a link.
 function readLink() {
   addEventListener('hashchange', () => location.reload()); // another link was pasted
-  const [, name, code, welcome] = location.hash.match(/^#([\w.-]{1,64})\.([\w-]{22})(?![\w-])(\/welcome)?/) ?? [];
-  return name ? { name, code, welcome: Boolean(welcome) } : null;
+  const [, name, code, suffix] =
+    location.hash.match(/^#([\w.-]{1,64})\.([\w-]{22})(?![\w-])(\/welcome|\/email)?/) ?? [];
+  return name ? { name, code, welcome: suffix === '/welcome', emailed: suffix === '/email' } : null;
 }
 
-/** @param {boolean} welcome */
-function whyUseless(welcome) {
-  if (!welcome) return `This link has expired, has been used or was replaced by a newer one. ${whomToAsk()}`;
+/** @param {{welcome: boolean, emailed: boolean}} link */
+function whyUseless({ welcome, emailed }) {
+  const remedy = emailed ? 'To request another, choose “Forgot your password?” when you sign in.' : whomToAsk();
+  if (!welcome) return `This link has expired, has been used or was replaced by a newer one. ${remedy}`;
   const { contact } = state.hello.policy;
   return (
     'This invite has expired, has been used or was replaced by a newer one. If you have already set a password, sign in. ' +
@@ -75,6 +84,7 @@ export function resetPassword(signedInAs) {
       wayOut(signedInAs),
     );
   const { name, code, welcome } = link;
+  const offersProvider = () => state.hello.policy.providerPage && !link.emailed;
   const label = deviceLabel();
   const text = [
     welcome
@@ -89,7 +99,7 @@ export function resetPassword(signedInAs) {
     done: leave,
     async refused(error, { password }) {
       if (error.code !== 'E_NO_SUCH_RESET') throw error;
-      const useless = () => Promise.reject(new Error(whyUseless(welcome)));
+      const useless = () => Promise.reject(new Error(whyUseless(link)));
       // An attempt may have used the link. Then the new password works.
       return this.inDoubt
         ? openDevice({ login: { name, label, takeover: true }, password }, this).catch(useless)
@@ -108,12 +118,12 @@ export function resetPassword(signedInAs) {
       form(fields, 'Set password and sign in', ({ password }) =>
         openDevice({ useReset: { name, code, label }, password }, flow),
       ),
-      state.hello.policy.providerPage ? textButton('Back', showFirst) : wayOut(signedInAs),
+      offersProvider() ? textButton('Back', showFirst) : wayOut(signedInAs),
     );
   }
 
   function showFirst() {
-    if (!state.hello.policy.providerPage) return showForm();
+    if (!offersProvider()) return showForm();
     showChoice(
       `Welcome to ${teamName()}`,
       [text, ` Choose how you will sign in as ${name} from now on.`],

@@ -13,8 +13,8 @@ import { base64url, randomBytes, showDialog, textButton } from './elements.js';
  *   address may hold an invite, so it must stay in this tab, like a trip's from
  */
 /**
- * @typedef {{name: 'approve' | 'delete' | 'single password' | 'ways'} | {name: 'lost phone' | 'unlink', account:
- *   string, uid: number} | GiveUp} Task a dialog to return to
+ * @typedef {{name: 'approve' | 'delete' | 'email' | 'single password' | 'ways'} | {name: 'lost phone' | 'unlink',
+ *   account: string, uid: number} | GiveUp} Task a dialog to return to
  */
 
 /**

@@ -38,6 +38,8 @@ addRefusals({
     'Link it in Settings on a device where you are signed in, or ask an administrator for a reset link.',
   E_NAME_NEEDED: 'Choose a name for your new account.',
   E_NO_PROVIDER: 'SSO is turned off.',
+  E_NO_SUCH_CONFIRMATION:
+    'This link has expired, has been used or was replaced. Use the link in the latest email, or resend it in Settings > Email.',
   E_NO_SUCH_FACTOR: 'That has already been removed.',
   E_NOT_ADMITTED: (reply) =>
     `That SSO account does not have access to this team. ${REASONS[reply.result?.label ?? ''] ?? 'Ask an administrator.'}`,

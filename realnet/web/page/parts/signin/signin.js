@@ -6,6 +6,7 @@
 import { dialog } from '../../lib/dom.js';
 import { directory } from '../../chat/people.js';
 import { confirmUnlink, helpWithLostPhone } from './accounts.js';
+import { offerConfirmation, showEmail } from './email.js';
 import { rescue, resetPassword } from './links.js';
 import {
   continueSignOut,
@@ -23,6 +24,7 @@ import { approveTerminal, createSinglePassword } from './terminal.js';
 import { showWays } from './ways.js';
 
 export { countWays, renderWays, waysOf, wordsOf } from './accounts.js';
+export { addressField, renderEmailNotifications, showEmail } from './email.js';
 export { needFreshProof, runFresh } from './fresh.js';
 export { showForgotten } from './links.js';
 export { remindOfSignIn } from './reminders.js';
@@ -34,11 +36,12 @@ async function resume(task) {
   if ('account' in task) return (task.name === 'unlink' ? confirmUnlink : helpWithLostPhone)(task.account, task.uid);
   if (task.name === 'give up') return giveUpAccount(task);
   if (task.name === 'delete') return (await directory()).deleteAccount();
+  if (task.name === 'email') return showEmail();
   return { approve: approveTerminal, 'single password': createSinglePassword, ways: showWays }[task.name]();
 }
 
 /**
- * openPath is for a page that was opened at /reset, /rescue, /approve or /signin.
+ * openPath is for a page that was opened at /reset, /rescue, /approve, /email or /signin.
  * It gives true if the session or the path has changed.
  * @param {SignIn} session
  * @returns {Promise<boolean>}
@@ -52,6 +55,12 @@ export async function openPath(session) {
       dialog('Approve a terminal');
       return approveTerminal();
     });
+    return false;
+  }
+  if (path === '/email') {
+    const link = location.hash;
+    if (signedInAs) history.replaceState(null, '', '/');
+    whenOnline(() => offerConfirmation(link));
     return false;
   }
   // These cards end by loading the page anew, so that nothing of another account stays on it.

@@ -1,29 +1,17 @@
 // Settings, Signing in: the ways into one's own account.
 
-/** @import { Child } from '../../lib/dom.js' */
 /** @import { Enrolment } from './enrol.js' */
-import { button, confirm, dialog, el, form, load, thisDialog } from '../../lib/dom.js';
+import { confirm, dialog, el, form, load, thisDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { remind } from '../../chat/account.js';
 import { refreshPolicy } from '../../chat/signin.js';
 import { shortDay } from '../../chat/text.js';
-import { showDialog, textButton } from './elements.js';
+import { action, row, showDialog, textButton } from './elements.js';
 import { enrolApp, enrolPasskey, newRecoveryCodes, sendFactor, showRecoveryCodes } from './enrol.js';
 import { askForWays, needFreshProof, runFresh } from './fresh.js';
 import { whyNoPasskeys } from './passkey.js';
 import { leaveForProvider, providerName } from './provider.js';
 import { approveTerminal, createSinglePassword } from './terminal.js';
-
-/** @param {Child} title @param {Child} text @param {Child[]} actions */
-const row = (title, text, ...actions) => el('li', el('p', el('b', title), ' ', el('small', text)), actions);
-
-/**
- * action has a short label, and tells a screen reader the rest.
- * @param {string} label
- * @param {string} rest
- * @param {() => unknown} run
- */
-const action = (label, rest, run) => button([label, el('span.unseen', ` ${rest}`)], run);
 
 export function showWays() {
   const part = el('div.parts');

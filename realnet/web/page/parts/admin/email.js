@@ -1,0 +1,76 @@
+// Invites by email, and the email addresses of other accounts.
+
+import { button, confirm, el, formDialog, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
+import { runNow } from '../../net/sender.js';
+import { checkSame } from '../../chat/namesake.js';
+import { signingIn } from '../../chat/on_demand.js';
+import { nanoseconds } from './elements.js';
+
+/**
+ * addressesIn reads a list as it is pasted from a spreadsheet or a mail program, such as "Ada <ada@example.com>, …".
+ * @param {string} text
+ */
+function addressesIn(text) {
+  const words = text
+    .replace(/"[^"\n]*" *</g, '<') // a quoted name may contain commas
+    .split(/[,;\n]/)
+    .flatMap((entry) => entry.replace(/^[^@<]*<([^<>]+)>\s*$/, '$1').split(/\s+/))
+    .filter(Boolean);
+  const invalid = words.find((word) => !/^[^@<>]+@[^@<>]+$/.test(word));
+  if (invalid) throw new Error(`“${invalid}” is not an email address. No invites were sent.`);
+  if (words.length === 0) throw new Error('Enter at least one email address.');
+  return [...new Map(words.map((word) => [word.toLowerCase(), word])).values()];
+}
+
+/** @param {import('../../lib/dom.js').Child} options the form fields "days" and "role" */
+export function showEmailInvite(options) {
+  const list = el('textarea', { name: 'addresses', rows: 3, required: true, maxLength: 20000, spellcheck: false });
+  const hint = el('small', 'Separate addresses with commas or new lines. Each person gets a single-use link.');
+  const fields = [el('label.field', 'Email addresses', list, hint), options];
+  formDialog('Invite by email', fields, 'Send invites', async ({ days, role }) => {
+    const addresses = addressesIn(list.value);
+    const invite = { lifeNs: nanoseconds(Number(days) * 24), admin: role === 'admin', guest: role === 'guest' };
+    for (const [done, address] of addresses.entries()) {
+      await runNow({ mailInvite: { address, ...invite } }).catch((error) => {
+        list.value = addresses.slice(done).join('\n'); // so that a retry invites no one twice
+        const progress = done ? ` Already sent and removed from the list: ${count(done, 'invite')}.` : '';
+        throw new Error(`Could not invite ${address}. ${error.message}${progress}`);
+      });
+    }
+    toast(`Sending ${count(addresses.length, 'invite')}.`);
+  });
+  list.focus();
+}
+
+/** offerPersonalInvite is for an unclaimed account. @param {Received.Account} account @param {number} days */
+export function offerPersonalInvite({ name, uid }, days) {
+  async function show() {
+    const hint = `Check it carefully, because the recipient can take over this account. The link expires in ${days} days.`;
+    const field = (await signingIn()).addressField('', hint);
+    formDialog(`Personal invite for ${name}`, field, 'Send invite', async ({ address }) => {
+      await checkSame(name, uid);
+      await runNow({ mailInvite: { address, name, lifeNs: nanoseconds(days * 24) } }).catch((error) => {
+        throw error.code === 'E_NOT_ALLOWED' ? new Error(`${name} has already set a password.`) : error;
+      });
+      toast(`Sending an invite to ${address}.`);
+    });
+  }
+  return state.hello.policy.mail && button('Email a personal invite', show);
+}
+
+/** @param {Received.Account} account */
+export function renderAddress({ name, uid, email }) {
+  const text = `${name} will no longer get emails or be able to reset their password by email. A notice will be sent to ${email}.`;
+  const remove = () =>
+    confirm('Remove this email address?', text, 'Remove', async () => {
+      await checkSame(name, uid);
+      await runNow({ removeEmail: { name } });
+      toast('Email address removed.');
+    });
+  return (
+    email &&
+    el('ul.ways', el('li', el('p', el('b', 'Email'), ' ', el('small', email)), button('Remove address', remove)))
+  );
+}

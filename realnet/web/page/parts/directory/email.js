@@ -1,0 +1,23 @@
+// Someone who knew the old password may have added their own email address, which could then reset the new password.
+
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { runNow } from '../../net/sender.js';
+
+/**
+ * reviewEmail follows a password change. It removes the address if the password was stolen, and otherwise names it.
+ * @param {boolean} wasStolen
+ * @returns {Promise<string>} a sentence about the result, if there is an address
+ */
+export async function reviewEmail(wasStolen) {
+  if (!wasStolen && !state.hello.policy.mailResets) return '';
+  try {
+    const { address } = (await askNow({ showEmail: {} })).email;
+    if (!address) return '';
+    if (!wasStolen) return `Reset links go to ${address}.`;
+    await runNow({ removeEmail: {} });
+    return `${address} was removed from your account. If it is yours, add it again in Settings > Email.`;
+  } catch {
+    return 'Your email address could not be checked. Make sure that it is yours in Settings > Email.';
+  }
+}
