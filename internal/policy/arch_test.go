@@ -68,7 +68,8 @@ var rooms = []room{
 	{name: "internal/policy", tests: "internal/refpage"},
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
-	{name: "internal/mailtest", modules: "github.com/emersion"},
+	{name: "internal/mailconfig", ours: "core/chat internal/textfile"},
+	{name: "internal/mailtest", ours: "core/chat internal/mailconfig", modules: "github.com/emersion"},
 	{name: "internal/geotagtest"},
 	{name: "internal/mentiontest"},
 	{name: "internal/whentest"},
@@ -184,6 +185,8 @@ var rooms = []room{
 		tests: "golang.org/x/net/nettest"},
 	{name: "realnet/internal/pasted"},
 	{name: "realnet/internal/passkey", ours: "core/chat", modules: "github.com/go-webauthn/webauthn", tests: "internal/passkeytest"},
+	{name: "realnet/internal/mail", ours: "core/chat core/replica internal/mailconfig realnet/internal/socket realnet/wire",
+		modules: "github.com/wneessen/go-mail"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
 	{name: "realnet/internal/webpush/pushtest"},
 	{name: "realnet/internal/words", ours: "core/replica realnet/emoji", modules: "golang.org/x/text github.com/blevesearch/snowballstem"},
@@ -201,8 +204,8 @@ var rooms = []room{
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency " +
-		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
+	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency internal/mailconfig " +
+		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter mail pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/emoji realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
@@ -307,7 +310,7 @@ var rooms = []room{
 	{name: "cmd/parley", ours: inParley("verbs")},
 	{name: "cmd/parley/e2e",
 		tests: inParley("app verbs cluster demo exit format profile render") +
-			"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
+			"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",
@@ -322,7 +325,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
 		"internal/openid realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket " +
+	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +
 		"cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
@@ -351,7 +354,7 @@ var rooms = []room{
 	{name: "cmd/parleyd", ours: inParleyd("program")},
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
-			"realnet realnet/progress github.com/spf13 " +
+			"realnet realnet/progress github.com/spf13 google.golang.org/grpc " +
 			"filippo.io/age cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites cmd/internal/slackexport " +
 			"cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},

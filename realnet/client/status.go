@@ -75,6 +75,8 @@ type ServerPolicy struct {
 	TeamName           string // may be empty
 	SignInPage         string // the page at which company sign-in works; empty: it is off
 	Passkeys           bool   // some account has one
+	Mail               bool   // an SMTP relay is configured
+	MailResets         bool   // users can request a password reset link by email
 }
 
 // Status asks all servers at the same time, those too that only the cluster told of; each has as
@@ -172,6 +174,7 @@ func policyOf(p *wire.Policy) ServerPolicy {
 		ClosedRegistration: p.GetClosedRegistration(), MaxBody: int(p.GetMaxBody()),
 		MinPassword: int(p.GetMinPassword()), InviteOnly: p.GetInviteOnly(), Contact: p.GetContact(),
 		TeamName: p.GetTeamName(), SignInPage: p.GetProviderPage(), Passkeys: p.GetPasskeys(),
+		Mail: p.GetMail(), MailResets: p.GetMailResets(),
 	}
 }
 

@@ -29,6 +29,8 @@ type testNode struct {
 	page   string             // what it gives as the URL of its page
 	stop   context.CancelFunc // nil: it is not running
 	ended  chan struct{}
+
+	web func(context.Context, *realnet.Gateway) // nil: it only announces page
 }
 
 // startServers makes and starts n replicas. via, if not nil, gives the address under which others
@@ -73,9 +75,13 @@ func (s *servers) start() error {
 }
 
 func (n *testNode) start() error {
+	web := n.web
+	if web == nil {
+		web = func(_ context.Context, g *realnet.Gateway) { g.Announce(n.page) }
+	}
 	server, err := realnet.OpenServer(realnet.ServerConfig{
 		Dir: n.home, Logger: slog.New(slog.DiscardHandler), Argon: realnet.Argon{MemoryKiB: 8, Passes: 1, Lanes: 1},
-		Web: func(_ context.Context, g *realnet.Gateway) { g.Announce(n.page) },
+		Web: web,
 	})
 	if err != nil {
 		return err

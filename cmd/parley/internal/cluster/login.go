@@ -129,6 +129,9 @@ func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
 	}
 	p.Hint = "if you forgot it, ask an administrator for a reset link, and run parley reset; an imported account first needs its personal invite"
 	policy, _ := s.Policy(ctx) // the hint is of use without it
+	if policy.MailResets {
+		p.Hint = "if you forgot it, run parley reset --email NAME or ask an administrator for a reset link; an imported account first needs its personal invite"
+	}
 	if policy.SignInPage != "" {
 		p.Hint = "an account with company sign-in has no password, and needs parley login --browser. Otherwise, " +
 			p.Hint

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/cmd/parley/internal/app"
@@ -355,7 +356,7 @@ func (m *shell) act(a Action) error {
 				return workDone{err: err}
 			}
 			acts := []Action{say{text: passwordDone, object: account(m.Profile.Device.Account, "password changed")}}
-			for _, text := range append(notes(), m.OfferHold(ctx, "", holdCommand)...) {
+			for _, text := range slices.Concat(notes(), m.OfferHold(ctx, "", holdCommand), m.ResetAddressNotes(ctx)) {
 				acts = append(acts, note{text})
 			}
 			return workDone{acts: acts}

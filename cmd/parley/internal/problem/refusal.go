@@ -127,6 +127,12 @@ var sentences = map[string]sentence{
 		"ask one to do it. Whoever runs a server can appoint one: parleyd user role NAME admin --data DIR"},
 	"E_SUSPENDED": {exit.Refused, "this account is suspended", "ask an administrator to resume it"},
 
+	"E_MAIL_OFF":        {exit.Refused, "email is not set up for this team", "an operator can set it up: parleyd mail set --help"},
+	"E_BAD_EMAIL":       {exit.Data, "the email address is invalid", "pass only the address, such as ada@example.com"},
+	"E_TOO_MANY_EMAILS": {exit.Refused, "too many emails were requested", "try again in an hour"},
+	"E_NO_SUCH_CONFIRMATION": {exit.Refused, "this confirmation link has expired, has been used or was replaced",
+		"use the link in the latest email, or request another with parley email set ADDRESS"},
+
 	"E_NO_SUCH_RESET": {exit.Refused, "this reset link has expired, is used or was replaced",
 		"ask an administrator for a new one. A personal invite is such a link; if you have used it, run parley login {bare}"},
 	"E_BAD_RESET": {exit.Data, "such a reset link cannot be made",

@@ -65,6 +65,16 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "unblock " + c.Name, problem.Details{}
 	case chat.CreateInvite:
 		return "invite", problem.Details{}
+	case chat.MailInvite:
+		return word(c.Name == "", "invite", "user reset "+c.Name) + " --email " + c.Address, problem.Details{Name: c.Name}
+	case chat.SetEmail:
+		return "email set " + c.Address, problem.Details{}
+	case chat.ConfirmEmail:
+		return "email confirm", problem.Details{}
+	case chat.RemoveEmail:
+		return strings.TrimSpace("email remove " + c.Name), problem.Details{Name: c.Name}
+	case chat.SetEmailNotify:
+		return "email notifications " + word(c.On, "on", "off"), problem.Details{}
 	case chat.RevokeInvite:
 		return "invite revoke " + c.Hash.ID(), problem.Details{}
 	case chat.SetRole:

@@ -1,6 +1,7 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -249,7 +250,7 @@ func passwdCommand(a *app.App) *cobra.Command {
 lines: the current password, then the new password.
 
 If your password was stolen, pass --hold-scheduled, which also signs out your
-other devices.`,
+other devices and removes your email address.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
@@ -257,7 +258,9 @@ other devices.`,
 			}
 			defer s.Close()
 			hold.keepsDevices = !closeOthers
-			return hold.finish(cmd.Context(), s, "", changePassword(cmd.Context(), s, pw, closeOthers || hold.on))
+			changed := changePassword(cmd.Context(), s, pw, closeOthers || hold.on)
+			reviewed := reviewEmail(cmd.Context(), s, hold.on, changed)
+			return cmp.Or(hold.finish(cmd.Context(), s, "", changed), reviewed)
 		},
 	}
 	pw.flags(cmd.Flags())

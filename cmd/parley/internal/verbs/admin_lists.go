@@ -51,6 +51,8 @@ type userJSON struct {
 	Settings    chat.BotOptions `json:"settings,omitzero"`
 	LastRefusal chat.BotRefusal `json:"last_refusal,omitzero"`
 	GivenUp     chat.GivenUp    `json:"given_up,omitzero"`
+
+	Email string `json:"email,omitempty"`
 }
 
 type roomOverviewJSON struct {
@@ -92,8 +94,11 @@ func listAccounts(
 				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot,
 					a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
 					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules, a.Options,
-					a.LastRefusal, a.GivenUp}
+					a.LastRefusal, a.GivenUp, a.Email}
 				remark := overview.Remark(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
+				if s.StdoutIsTerminal() && a.Email != "" {
+					remark = a.Email + "  " + remark
+				}
 				line := fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  ", safe.Text(u.Name), u.Role, u.State, u.Devices)
 				r.Add(u, strings.TrimSpace(line+safe.Text(remark)))
 				if s.StdoutIsTerminal() {

@@ -27,6 +27,7 @@ import (
 func inviteCommand(a *app.App) *cobra.Command {
 	var uses int
 	var admin, guest, noCode bool
+	var addresses []string
 	life := trust.Lifetime(7 * 24 * time.Hour)
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
@@ -35,12 +36,23 @@ addresses, their keys and a secret sign-up code. Only administrators can create
 one. With --guest, the new user sees only the rooms they are added to and the
 people in those rooms.
 
+With --email, each address is sent its own single-use invite, and no invite is
+printed.
+
 Anyone can use --no-code to print just the connection details. This is useful
 for setting up another device, or when sign-up is open to everyone.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if guest && (admin || noCode) {
 				return &problem.Error{Exit: exit.Usage, Text: "--guest goes with neither --admin nor --no-code",
 					Hint: "parley invite --help"}
+			}
+			if cmd.Flags().Changed("email") {
+				if noCode || cmd.Flags().Changed("uses") {
+					return problem.Usage("--email cannot be combined with --uses or --no-code")
+				}
+				invite := chat.MailInvite{LifeNs: int64(life), Admin: admin, Guest: guest}
+				list := strings.Split(strings.Join(addresses, ","), ",")
+				return runSingle(cmd.Context(), a, emailInvites(invite, list...))
 			}
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
@@ -74,6 +86,7 @@ for setting up another device, or when sign-up is open to everyone.`,
 	cmd.Flags().BoolVar(&admin, "admin", false, "make the invited users administrators")
 	cmd.Flags().BoolVar(&guest, "guest", false, "make the invited users guests")
 	cmd.Flags().BoolVar(&noCode, "no-code", false, "print only server addresses and keys, with no sign-up code")
+	cmd.Flags().StringArrayVar(&addresses, "email", nil, "email invites to these comma-separated `ADDRESSES`")
 	for _, flag := range []string{"uses", "expires", "admin"} {
 		cmd.MarkFlagsMutuallyExclusive("no-code", flag)
 	}

@@ -30,6 +30,7 @@ type resetLinkJSON struct {
 
 func resetLinkCommand(a *app.App) *cobra.Command {
 	life := overview.ResetLife
+	var address string
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		Long: `Create a single-use password reset link for NAME, replacing any earlier link.
@@ -38,13 +39,19 @@ their other devices. Until then, their current password and sessions remain
 valid.
 
 For an imported account that has not been claimed, this creates a new personal
-invite.`,
+invite, which you can send with --email.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
+			if cmd.Flags().Changed("email") {
+				return runSingle(cmd.Context(), a, aboutUser(list[0], func(name string) cluster.Job {
+					return emailInvites(chat.MailInvite{Name: name, LifeNs: int64(life)}, address)
+				}))
+			}
 			return runSingle(cmd.Context(), a, makeResetLink(list[0], life))
 		},
 	}
 	cmd.Flags().Var(overview.ResetFlag{Lifetime: &life}, "expires",
 		"how long the link is valid, such as 2h; at most 7d, or 30d for an unclaimed account")
+	cmd.Flags().StringVar(&address, "email", "", "email an unclaimed account's personal invite to `ADDRESS`")
 	return cmd
 }
 
@@ -98,10 +105,12 @@ func explainResetRefusal(err error, name string) error {
 func useResetCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	var c cluster.Login
+	var who string
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Reset your password with a link from an administrator and sign in. Your other
-devices are signed out.
+devices are signed out. If your account has a confirmed email address, you can
+request a link yourself with --email.
 
 If you omit LINK, the command prompts for it or reads it from standard input. We
 recommend this, because other users of this machine can see command-line
@@ -112,10 +121,17 @@ signs you in without a password or code.`,
 
 		Annotations: map[string]string{ownServers: "the link names them"},
 		RunE: func(cmd *cobra.Command, list []string) error {
+			if cmd.Flags().Changed("email") {
+				if len(list) > 0 {
+					return problem.Usage("pass either --email to request a link, or the LINK that you received")
+				}
+				return requestResetEmail(cmd.Context(), a, who)
+			}
 			return useResetLink(cmd.Context(), a, strings.Join(list, ""), c, pw)
 		},
 	}
 	pw.flags(cmd.Flags())
+	cmd.Flags().StringVar(&who, "email", "", "request a link for the account with this `NAME` or email address")
 	codeFlag(cmd, &c.Proof)
 	cmd.Flags().StringVar(&c.Label, "label", "",
 		"`TEXT` that identifies this device in your device list (default: the hostname)")

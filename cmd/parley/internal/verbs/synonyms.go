@@ -12,6 +12,8 @@ var synonyms = suggest.Synonyms{
 	"device":         "session",
 	"download":       "get, fetch",
 	"edit":           "message edit",
+	"email":          "mail, e-mail",
+	"email set":      "email add, email change",
 	"export":         "backup",
 	"factor":         "2fa, mfa, totp, otp, passkey",
 	"files":          "attachment",

@@ -14,7 +14,7 @@ import (
 // it. Rows stand in the order in which \help and Tab show them; parley --help sorts by name.
 var table = slices.Concat(mainVerbs, peopleVerbs, choiceVerbs, laterVerbs, notifyVerbs, erasureVerbs,
 	hookVerbs, botVerbs,
-	userGroupVerbs, emojiVerbs)
+	userGroupVerbs, emojiVerbs, emailVerbs)
 
 // The arguments of the commands that are about a message.
 var (

@@ -1,0 +1,112 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/exit"
+	"parley/core/chat"
+	"parley/internal/mailtest"
+	"parley/internal/tier"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+	"parley/realnet/trust"
+	"parley/realnet/web"
+)
+
+// startWithEmail starts a cluster with passwords, the web app and a relay. Its users are ada, an administrator, and bob.
+func startWithEmail(t *testing.T) (*inProcess, *mailtest.Relay) {
+	tier.Slow(t)
+	t.Parallel()
+	relay := mailtest.Start(t, mailtest.Options{})
+	p := &inProcess{T: t, dir: t.TempDir(), wrap: func(c app.Link) app.Link { return c }}
+	site, err := web.New(web.Config{})
+	ok(t, err)
+	var epoch uint64
+	p.servers, err = startServers(t, p.dir, 1, false, nil, func(b *realnet.Birth) { epoch = b.Epoch })
+	ok(t, err)
+	t.Cleanup(p.servers.stop)
+	p.servers.stop()
+	node := p.servers.nodes[0]
+	node.web = site.Serve
+	ok(t, p.servers.start())
+	var page string
+	realnettest.Until(t, "the web app", func() bool {
+		status, _ := trust.ClusterKeys{}.AskStatus(t.Context(), node.listen)
+		page = status.GetPage()
+		return page != ""
+	})
+	p.stdin = "first password\n"
+	p.as("ada", 0, "signup ada --password-stdin")
+	p.as("bob", 0, "signup bob --password-stdin")
+	p.operator(chat.SetRole{Name: "ada", Admin: true})
+	p.prints("ada", 0, "email", `address: +none\n.*not set up`)
+	p.prints("ada", exit.Refused, "email set ada@example.test", "not set up")
+	p.prints("ada", exit.Refused, "invite --email cy@example.test", "not set up")
+	p.prints("new", exit.Refused, "reset --email ada", "turned off")
+	p.operator(chat.SetMailRelay{Relay: relay.Config(page), Epoch: epoch})
+	return p, relay
+}
+
+// A user confirms an address and resets their password with it. Replacing a stolen password removes the address.
+func TestEmailAddressAndReset(t *testing.T) {
+	p, relay := startWithEmail(t)
+	p.prints("bob", exit.Data, "email set bob@example", "domain is incomplete")
+	p.prints("bob", exit.Usage, "email set bob@example.test", "a password is needed")
+	p.prints("bob", 0, "email set bob@example.test --password-stdin", "Sending a confirmation link")
+	p.prints("bob", 0, "email", `none\nunconfirmed: +bob@example.test\n`)
+	email := relay.Next(t)
+	link := email.Link()
+	p.prints("ada", exit.Refused, "email confirm "+link, "for the account bob")
+	p.prints("bob", exit.Data, "email confirm "+link[:len(link)-1], "copy the whole link")
+	p.stdin = "\ufeff" + strings.ReplaceAll(email.Body, "\n", "\r\n> ")
+	p.prints("bob", 0, "email confirm --json", `"state":"confirmed"`)
+	p.prints("bob", exit.Refused, "email confirm "+link, "has been used")
+	p.prints("bob", exit.Usage, "email notifications no", "on or off")
+	p.as("bob", 0, "email notifications off")
+	p.prints("bob", 0, "email --json", `"address":"bob@example.test","notifications":false`)
+	p.prints("ada", 0, "user list --json", `"email":"bob@example.test"`)
+	p.prints("ada", 0, "user list", `^[^@]*$`)
+	p.as("bob", exit.Refused, "email remove ada")
+
+	p.stdin = "second password\n"
+	p.prints("new", exit.Refused, "login bob --password-stdin", "reset --email")
+	p.as("new", exit.Data, "reset --email=")
+	for _, who := range []string{"nobody", "bob@example.test"} {
+		p.prints("new", 0, "reset --email "+who, "^If that account has")
+	}
+	p.as("new", 0, "reset --password-stdin "+relay.Next(t).Link())
+	p.stdin = "second password\nthird password\n"
+	p.prints("new", 0, "passwd --password-stdin", "reset links go to bob@example.test")
+	p.stdin = "third password\nfourth password\n"
+	p.prints("new", 0, "passwd --password-stdin --hold-scheduled", "bob@example.test was removed")
+	p.prints("new", 0, "email", `address: +none`)
+}
+
+// Each distinct address gets one invite, and a list with an invalid address sends none.
+func TestEmailInvites(t *testing.T) {
+	p, relay := startWithEmail(t)
+	p.prints("bob", exit.Refused, "invite --email cy@example.test", "only an administrator")
+	p.prints("ada", exit.Data, "invite --email cy@example.test,dee", `"dee"`)
+	p.as("ada", exit.Data, "invite --email=")
+	p.as("ada", exit.Usage, "invite --email cy@example.test --uses 2")
+	p.prints("ada", 0, "invite list", "no open invites")
+	p.prints("ada", 0, "invite --guest --email cy@example.test,CY@example.test --email dee@example.test",
+		`^Sending an invite to cy@example.test.\nSending an invite to dee@example.test.\n$`)
+	for range 2 {
+		email := relay.Next(t)
+		name, _, _ := strings.Cut(email.To, "@")
+		p.as(name, 0, "join --password-stdin --name "+name+" "+email.Link())
+		p.prints("ada", 0, "user list", name+" +guest")
+	}
+
+	p.prints("ada", exit.Refused, "user reset bob --email eve@example.test", "not been claimed")
+	p.operator(chat.ImportAccount{Source: "U1", Name: "eve", Role: chat.AsMember})
+	p.prints("ada", 0, "user reset eve --email eve@example.test --json", `"t":"email_invite".*"name":"eve"`)
+	p.as("eve", 0, "join --password-stdin "+relay.Next(t).Link())
+	p.as("eve", 0, "email set eve@example.test --password-stdin")
+	p.as("eve", 0, "email confirm "+relay.Next(t).Link())
+	p.as("ada", 0, "email remove eve")
+	p.prints("eve", 0, "email", `address: +none`)
+}

@@ -1,0 +1,37 @@
+package cluster
+
+import (
+	"context"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/replica"
+)
+
+// Email returns the account's email address and settings.
+func (s *Session) Email(ctx context.Context) (replica.EmailState, error) {
+	reply, err := s.Query(ctx, replica.ShowEmail{}, problem.Details{})
+	if err != nil {
+		return replica.EmailState{}, err
+	}
+	if reply.Email == nil {
+		return replica.EmailState{}, &problem.Error{Exit: exit.Protocol, Text: "the response has no email settings"}
+	}
+	return *reply.Email, nil
+}
+
+// ResetAddressNotes names the address that can reset the password, because an intruder may have added it.
+func (s *Session) ResetAddressNotes(ctx context.Context) []string {
+	ctx, cancel := s.Briefly(ctx)
+	defer cancel()
+	if policy, _ := s.Policy(ctx); !policy.MailResets {
+		return nil
+	}
+	email, _ := s.Email(ctx) // only for a note
+	if email.Address == "" {
+		return nil
+	}
+	return []string{"password reset links go to " + safe.Text(email.Address) +
+		s.Complete(". If that address isn't yours, run parley email remove")}
+}
