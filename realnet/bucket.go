@@ -52,6 +52,8 @@ type Outside struct {
 	ProviderInherited bool // it renews no company sign-ins: that would spend the ancestor's refresh tokens
 
 	ScheduledInherited bool // it holds the scheduled messages and reminders that the ancestor may send
+
+	MailInherited bool // it sends no email, because the ancestor may send the same
 }
 
 // ReadOutside asks the server that runs in dir.
@@ -65,7 +67,7 @@ func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 	return Outside{
 		b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(),
 		r.GetKeysInherited(),
-		r.GetProviderInherited(), r.GetScheduledInherited(),
+		r.GetProviderInherited(), r.GetScheduledInherited(), r.GetMailInherited(),
 	}, err
 }
 
@@ -79,6 +81,7 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
 		r.ProviderInherited = s.Provider().Issuer != "" && s.Provider().Epoch != a.server.home.Epoch
 		r.ScheduledInherited = s.Schedules().AwaitsConfirmation(a.server.home.fork())
+		r.MailInherited = s.Mail().IsUnconfirmed(a.server.home.Epoch)
 		if d := s.Domain(); d != nil {
 			r.Domain = d.Name
 			r.DomainInherited = d.Inherited(a.server.home.fork())

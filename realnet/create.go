@@ -13,6 +13,7 @@ import (
 
 	"parley/internal/disk"
 	"parley/internal/durable"
+	"parley/internal/mailconfig"
 	"parley/internal/openid"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
@@ -157,10 +158,10 @@ const bucketKeyName = "bucket-credentials"
 // foundingName is the file that parleyd found keeps until the directory holds a server.
 const foundingName = "founding.json"
 
-// comesBeforeServer is true of lost+found, the secrets for the provider and for buckets, and the files of a join or a
+// comesBeforeServer is true of lost+found, the secrets for SSO, email and buckets, and the files of a join or a
 // founding that has not finished.
 func comesBeforeServer(name string) bool {
-	isSecret := name == bucketKeyName || name == openid.SecretFile
+	isSecret := name == bucketKeyName || name == openid.SecretFile || name == mailconfig.PasswordFile
 	isUnfinished := strings.HasPrefix(name, joinKeyName) || strings.HasPrefix(name, foundingName)
 	return name == datadir.LostAndFound || isSecret || isUnfinished
 }

@@ -81,6 +81,10 @@
 //
 //	web_push.go time_zones.go scheduled.go
 //
+// Email: submits it to the SMTP relay, tests the relay, and handles password reset and unsubscribe requests.
+//
+//	mail.go mail_admin.go gateway_mail.go
+//
 // Operators: both ends of the socket in a server's directory, and what a server says of its state.
 //
 //	admin.go operator.go operator_reads.go import.go provider_admin.go domain_revoke.go

@@ -141,6 +141,7 @@ func (l *loop) close() {
 	l.files.close()
 	l.provider.close()
 	l.notifier.close()
+	l.mailer.close()
 	l.passwords.close()
 	l.factors.close()
 	l.readers.close()
@@ -473,6 +474,7 @@ func (l *loop) handOut() {
 	}
 	l.handOutToProvider()
 	l.notifier.handOut(o)
+	l.mailer.handOut(o.Mails)
 	l.handOutFactors()
 	l.handOutPasswords()
 	l.handOutMatches()

@@ -93,9 +93,11 @@ func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Rep
 	return wire.EncodeReply(&r, ""), nil
 }
 
-// complete adds to an operator's command what the replica cannot compute: a password's hash, or the date.
+// complete adds to an operator's command what the replica cannot compute: a password's hash, a link or the date.
 func (s *Server) complete(cmd chat.Command, password string) (chat.Command, error) {
 	switch c := cmd.(type) {
+	case chat.MailInvite:
+		return s.mailer.withLink(c, randomMailSeed), nil
 	case chat.DeleteUser:
 		c.Date = s.cfg.WallDate()
 		return c, nil

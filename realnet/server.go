@@ -91,6 +91,7 @@ type ServerConfig struct {
 	PublicAddresses map[string]string
 
 	ClientSecretFile string // has the client secret of company sign-in; empty: the file in Dir
+	MailPasswordFile string // contains the password for the SMTP relay; empty: the file in Dir
 
 	// Network replaces the operating system's network, unless it is nil. It carries the server's port, its links to the other members,
 	// the addresses that are configured for the page, and the operator's socket. parleyd's commands do not find that socket there.
@@ -185,6 +186,7 @@ type Server struct {
 	bucket    bucketWatch
 	diskTest  diskTest
 	provider  *providerWorkers
+	mailer    *mailer
 	pauses    *pause.Watch
 
 	inputLog      bool        // it has begun one, which may have ended since
@@ -275,6 +277,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 	s.pauses = pause.NewWatch(filepath.Join(cfg.Dir, "pauses"), s.log, pause.Tracing{AfterPause: cfg.TracePauses, Always: cfg.RecordPauses})
 	s.bucket.init()
 	s.provider = newProviderWorkers(s)
+	s.mailer = newMailer(s)
 	s.roster = newRoster(s)
 	s.guests = newGuests(s)
 	s.lineage = newLineage(s)
@@ -390,6 +393,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.files.run(dialing) })
 	helpers.Go(func() { s.watchBucket(dialing) })
 	helpers.Go(func() { s.provider.watchSecret(dialing) })
+	helpers.Go(func() { s.mailer.maintain(dialing) })
+	helpers.Go(func() { s.mailer.serveResets(dialing) })
 	helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
 	helpers.Go(func() { s.pauses.Run(dialing) })
 	helpers.Go(func() { s.runGateway(dialing) })

@@ -243,6 +243,7 @@ func (s *Server) policy() *wire.Policy {
 		FactorRequired: set.RequireFactor, Passkeys: s.hasPasskeys.Load(),
 		ProviderPage: s.provider.page(), ProviderName: s.provider.current().Name, ProviderRequired: set.RequireProvider,
 		EmojiVersion: s.emojiVersion.bytes(), CallUrl: s.texts.Load().callURL,
+		Mail: s.mailer.settings.Load().relay.IsOn(), MailResets: s.mailer.settings.Load().offersResets,
 	}
 }
 
@@ -331,6 +332,7 @@ func (c *chatSession) calls(list []*wire.Call) error {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 		call.Conn, call.Origin, call.Command = c.conn, c.origin, withValidKey(call.Command)
+		c.server.mailer.addClientLink(&call)
 		call.Short = tooShort(call.Command, &secrets, c.server.minPassword())
 		call.UnknownZone = c.server.zones.lacks(chat.ZoneOf(call.Command))
 		if call.Way == chat.ByPasskey {

@@ -26,6 +26,7 @@ func (s *Server) noteSettings() {
 		s.texts.Store(new(now))
 	}
 	s.provider.use(s.machine.Chat().Provider())
+	s.mailer.noteSettings(s.machine.Chat())
 }
 
 // BackupRecipient is chat.State.BackupRecipient, as far as this server has applied the log.
@@ -57,13 +58,14 @@ type liveSettings struct {
 
 	emojiVersion uint64
 	callURL      string
+	mail         *mailSettings // replaced whenever they change
 }
 
 func (s *Server) liveSettings() liveSettings {
 	set := s.settings.Load()
 	return liveSettings{s.largestFile(), s.texts.Load().teamName, set.EditAlways,
 		s.provider.current().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(),
-		s.emojiVersion.told.Load(), s.texts.Load().callURL}
+		s.emojiVersion.told.Load(), s.texts.Load().callURL, s.mailer.settings.Load()}
 }
 
 // noteLiveSettings tells sessions when these change.

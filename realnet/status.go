@@ -49,6 +49,7 @@ func (l *loop) status() *wire.StatusReply {
 	reply.WarningTopics, reply.Warnings = l.warnings.list()
 	l.describeCopies(reply)
 	describeWebPush(reply, &st.WebPush)
+	describeMail(reply, l.machine.MailStatus())
 	describeScheduled(reply, &st.Scheduled)
 	if st.Mending == "" {
 		reply.ToldWarnings = l.machine.Chat().Warnings()

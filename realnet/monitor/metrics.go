@@ -75,6 +75,9 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	if p := r.GetWebPush(); p != nil {
 		collectPush(p, put)
 	}
+	if m := r.GetMail(); m != nil {
+		collectMail(m, put)
+	}
 	collectScheduled(r.GetScheduled(), gauge)
 	if e := r.GetErasure(); e != nil {
 		collectErasure(e, gauge)
@@ -193,6 +196,22 @@ func collectScheduled(s *wire.ScheduledStatus, gauge func(name, help string, val
 	gauge("scheduled_overdue_seconds",
 		"How overdue the oldest scheduled message is, by the leader's clock; 0 on followers.",
 		float64(s.GetOverdueMs())/1e3)
+}
+
+func collectMail(
+	m *wire.MailStatus,
+	put func(kind prometheus.ValueType, name, help string, value float64, labels prometheus.Labels),
+) {
+	put(prometheus.GaugeValue, "mail_waiting", "Emails that are waiting to be sent.", float64(m.GetWaiting()), nil)
+	put(prometheus.GaugeValue, "mail_failing_seconds", "How long the SMTP relay has been failing.",
+		float64(m.GetFailingForMs())/1e3, nil)
+	for outcome, n := range map[string]uint64{
+		"accepted": m.GetAccepted(), "bounced": m.GetBounced(), "failed": m.GetFailed(),
+	} {
+		put(prometheus.CounterValue, "mail_attempts_total",
+			"Attempts by this server to send an email. The outcome is accepted, bounced (unknown recipient) or failed.",
+			float64(n), prometheus.Labels{"outcome": outcome})
+	}
 }
 
 func collectPush(

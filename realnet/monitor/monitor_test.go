@@ -42,6 +42,8 @@ func TestEndpoints(t *testing.T) {
 			Services: []*wire.PushServiceStatus{{Name: "a", Failed: 1}, {Name: "b", Accepted: 2, Failed: 3}},
 		}},
 			nil, 200, 200, `parley_push_requests_total{outcome="failed",service="b"} 3`},
+		{&wire.StatusReply{Leader: 1, Mail: &wire.MailStatus{Accepted: 2, Failed: 3}}, nil, 200, 200,
+			`parley_mail_attempts_total{outcome="failed"} 3`},
 		{&wire.StatusReply{Leader: 1, Erasure: &wire.ErasureStatus{WaitingMs: 601_000}}, nil, 200, 200,
 			"parley_erasure_waiting_seconds 601"},
 		{&wire.StatusReply{StalledMs: 25_500}, nil, 200, 503, "parley_disk_stalled_seconds 25.5"},
