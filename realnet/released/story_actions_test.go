@@ -20,6 +20,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"parley/core/chat"
+	"parley/internal/mailtest"
 	"parley/internal/oidctest"
 	"parley/internal/onetime"
 	"parley/internal/proctest"
@@ -69,6 +70,12 @@ func (s *storyRun) act(line string) {
 		s.startBucket()
 	case "provider": // starts an OpenID provider at $PROVIDER
 		s.startProvider()
+	case "relay": // starts an SMTP relay at $RELAY, whose certificate is in the file $CA
+		s.relay = mailtest.Start(s.t, mailtest.Options{})
+		s.setAddress("RELAY", s.relay.Address)
+		s.variables["CA"] = s.relay.CAFile
+	case "receive": // NAME: sets a variable to the link in the next email
+		s.variables[first] = s.relay.Next(s.t).Link()
 	case "link": // NAME: links an account to the provider, as the page does
 		s.link(first)
 	default:

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/mailtest"
 	"parley/internal/oidctest"
 	"parley/internal/proctest"
 	"parley/realnet/realnettest"
@@ -89,6 +90,7 @@ type storyRun struct {
 	addresses []string // pairs of an address and the name of its variable
 	servers   *servers
 	provider  *oidctest.Provider
+	relay     *mailtest.Relay
 	frames    <-chan string   // of the socket
 	header    http.Header     // for the next request
 	last      proctest.Result // of the last command or request

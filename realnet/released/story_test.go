@@ -26,7 +26,8 @@ import (
 
 // story has the longest chapters first, because they run side by side.
 var story = []chapter{upgradeChapter, clusterChapter, backupsChapter, directChapter, accountsChapter, operatorsChapter,
-	roomsChapter, messagesChapter, webAPIChapter, webhooksChapter, servicesChapter, socketChapter, everydayChapter}
+	roomsChapter, messagesChapter, webAPIChapter, webhooksChapter, servicesChapter, socketChapter, everydayChapter,
+	emailChapter}
 
 const storyPassword = "correct horse"
 
@@ -192,7 +193,7 @@ func TestStoryCallsEveryMethod(t *testing.T) {
 		}
 	}
 	methods := methodsOfTable(t)
-	const neverSucceeds = "users.lookupByEmail" // Parley keeps no mail addresses
+	const neverSucceeds = "users.lookupByEmail" // bots cannot see email addresses
 	for _, method := range without(methods, append(storyMethods(succeed), neverSucceeds)) {
 		t.Errorf("%s needs a step in story_programs_test.go in which it succeeds", method)
 	}

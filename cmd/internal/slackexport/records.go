@@ -24,6 +24,7 @@ type profileRecord struct {
 	RealName    string `json:"real_name"`
 	DisplayName string `json:"display_name"`
 	Title       string `json:"title"`
+	Email       string `json:"email,omitempty"`
 	BotID       string `json:"bot_id,omitempty"`
 }
 
@@ -32,7 +33,7 @@ func newUserRecord(id, team, name string, a Account) userRecord {
 	u := userRecord{ID: id, Team: team, Name: name, RealName: shown, Deleted: a.Kind == Deleted ||
 		a.Suspended, IsAdmin: a.Admin,
 		IsRestricted: a.Kind == Guest, IsBot: a.Kind.isProgram() || a.Kind == System,
-		Profile: profileRecord{RealName: shown, DisplayName: a.DisplayName, Title: a.Title},
+		Profile: profileRecord{RealName: shown, DisplayName: a.DisplayName, Title: a.Title, Email: a.Email},
 		Extra:   UserExtra{Name: a.Name, Kind: a.Kind, Suspended: a.Suspended}}
 	if u.IsBot {
 		// Slack has a second id here. With one, a reader that knows bots only by this one finds their reactions too

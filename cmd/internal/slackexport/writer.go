@@ -43,6 +43,7 @@ type Account struct {
 	Name               string
 	Kind               Kind
 	DisplayName, Title string
+	Email              string // private: set only for the Owner, or at the operator's request
 	Admin, Suspended   bool
 }
 

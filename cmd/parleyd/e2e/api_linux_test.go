@@ -33,16 +33,21 @@ type apiCluster struct {
 	current atomic.Int64 // the server that gets new connections, until it refuses one
 }
 
-func startAPI(t *testing.T, program string) *apiCluster {
+// requireOnlyLoopback makes sure that nothing can leave the test's network.
+func requireOnlyLoopback(t *testing.T, job string) {
 	if own, err := os.Readlink("/proc/self/ns/net"); err != nil || own != os.Getenv("PARLEY_ISOLATED") {
-		tier.Lacks(t, "a network of its own: run .ci/nightly api")
+		tier.Lacks(t, "a network of its own: run .ci/nightly %s", job)
 	}
 	interfaces, err := net.Interfaces()
 	if err != nil || slices.ContainsFunc(interfaces, func(i net.Interface) bool {
 		return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp
 	}) {
-		tier.Lacks(t, "a network with only loopback: run .ci/nightly api")
+		tier.Lacks(t, "a network with only loopback: run .ci/nightly %s", job)
 	}
+}
+
+func startAPI(t *testing.T, program string) *apiCluster {
+	requireOnlyLoopback(t, "api")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	wantNil(t, err)
 	t.Cleanup(func() { _ = l.Close() })

@@ -11,7 +11,7 @@ import (
 func (r *exportReader) readAdditions(from *slackexport.Source) error {
 	from.Owner = r.me
 	for _, read := range []func(*slackexport.Source) (replica.Reply, bool, error){
-		r.moreUserGroups, r.moreEmoji, r.moreScheduled, r.sections,
+		r.moreUserGroups, r.moreEmoji, r.moreScheduled, r.sections, r.email,
 	} {
 		for more := true; more; {
 			reply, hasMore, err := read(from)
@@ -72,6 +72,15 @@ func (r *exportReader) sections(from *slackexport.Source) (_ replica.Reply, more
 	reply, err := r.s.Ask(r.ctx, replica.ListChoices{})
 	if reply.Choices != nil {
 		from.Sections = reply.Choices.Sections
+	}
+	return reply, false, err
+}
+
+func (r *exportReader) email(*slackexport.Source) (_ replica.Reply, more bool, _ error) {
+	reply, err := r.s.Ask(r.ctx, replica.ShowEmail{})
+	if me, known := r.accounts[r.me]; known && reply.Email != nil {
+		me.Email = reply.Email.Address
+		r.accounts[r.me] = me
 	}
 	return reply, false, err
 }

@@ -18,7 +18,7 @@ import (
 )
 
 type inviteFlags struct {
-	data, record         string
+	data, record, email  string
 	uses                 int
 	life                 realnet.Lifetime
 	admin, guest, noCode bool
@@ -35,9 +35,15 @@ secret sign-up code. The server in DIR must be running. Administrators can do th
 parley invite.`,
 		Example: `  parleyd invite
   parleyd invite --uses 20 --expires 30d
-  parleyd invite --guest`,
+  parleyd invite --guest
+  parleyd invite --email ada@example.com`,
 		Args: cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), io) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("email") && f.data != "" {
+				return f.send(cmd.Context(), io)
+			}
+			return f.run(cmd.Context(), io)
+		},
 	}
 	fl := cmd.Flags()
 	cli.DataFlag(fl, &f.data, cli.AnyServer)
@@ -46,6 +52,7 @@ parley invite.`,
 	fl.BoolVar(&f.admin, "admin", false, "make anyone who uses the invite an administrator")
 	fl.BoolVar(&f.guest, "guest", false, "invite a guest, who sees only the rooms that members add them to")
 	fl.BoolVar(&f.noCode, "no-code", false, "include only addresses and keys, for people who already have an account")
+	fl.StringVar(&f.email, "email", "", "send a single-use invite to `ADDRESS` instead of printing it")
 	fl.StringVar(&f.record, "record", "", recordUsage)
 	cmd.AddCommand(newInviteServer(io), newInviteList(io), newInviteRevoke(io))
 	return cmd
@@ -86,6 +93,28 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 		in.Code = code
 	}
 	_, err = fmt.Fprintln(io.Out, inviteText(ctx, keys, in))
+	return err
+}
+
+// send emails an invite.
+func (f *inviteFlags) send(ctx context.Context, io cli.Stdio) error {
+	address, err := parseEmail("--email", f.email)
+	switch {
+	case err != nil:
+		return err
+	case f.uses != 1 || f.noCode || f.record != "":
+		return cli.Usage("--email cannot be combined with --uses, --no-code or --record")
+	case f.guest && f.admin:
+		return cli.Usage("--guest cannot be combined with --admin")
+	}
+	if err := cli.RequireMail(ctx, f.data); err != nil {
+		return err
+	}
+	invite := chat.MailInvite{Address: address, LifeNs: int64(f.life), Admin: f.admin, Guest: f.guest}
+	if err := cli.Operate(ctx, f.data, invite); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(io.Out, "queued an invite for", address)
 	return err
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -214,23 +213,13 @@ func (f *ssoSetFlags) readSecret(ctx context.Context) (secret string, err error)
 	switch _, typed := cli.TerminalOf(f.io); {
 	case f.secretFile == "":
 		return "", nil
-	case f.secretFile != "-":
-		file, err := os.Open(f.secretFile)
-		if err != nil { // without the name, which may be the secret by mistake
-			return "", cli.Usage("read --client-secret-file: %v", errors.Unwrap(err))
-		}
-		defer file.Close()
-		source = file
-	case typed:
+	case f.secretFile == "-" && typed:
 		if secret, err = cli.PromptLine(ctx, f.io, "Client secret: ", true); err != nil {
 			return "", err
 		}
 		source = strings.NewReader(secret)
 	}
-	if secret, err = openid.ParseSecret(source); err != nil {
-		return "", cli.Usage("read --client-secret-file: %v", err)
-	}
-	return secret, nil
+	return readFlagFile("--client-secret-file", f.secretFile, source, openid.ParseSecret)
 }
 
 func setIfGiven[T any](flags *pflag.FlagSet, name string, field *T, value T) {
@@ -273,7 +262,7 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 		return p, cli.ExplainDataError(f.data, err)
 	}
 	if o.Page == "" {
-		if o.Page, err = f.findPage(ctx, home); err != nil {
+		if o.Page, err = findPage(ctx, f.data, home); err != nil {
 			return p, cli.Fail(cli.ExitConfig,
 				errors.New("the provider needs a page to return to, and no server names one"),
 				"parleyd domain set NAME makes one. Or add --url https://NAME")
@@ -289,8 +278,8 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 }
 
 // findPage prefers a page that other machines can open, and then this server's own.
-func (f *ssoSetFlags) findPage(ctx context.Context, home *realnet.Home) (string, error) {
-	keys, err := realnet.ReadKeys(f.data)
+func findPage(ctx context.Context, data string, home *realnet.Home) (string, error) {
+	keys, err := realnet.ReadKeys(data)
 	if err != nil {
 		return "", err
 	}

@@ -92,6 +92,10 @@ require level 7 (see parleyd upgrade).`,
 	cli.JSONFlag(rescue.Flags(), &f.json)
 	rescue.Flags().Var(&f.rescueLife, "expires", "how long the link is valid, up to 1d")
 	add("unlink NAME", "ada", "Unlink an account from its SSO identity and sign it out everywhere", f.unlink)
+	add("remove-email NAME", "ada", "Remove a user's email address and cancel the links sent to it",
+		func(ctx context.Context, args []string) error {
+			return f.report(cli.Operate(ctx, f.data, chat.RemoveEmail{Name: args[0]}), args[0], "has no email address")
+		})
 	reset := add("reset NAME", "ada --expires 2h", "Create a one-time password reset link", f.reset)
 	cli.JSONFlag(reset.Flags(), &f.json)
 	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires",
@@ -169,6 +173,9 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED\tREMARK")
 	for _, a := range accounts {
 		remark := overview.Remark(a, cli.Size(a.FileBytes).Rounded(), onScreen)
+		if onScreen && a.Email != "" {
+			remark = strings.TrimSuffix(a.Email+", "+remark, ", ")
+		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n",
 			a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued, remark)
 	}
@@ -201,6 +208,9 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	})
 	if err == nil && account.Admin {
 		f.warnOfInvites(ctx, account.Name, before)
+	}
+	if err == nil && account.Email != "" {
+		fmt.Fprintf(f.io.Err, "parleyd: also removed the address %s, in case someone else added it\n", account.Email)
 	}
 	return f.report(err, args[0], "has the new password, and is logged out everywhere")
 }

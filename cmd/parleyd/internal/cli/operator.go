@@ -103,6 +103,11 @@ func ExplainRefused(err *realnet.RefusedError) error {
 	case chat.NoProvider:
 		return &Error{ExitNo, explainedRefusal{err, "company sign-in is off"},
 			"parleyd sso set --help says how to turn it on"}
+	case chat.MailOff:
+		return &Error{ExitNo, explainedRefusal{err, "email is off"}, "parleyd mail set --help explains how to turn it on"}
+	case chat.TooManyEmails:
+		return &Error{ExitNo, explainedRefusal{err, "too many emails are waiting to be sent"},
+			"check the queue with parleyd status, and try again later"}
 	case chat.LinkNeeded:
 		return explainedRefusal{err,
 			"company sign-in can be required only after an administrator has used it. One links their account in the page, under Settings, Signing in"}

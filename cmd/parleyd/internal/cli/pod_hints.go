@@ -50,6 +50,7 @@ var podHints = []struct{ pattern, instead string }{
 	{regexp.QuoteMeta(restoreCommand), "{exec} parleyd recover --data {data} --from - < FILE"},
 	{`parleyd backup create FILE((?: --data [^\s,"\\]+| --damaged)*)`, "parleyd backup create -$1 > FILE"},
 	{`files import SOURCE((?: --data [^\s,"\\]+)?)`, "files import$1 - < BACKUP"},
+	{`mail set --password-file FILE((?: --data [^\s,"\\]+)?)`, "mail set$1 --password-file - < FILE"},
 	{`sso set --client-secret-file FILE((?: --data [^\s,"\\]+)?)`, "sso set$1 --client-secret-file - < FILE"},
 	{`stop the rest: parleyd recover --data BEST_DIR goes on with the directory that has most`,
 		"hold the other pods with  {kubectl} annotate --overwrite pod POD parley/hold=true.  " +

@@ -43,7 +43,8 @@ var groups = []struct {
 	{"Running servers:",
 		commands{serve.DevCommand, serve.InitCommand, serve.JoinCommand, serve.FoundCommand, serve.Command}},
 	{"Managing the cluster:", commands{advising(status.Command), status.HealthCommand, advising(admin.MembersCommand),
-		admin.LeadCommand, admin.SetCommand, advising(setup.DomainCommand), admin.SSOCommand, admin.UpgradeCommand}},
+		admin.LeadCommand, admin.SetCommand, advising(setup.DomainCommand), admin.SSOCommand, admin.MailCommand,
+		admin.UpgradeCommand}},
 	{"People and rooms:",
 		commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, roomCommand, admin.RetentionCommand}},
 	{"Backups and data:",
@@ -122,7 +123,7 @@ func findsData(root *cobra.Command) {
 		"log inspect":     cli.FindServer,
 		"verify":          cli.FindServer,
 	}
-	const onAnyServer = "bot confirm-restore domain export files import invite lead members retention room set sso upgrade user"
+	const onAnyServer = "bot confirm-restore domain export files import invite lead mail members retention room set sso upgrade user"
 	for name := range strings.FieldsSeq(onAnyServer) {
 		finders[name] = cli.FindCluster
 	}

@@ -17,6 +17,7 @@ var synonyms = suggest.Synonyms{
 	"invite":             "user add, user create, user invite, invite create, invite user",
 	"lead":               "leader, transfer, failover, stepdown, move-leader",
 	"members remove":     "remove server, decommission",
+	"mail":               "email, smtp",
 	"members":            "node, peer, members list, members ls, list server, cluster member",
 	"room":               "channel",
 	"serve":              "start, run, server",

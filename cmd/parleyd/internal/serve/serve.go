@@ -30,6 +30,7 @@ import (
 type serveFlags struct {
 	data, listen, log, diary        string
 	advertise, peer, clientSecret   string
+	mailPassword                    string
 	public                          map[string]string // see cli.PublicAddresses
 	insecure, attached, noSearch    bool
 	recordPauses, paceLargeRooms    bool
@@ -57,7 +58,7 @@ var flagGroups = []cli.FlagGroup{
 	{Topic: "Automatic HTTPS", Names: "domain domain-listen acme-directory acme-root"},
 	{Topic: "Backup", Names: "backups backup-every backup-keep"},
 	{Topic: "Storage", Names: "ballast file-cache file-grace purge-after no-search stale-for"},
-	{Topic: "Authentication", Names: "client-secret-file min-password guesses login-within calls-before-login"},
+	{Topic: "Authentication", Names: "client-secret-file mail-password-file min-password guesses login-within calls-before-login"},
 	{Topic: "Resource Limit", Names: "max-connections max-per-address requests feeds answers buffers share pace-large-rooms"},
 	{Topic: "Compatibility", Names: "no-legacy"},
 	{Topic: "Monitoring and Debugging", Names: "log metrics warn-after profiles record-pauses diary"},
@@ -109,6 +110,8 @@ only to the current run.`,
 		"`host:port` of another server; only needed if all other servers have changed address")
 	fl.StringVar(&f.clientSecret, "client-secret-file", "",
 		"read the SSO client secret from `FILE` instead of the data directory")
+	fl.StringVar(&f.mailPassword, "mail-password-file", "",
+		"read the SMTP password from `FILE` instead of the data directory")
 	fl.BoolVar(&f.insecure, "insecure", false,
 		"also accept unencrypted connections from other machines, for older servers and clients")
 	fl.BoolVar(&f.supervised, "supervised", false,
@@ -303,6 +306,7 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	cfg.WallDate = on.Date
 	cfg.Advertise, cfg.Peer, cfg.Backups = f.advertise, f.peer, f.backups.Status
 	cfg.PublicAddresses, cfg.ClientSecretFile = f.public, f.clientSecret
+	cfg.MailPasswordFile = f.mailPassword
 	cfg.Latencies = &f.monitoring.latencies
 	cfg.LeftoverBackups = f.backups.LeftoverBackups
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests

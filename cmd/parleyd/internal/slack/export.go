@@ -27,6 +27,7 @@ import (
 type export struct {
 	file, data, scratch string
 	private, asJSON     bool
+	emails              bool
 
 	result  exportResult
 	leftOut int // private conversations
@@ -66,6 +67,7 @@ reports it and exits with 1.`,
 	}
 	cli.DataFlag(cmd.Flags(), &e.data, cli.RunningServer)
 	cmd.Flags().BoolVar(&e.private, "private", false, "include private rooms, groups and direct messages")
+	cmd.Flags().BoolVar(&e.emails, "emails", false, "include users' confirmed email addresses")
 	cli.JSONFlag(cmd.Flags(), &e.asJSON).Usage = "print the summary as a JSON object"
 	storage.ScratchFlag(cmd, &e.scratch, "next to FILE")
 	return cmd
@@ -135,6 +137,14 @@ func (e *export) write(ctx context.Context, draft, scratch string) error {
 			"once all servers run this version: "+cli.DirOf(e.data).Command("parleyd upgrade"))
 	}
 	from, messages, leftOut := rows.source(ctx, e.private)
+	if e.emails {
+		describe := from.Account
+		from.Account = func(uid chat.UID) slackexport.Account {
+			a := describe(uid)
+			a.Email = rows.state.Mail().Email(uid).Address
+			return a
+		}
+	}
 	from.Fetch = func(f chat.File, to io.Writer) (string, error) { return e.fetch(ctx, f, to) }
 	if err := cli.Operate(
 		ctx, e.data, chat.RecordExport{Private: e.private, Conversations: uint64(len(from.Conversations))},

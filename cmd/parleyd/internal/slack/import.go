@@ -33,7 +33,7 @@ type importFlags struct {
 	data, match, scratch              string
 	dryRun, json, download, noInvites bool
 	verify, yes, withDeleted          bool
-	claimByEmail                      bool
+	claimByEmail, emailInvites        bool
 }
 
 // ImportCommand returns parleyd import.
@@ -70,6 +70,9 @@ any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 			if f.verify && f.claimByEmail {
 				return cli.Usage("--verify only reads the cluster: leave out --claim-by-email")
 			}
+			if f.emailInvites && (f.verify || f.noInvites) {
+				return cli.Usage("--email-invites cannot be combined with --verify or --no-invites")
+			}
 			return f.run(cmd.Context(), args[0])
 		},
 	}
@@ -87,6 +90,8 @@ any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 	flags.BoolVar(&f.download, "download-files", false, "download linked files from Slack's servers")
 	flags.BoolVar(&f.noInvites, "no-invites", false,
 		"don't create personal invites, so that invites from an earlier run remain valid")
+	flags.BoolVar(&f.emailInvites, "email-invites", false,
+		"email the personal invites to the addresses in the export instead of printing them")
 	flags.BoolVar(&f.claimByEmail, "claim-by-email", false,
 		"store email addresses so that users can claim their accounts through SSO without an invite")
 	flags.BoolVar(&f.verify, "verify", false,
@@ -107,6 +112,9 @@ type importResult struct {
 	Invites []personalInvite `json:"invites"`
 	// Claimable has the sorted names of the accounts whose addresses this run stores.
 	Claimable []string `json:"claimable,omitempty"`
+	// With --email-invites, Emailed names the accounts whose invites this run queues, and AlreadyInvited those it skips.
+	Emailed        []string `json:"emailed,omitempty"`
+	AlreadyInvited []string `json:"already_invited,omitempty"`
 
 	onlyVerified bool
 }
@@ -152,6 +160,9 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if err := f.checkClaims(site); err != nil {
 		return err
 	}
+	if err := f.checkEmailInvites(ctx, site); err != nil {
+		return err
+	}
 	export, err := slackimport.Read(ctx, archive)
 	if err != nil {
 		return refuseExport(ctx, path, err)
@@ -161,6 +172,9 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if f.dryRun {
 		if result.Report, err = export.DryRun(ctx, to, options); err == nil && f.claimByEmail {
 			result.Claimable = slices.Sorted(maps.Keys(ownAddresses(result.Accounts)))
+		}
+		if err == nil && f.emailInvites {
+			result.planEmails()
 		}
 	} else if f.verify {
 		result.onlyVerified = true

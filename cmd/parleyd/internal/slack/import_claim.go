@@ -34,8 +34,12 @@ func (f *importFlags) welcome(ctx context.Context, cluster *realnet.Import, r *i
 	if f.claimByEmail {
 		r.Claimable, err = storeAddresses(ctx, cluster, r.Accounts)
 	}
+	waiting := r.needInvites()
+	if err == nil && f.emailInvites {
+		waiting, err = r.queueInvites(ctx, cluster)
+	}
 	if err == nil && !f.noInvites {
-		r.Invites, err = f.invite(ctx, cluster, r.needInvites())
+		r.Invites, err = f.invite(ctx, cluster, waiting)
 	}
 	return err
 }

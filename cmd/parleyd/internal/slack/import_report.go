@@ -154,7 +154,8 @@ func (r importResult) printInvites(w io.Writer, openAuth bool) {
 			"\nAfter this import, %s can be claimed through company sign-in, by the verified email address.\n",
 			overview.Count(len(r.Claimable), "account"))
 	}
-	waiting := len(r.needInvites())
+	r.printEmailed(w)
+	waiting := len(r.needInvites()) - len(r.Emailed)
 	switch {
 	case openAuth:
 		fmt.Fprintln(w, "\nThis cluster has no passwords, so people need no invites: they log in with their names.")

@@ -30,6 +30,8 @@ type ServerView struct {
 
 	Scheduled *scheduledView `json:"scheduled,omitempty"`
 
+	Mail *mailView `json:"mail,omitempty"`
+
 	siteView
 
 	ifDown   string // what to do if it does not answer; empty: nothing is known
@@ -60,6 +62,7 @@ func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *Serv
 	v.addSite(v.Server.ID, r)
 	v.WebPush = v.Server.push
 	v.Scheduled = v.Server.scheduled
+	v.Mail = v.Server.mail
 	v.Erasure = erasureOf(v.Server)
 	v.Server.ClockAheadMs = replies[0].clock.aheadOf(ownClock)
 	v.Wrong = []string{}
@@ -94,6 +97,7 @@ func (v *ServerView) print(w io.Writer, asJSON bool) error {
 	m.printFiles(w)
 	v.WebPush.print(w)
 	v.Scheduled.print(w)
+	v.Mail.print(w)
 	v.Erasure.print(w, m.ID)
 	m.printBackup(w)
 	m.printClock(w)

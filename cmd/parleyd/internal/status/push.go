@@ -61,6 +61,7 @@ func (v *View) findPushAndScheduled() {
 		if m.ID == v.Leader || (v.Leader == "" && m.Applied > applied) {
 			v.WebPush = m.push
 			v.Scheduled = m.scheduled
+			v.Mail = m.mail
 			applied = m.Applied
 		}
 	}

@@ -56,6 +56,8 @@ type View struct {
 
 	Scheduled *scheduledView `json:"scheduled,omitempty"`
 
+	Mail *mailView `json:"mail,omitempty"`
+
 	Pages []pageView `json:"pages,omitempty"`
 
 	// not among the problems: a cluster may be meant to have none
@@ -139,6 +141,7 @@ type MemberView struct {
 	copies []copyView
 
 	scheduled *scheduledView
+	mail      *mailView
 
 	runs bool // it responds to this machine, or another server has just heard from it
 
@@ -235,6 +238,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.Files = memberFilesOf(r)
 	d.push = pushViewOf(d.ID, r)
 	d.scheduled = scheduledViewOf(r)
+	d.mail = mailViewOf(r)
 	d.Erasure = memberErasureOf(r)
 	d.Aside = r.GetAside()
 	d.Warnings = r.GetWarnings()
@@ -471,6 +475,7 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	v.printFiles(w)
 	v.WebPush.print(w)
 	v.Scheduled.print(w)
+	v.Mail.print(w)
 	v.Erasure.print(w, "all servers")
 	v.printBackups(w)
 	v.printClocks(w)

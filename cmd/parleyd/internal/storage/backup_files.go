@@ -400,6 +400,9 @@ func confirmAdvice(dir string, b *backup.Backup) string {
 	if hasRows(b, "web_push") {
 		waits = append(waits, "sends no notifications")
 	}
+	if hasRows(b, "mail_relay") {
+		waits = append(waits, "sends no email")
+	}
 	if hasRows(b, "provider") {
 		waits = append(waits, "renews no company sign-ins")
 	}

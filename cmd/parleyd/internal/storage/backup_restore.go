@@ -174,6 +174,10 @@ func reportAccessSince(w io.Writer, dir string, b *backup.Backup) {
 	fmt.Fprintf(w, "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\n"+
 		"offboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n",
 		cli.DirOf(dir).Command("parleyd user list"))
+	if hasRows(b, "mail_relay") {
+		fmt.Fprintf(w, "backups don't contain the SMTP password. If the relay needs one, store it once the server runs:  %s\n",
+			cli.DirOf(dir).Command("parleyd mail set --password-file FILE"))
+	}
 	if hasRows(b, "provider") {
 		fmt.Fprintf(w, "no backup has the client secret of company sign-in. Once the server runs:  %s\n",
 			cli.DirOf(dir).Command("parleyd sso set --client-secret-file FILE"))

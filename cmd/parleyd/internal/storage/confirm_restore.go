@@ -22,8 +22,8 @@ func ConfirmRestoreCommand(io cli.Stdio) *cobra.Command {
 		Short: "Confirm that this restored cluster replaces the old one",
 		Long: `Confirm that a restored or recovered cluster replaces the old one. Until you do, Parley assumes that
 it may be a test restore running alongside the live cluster. It treats the old cluster's bucket as
-read-only, and it does not request certificates, send notifications, refresh SSO sessions or deliver
-scheduled messages from the backup.
+read-only, and it does not request certificates, send notifications or email, refresh SSO sessions
+or deliver scheduled messages from the backup.
 
 Run this command once, on any running server, after the old cluster has been shut down permanently.
 Never run it on a test restore.`,
@@ -44,7 +44,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 		return err
 	}
 	o.BucketInherited = o.BucketInherited && o.Bucket.URL != ""
-	holdsBack := o.PushInherited || o.ProviderInherited || o.ScheduledInherited
+	holdsBack := o.PushInherited || o.ProviderInherited || o.ScheduledInherited || o.MailInherited
 	if !o.BucketInherited && !o.DomainInherited && !holdsBack {
 		if !o.KeysInherited {
 			fmt.Fprintln(io.Out, "nothing waits for a confirmation")
@@ -101,6 +101,9 @@ func askWhetherReplaces(ctx context.Context, io cli.Stdio, o realnet.Outside, gi
 	if o.ScheduledInherited {
 		fmt.Fprintln(io.Err,
 			"  - sends the backup's scheduled messages and reminders that become due from now on. Earlier ones stay held")
+	}
+	if o.MailInherited {
+		fmt.Fprintln(io.Err, "  - sends email, including emails about messages that were read after the backup")
 	}
 	if given {
 		return nil
