@@ -15,7 +15,7 @@ const render = "helm template parley parley-chat-*.tgz --set host=chat.example.c
 const allValues = `--set replicas=5,clientSecret=client,storage.className=fast,ingress.className=public,nodeSelector.disk=ssd \
 	--set 'terminals.addresses={a:2056,b:2056,c:2056,d:2056,e:443},imagePullSecrets={registry},tolerations[0].operator=Exists' \
 	--set 'ingress.allowFrom[0].podSelector.matchLabels.app=proxy,ingress.trustedRanges={10.1.0.0/16},extraArgs={--log=json}' \
-	--set companyCA.secret=ca,companyCA.key=ca.crt,service.type=NodePort `
+	--set companyCA.secret=ca,companyCA.key=ca.crt,service.type=NodePort,mailSecret=smtp `
 
 const (
 	onlyServers = " --show-only templates/servers.yaml"
@@ -50,6 +50,7 @@ func TestRenderedChart(t *testing.T) {
 		"podSelector: "+servers+` policyTypes: [Ingress] ingress: - ports: [{port: 2058}] `+
 			`from: [{"podSelector":{"matchLabels":{"app":"proxy"}}}]`,
 		"--web-proxy=10.1.0.0/16 ", "--client-secret-file=/run/client/secret", "mountPath: /run/client ",
+		"--mail-password-file=/run/mail/password", "mountPath: /run/mail ", "secretName: smtp",
 		"name: company-ca secret: items: - key: ca.crt path: roots.pem secretName: ca", "type: NodePort",
 		"type: LoadBalancer", "pod-name: parley-4 ports: - name: parley port: 443",
 		"parley-4.parley-servers.default.svc:2056=e:443")
@@ -167,6 +168,7 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		{"image=", "set image to"},
 		{"image=https://registry/parley", "write it as in"},
 		{"clientSecret=Hunter2", "clientSecret must name an object"},
+		{"mailSecret=Hunter2", "mailSecret must name an object"},
 		{"fullnameOverride=Chat", "fullnameOverride must begin with a letter"},
 		{"storage.size=20", "storage.size is 20: write a number and the unit"},
 		{"storage.size=20GB", "storage.size is 20GB"},

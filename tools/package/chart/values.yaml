@@ -28,6 +28,8 @@ foundingSecret: parley-founding
 clientSecret: ""
 # The Secret whose key "credentials" is the file with a bucket's key.
 bucketSecret: ""
+# The Secret whose key "password" is the password for the SMTP relay.
+mailSecret: ""
 
 # For requests to push services, buckets and the provider of company sign-in. Servers reach each other directly.
 outgoingProxy:

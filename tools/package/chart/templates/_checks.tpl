@@ -24,6 +24,7 @@
 
   {{- $ca := $v.companyCA | default dict }}
   {{- $names := dict "foundingSecret" $v.foundingSecret "clientSecret" $v.clientSecret "bucketSecret" $v.bucketSecret
+    "mailSecret" $v.mailSecret
     "storage.className" $v.storage.className "ingress.className" $v.ingress.className "ingress.tlsSecret" $v.ingress.tlsSecret
     "companyCA.configMap" $ca.configMap "companyCA.secret" $ca.secret }}
   {{- range $i, $item := $v.imagePullSecrets }}

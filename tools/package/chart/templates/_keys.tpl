@@ -1,7 +1,7 @@
 {{/* The keys of the values, by their section. */}}
 {{- define "parley.keys" -}}
 "": [enabled, host, image, imageVersion, imagePullSecrets, replicas, onePodPerNode, insist, foundingSecret, clientSecret,
-  bucketSecret, outgoingProxy, companyCA, storage, service, ingress, terminals, extraArgs, resources, nodeSelector, tolerations,
+  bucketSecret, mailSecret, outgoingProxy, companyCA, storage, service, ingress, terminals, extraArgs, resources, nodeSelector, tolerations,
   podPatch, jobPatch, podMonitor, commonLabels, commonAnnotations, fullnameOverride, global]
 outgoingProxy: [url, except]
 companyCA: [configMap, secret, key]

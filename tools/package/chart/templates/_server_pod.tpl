@@ -1,6 +1,7 @@
 {{/* The template of the servers' pods, before podPatch. */}}
 {{- define "parley.serverPod" -}}
-{{- $secrets := dict "founding" .Values.foundingSecret "client" .Values.clientSecret "bucket" .Values.bucketSecret }}
+{{- $secrets := dict "founding" .Values.foundingSecret "client" .Values.clientSecret "bucket" .Values.bucketSecret
+  "mail" .Values.mailSecret }}
 {{- $ca := .Values.companyCA | default dict }}
 {{- $labels := include "parley.labels" . | fromYaml }}
 {{- $servers := dict "matchLabels" $labels | toJson }}
@@ -48,6 +49,9 @@ spec:
         {{- end }}
         {{- if $secrets.client }}
         - --client-secret-file=/run/client/secret
+        {{- end }}
+        {{- if $secrets.mail }}
+        - --mail-password-file=/run/mail/password
         {{- end }}
         {{- range .Values.extraArgs }}
         - {{ quote . }}
