@@ -118,6 +118,13 @@ var everyCall = map[string]struct {
 	"list_reports":    {query: replica.ListReports{}, admin: true},
 	"list_actions":    {query: replica.ListActions{}, admin: true},
 
+	"set_email":        {command: chat.SetEmail{Address: "ada@example.org"}},
+	"confirm_email":    {command: chat.ConfirmEmail{Hash: chat.InviteHash{1}}},
+	"remove_email":     {command: chat.RemoveEmail{Name: "root"}, admin: true},
+	"set_email_notify": {command: chat.SetEmailNotify{On: true}},
+	"mail_invite":      {command: chat.MailInvite{Address: "ada@example.org", LifeNs: 1}, admin: true, code: "E_MAIL_OFF"},
+	"show_email":       {query: replica.ShowEmail{}},
+
 	"change_user_group": {command: chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall"}, admin: true},
 	"list_user_groups":  {query: replica.ListUserGroups{}},
 

@@ -46,18 +46,20 @@ func wantPlaces(t *testing.T) {
 		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe
 			CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar ManageReminder
+			SetEmail ConfirmEmail RemoveEmail SetEmailNotify MailInvite
 			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors`},
 		{ofClients, "cmd/parley cmd/internal/departure cmd/internal/overview realnet/trust", "chat.%s{",
 			`Void LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
 		{ofClients, "realnet/web/page", "{ %s: ", ``},
 		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{",
-			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery RemoveEmoji`},
+			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery RemoveEmoji
+			RequestReset StopMail`},
 		{signIns, "realnet/web/frames.go", "Get%s()", ``},
 		{signIns, "cmd/parley/internal/cluster/login.go", "chat.%s{", ``},
 		{signIns, "sim/internal/check/accounts.go", "chat.%s", ``},
 		{fieldsOf[replica.Reply](), "realnet/wire/wire_test.go", "%s:", `Conn Long Check File Survey`},
 		{fieldsOf[replica.Reply](reflect.Pointer), "core/replica/reply_size.go", "r.%s != nil",
-			`Identity Invites Notify File Survey Preview`},
+			`Identity Invites Notify File Survey Preview Email`},
 		{fieldsOf[chat.Message](), "realnet/wire/wire_test.go", "%s:", ``},
 		{fieldsOf[chat.Message](), "cmd/parley/internal/event", ".%s", `Index Time Date Chain Program`},
 		{events, "realnet/web/page", "'EVENT_KIND_%s'", `JOINED LEFT OWNER MEMBER`},
@@ -124,6 +126,7 @@ var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe 
 	CreateReset.LifeNs SetNotifyLevel.Level SetRoomOption.Option ReportMessage.Reason SetRetention.Seconds SignIn.Token SignIn.Label
 	Schedule.Kind Schedule.Due Schedule.ToUID Schedule.Files Schedule.About Schedule.AboutSeq ChangeScheduled.Body ChangeScheduled.Due
 	ChangeScheduled.Files ManageScheduled.Due ChangeUserGroup.ID ChangeUserGroup.NewName
+	MailInvite.Address MailInvite.Name MailInvite.LifeNs MailInvite.Admin MailInvite.KeepOpen MailInvite.Link
 	ManageReminder.Op ManageReminder.Room ManageReminder.Due ManageReminder.Body
 	ChangeUserGroup.Description ChangeUserGroup.People ChangeUserGroup.MembersManage`)
 

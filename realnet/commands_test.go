@@ -129,9 +129,9 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 	ofImport := slices.Contains([]string{"BeginImport", "FinishImport", "UpdateImport", "NoteImport",
 		"SetClaimAddress", "FinishRestore"},
 		typeName(cmd)) // RecordImport tells of them all at once
-	ofServer := typeName(cmd) == "NoteRefusal" || typeName(cmd) == "NoteDelivery"
+	ofServer := slices.Contains([]string{"NoteRefusal", "NoteDelivery", "RequestReset", "StopMail"}, typeName(cmd))
 	if info.From.Any(chat.FromAdmins|chat.FromOperators) && !ofImport && !ofServer &&
-		chat.Audit(cmd, &chat.Outcome{Name: "eve"}) == "" {
+		chat.Audit(cmd, &chat.Outcome{Name: "eve", Result: chat.Result{Sent: true}}) == "" {
 		t.Error("it has no method audit, so the server's log would not tell of it")
 	}
 	if info.FirstContact && (info.Token == chat.Token{} || !bytes.HasSuffix(chat.EncodeCommand(cmd), info.Token[:])) {
@@ -167,6 +167,14 @@ func wantWire(t *testing.T, what any) {
 		return
 	}
 	got, _, err := wire.DecodeCall(w)
+	switch c := sent.Command.(type) { // a client must not be able to choose the code of an emailed link
+	case chat.SetEmail:
+		c.Link = chat.MailLink{}
+		sent.Command = c
+	case chat.MailInvite:
+		c.Link = chat.MailLink{}
+		sent.Command = c
+	}
 	if diff := cmp.Diff(sent.Command, got.Command) + cmp.Diff(sent.Query, got.Query); err != nil || diff != "" {
 		t.Errorf("its row in realnet/wire/calls.go leaves out a field (error: %v; -sent +read):\n%s", err, diff)
 	}
@@ -242,6 +250,8 @@ func wantDecided(t *testing.T) {
 			cmd = own
 		case chat.HoldScheduled:
 			cmd = chat.HoldScheduled{}
+		case chat.RemoveEmail:
+			cmd = chat.RemoveEmail{}
 		case chat.ChangeUserGroup: // or is only for administrators
 			own.Op = chat.AddToUserGroup
 			cmd = own

@@ -337,6 +337,10 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			a.push.answer = always(replica.Failed)
 			return a.ask(ada, replica.TryNotify{})
 		}},
+		{"E_MAIL_OFF", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.SetEmail{}) }},
+		{"E_NO_SUCH_CONFIRMATION", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.ConfirmEmail{}) }},
+		{"E_BAD_EMAIL", true, nil, setsEmail("ada", 1)},
+		{"E_TOO_MANY_EMAILS", true, nil, setsEmail("ada@example.org", 6)},
 		{"E_BAD_RETENTION", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.SetRetention{}) }},
 		{"E_NO_SUCH_REPORT", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.DismissReport{}) }},
 		{"E_NOT_CONFIRMED", true, nil, func(a *alone) replica.Reply {
