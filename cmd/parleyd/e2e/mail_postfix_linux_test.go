@@ -79,7 +79,7 @@ func TestEmailThroughPostfix(t *testing.T) {
 	o.sees(p.setRelay+" --ca-file=", cli.ExitNo, "with --ca-file")
 	o.sees(p.setRelay+" --user typo", cli.ExitNo, "535")
 	o.sees(p.setRelay+" --relay 127.0.0.1:465", cli.ExitOK, "TLS: implicit")
-	o.sees("mail test user@@example.test", cli.ExitUsage, "ADDRESS is")
+	o.sees("mail test user@@example.test", cli.ExitUsage, "invalid email address")
 	o.sees("mail test nobody@example.test", cli.ExitNo, "check the recipient's address")
 	o.sees("mail test user@elsewhere.test", cli.ExitNo, "check that the relay allows")
 	m.exchangeEveryKind(t)

@@ -100,7 +100,7 @@ type mailTestResult struct {
 }
 
 func (f *mailFlags) test(ctx context.Context, address string) error {
-	address, err := parseEmail("ADDRESS", address)
+	address, err := parseEmail("recipient", address)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (f *mailFlags) store(ctx context.Context, relay chat.MailRelay) error {
 func parseEmail(name, value string) (string, error) {
 	address := strings.TrimSpace(value)
 	if err := chat.CheckEmail(address); err != nil {
-		return "", cli.Usage("%s is %.100q: %v", name, value, err)
+		return "", cli.Usage("%s: %v", name, err)
 	}
 	return address, nil
 }
