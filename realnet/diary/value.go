@@ -70,7 +70,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Hook]():                 {7, 7, 7, 7, 7, 9, 9, 9},
 	reflect.TypeFor[chat.Raise]():                {1, 1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[chat.Person]():               {10, 10, 10, 10, 10},
-	reflect.TypeFor[chat.Account]():              {12, 12, 12, 12, 12, 19, 23, 26},
+	reflect.TypeFor[chat.Account]():              {12, 12, 12, 12, 12, 19, 23, 24},
 	reflect.TypeFor[chat.RoomMember]():           {3, 3, 3, 3, 3},
 	reflect.TypeFor[chat.SetRole]():              {2, 2, 2, 2},
 	reflect.TypeFor[chat.CreateInvite]():         {4, 4, 4, 4},
