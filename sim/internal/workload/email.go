@@ -17,8 +17,12 @@ import (
 // sends, reads, mutes and deletes the messages that matter. Package world has the relay.
 
 func emailFeature() world.Feature {
-	return world.Feature{Name: "email", Mix: addEmail, Ops: []world.Operation{{Kind: plan.DoEmail, Do: useEmail}},
-		Epilogue: world.EmailDrill()}
+	return world.Feature{Name: "email", Mix: addEmail, Ops: []world.Operation{{Kind: plan.DoEmail, Do: useEmail}}}
+}
+
+// emailDrillFeature is listed separately, because it must run before the jobs replace the cluster.
+func emailDrillFeature() world.Feature {
+	return world.Feature{Name: "email drill", Epilogue: world.EmailDrill()}
 }
 
 // addEmail replaces a quarter of the ops in a third of the plans with notifications, and aims faults at the time

@@ -55,6 +55,7 @@ func Features() []world.Feature {
 		world.FileFaults(),
 		notificationsFeature(),
 		world.NotificationFaults(),
+		emailDrillFeature(),
 		erasureFeature(),
 		world.ErasureFaults(),
 		importsFeature(),

@@ -83,6 +83,14 @@ func (w *World) settleEmails() {
 	w.mustConverge("the last email")
 }
 
+// queueBeforeConfirmation gives a restored cluster an email that it must hold back.
+func (w *World) queueBeforeConfirmation() {
+	if w.model().MailUnconfirmed(chatmodel.Now, w.epoch) {
+		w.operate(chat.MailInvite{Address: "new@example.org", LifeNs: int64(time.Hour), Link: crowd.MailLink(1 << 41)})
+		w.run(w.now + 2*time.Second)
+	}
+}
+
 // EmailDrill is the epilogue of runs with email. The relay fails while a batch is open, its recipient changes
 // something, and the leader dies or oversleeps.
 func EmailDrill() *Epilogue {
@@ -109,6 +117,7 @@ func (w *World) drillEmail() {
 		w.writeInCircle(devices)
 		before := w.mail.attempts
 		w.runUntil(7*time.Second, func() bool { return w.mail.attempts > before })
+		w.run(w.now + 100*time.Millisecond) // until the attempt has failed
 		w.changeOpenBatches(devices, r)
 		w.mail.down = false
 		if lead := w.leader(); lead != nil && round == 0 {

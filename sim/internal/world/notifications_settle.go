@@ -60,6 +60,7 @@ func (w *World) confirmNotifications() {
 	if !unconfirmed() || w.failure != nil || w.atlas.excused() {
 		return
 	}
+	w.queueBeforeConfirmation()
 	w.announce("an operator confirms the restore")
 	ask := w.repeating(func() { w.operate(chat.ConfirmRestore{Epoch: w.epoch}) })
 	if !w.runUntil(time.Minute, func() bool { ask(); return !unconfirmed() }) {

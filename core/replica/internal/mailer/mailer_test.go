@@ -16,14 +16,17 @@ type fakeLeader struct {
 	now     time.Duration
 	applied uint64
 	sent    []Mail
+
+	restores uint64
+	isCutOff bool
 }
 
 func (l *fakeLeader) Now() time.Duration     { return l.now }
 func (l *fakeLeader) ClusterNow() int64      { return int64(l.now) }
-func (l *fakeLeader) Epoch() uint64          { return 1 }
+func (l *fakeLeader) Epoch() uint64          { return 1 + l.restores }
 func (l *fakeLeader) Chat() *chat.State      { return l.state }
 func (l *fakeLeader) Decides() bool          { return true }
-func (l *fakeLeader) HoldsLease() bool       { return true }
+func (l *fakeLeader) HoldsLease() bool       { return !l.isCutOff }
 func (l *fakeLeader) Applied() uint64        { return l.applied }
 func (l *fakeLeader) IsSilent(chat.UID) bool { return false }
 func (l *fakeLeader) EndLocalTimes()         {}
@@ -108,4 +111,21 @@ func TestFailingEmailBlocksNoOther(t *testing.T) {
 			t.Errorf("outcome %d: %d attempts for an expired link, %+v", outcome, n, l.mailer.Status(l))
 		}
 	}
+}
+
+// Emails wait for the confirmation of a restore, and for a majority to confirm the leader.
+func TestEmailsWaitForConfirmations(t *testing.T) {
+	l := withInvitations(1)
+	wantAttempts := func(when string, want int) {
+		if got := l.run(time.Minute, func(Mail) Outcome { return Accepted }); got != want {
+			t.Errorf("%s: %d attempts, want %d", when, got, want)
+		}
+	}
+	l.restores++
+	wantAttempts("restored", 0)
+	l.operate(chat.ConfirmRestore{Epoch: l.Epoch()})
+	l.isCutOff = true
+	wantAttempts("cut off", 0)
+	l.isCutOff = false
+	wantAttempts("confirmed", 1)
 }
