@@ -1,7 +1,5 @@
 package chat
 
-import "strings"
-
 // MailLink identifies the secret code in an emailed link without revealing it. Servers derive the code from Seed, the
 // recipient and the cluster secret, so any leader can send the email, but a reader of the log or a backup cannot use
 // the link. Only servers fill it in: the client protocol has no such field.
@@ -112,8 +110,9 @@ const maxResetRequests = 5
 // resolve the text first because it may be a mistyped password, which must not enter the log.
 func (m Mail) ResetRequests(nameOrAddress string) (list []RequestReset) {
 	uid, _ := m.s.Lookup(nameOrAddress)
+	address := fold(nameOrAddress)
 	for _, e := range m.s.mail.accounts {
-		matches := e.account == uid || strings.EqualFold(e.Address, nameOrAddress)
+		matches := e.account == uid || fold(e.Address) == address
 		if matches && m.mayReset(e) && len(list) < maxResetRequests {
 			list = append(list, RequestReset{Account: e.account, Address: e.Address})
 		}

@@ -92,7 +92,7 @@ var rooms = []room{
 	{name: "core/replica/internal/logsurvey", ours: "core/raft", std: coreStd, tests: rapid},
 	{name: "core/replica/internal/part", ours: "core/chat core/raft", std: coreStd},
 	{name: "core/replica/internal/files", ours: "core/chat core/raft core/replica/internal/part", std: coreStd},
-	{name: "core/replica/internal/mailer", ours: "core/chat core/replica/internal/part", std: coreStd},
+	{name: "core/replica/internal/mailer", ours: "core/chat core/replica/internal/part", std: coreStd, tests: "core/raft"},
 	{name: "core/replica/internal/notify", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/refresh", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/wallclock", ours: "core/raft core/replica/internal/part", std: coreStd},
