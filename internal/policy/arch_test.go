@@ -21,7 +21,7 @@ const (
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
 	judge     = `linearizability linearizability/transcribe linearizability/crosscheck`
 	examples  = `core/chat/texttest`
-	anyTest   = `internal/tier internal/proctest internal/geotagtest internal/oidctest` // what every test may import
+	anyTest   = `internal/tier internal/proctest internal/geotagtest internal/oidctest internal/mailtest` // what every test may import
 	rapid     = `pgregory.net/rapid`
 	goCmp     = `github.com/google/go-cmp`
 	goja      = `github.com/dop251/goja`
@@ -68,6 +68,8 @@ var rooms = []room{
 	{name: "internal/policy", tests: "internal/refpage"},
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
+	{name: "internal/mailconfig", ours: "core/chat internal/textfile"},
+	{name: "internal/mailtest", ours: "core/chat internal/mailconfig", modules: "github.com/emersion"},
 	{name: "internal/geotagtest"},
 	{name: "internal/mentiontest"},
 	{name: "internal/whentest"},
@@ -90,12 +92,13 @@ var rooms = []room{
 	{name: "core/replica/internal/logsurvey", ours: "core/raft", std: coreStd, tests: rapid},
 	{name: "core/replica/internal/part", ours: "core/chat core/raft", std: coreStd},
 	{name: "core/replica/internal/files", ours: "core/chat core/raft core/replica/internal/part", std: coreStd},
+	{name: "core/replica/internal/mailer", ours: "core/chat core/replica/internal/part", std: coreStd, tests: "core/raft"},
 	{name: "core/replica/internal/notify", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/refresh", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/wallclock", ours: "core/raft core/replica/internal/part", std: coreStd},
 	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session core/replica/internal/logsurvey " +
 		"core/replica/internal/part core/replica/internal/files core/replica/internal/notify " +
-		"core/replica/internal/refresh core/replica/internal/wallclock",
+		"core/replica/internal/mailer core/replica/internal/refresh core/replica/internal/wallclock",
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},
 	{name: "core/watch", ours: machines, std: coreStd},
@@ -182,6 +185,8 @@ var rooms = []room{
 		tests: "golang.org/x/net/nettest"},
 	{name: "realnet/internal/pasted"},
 	{name: "realnet/internal/passkey", ours: "core/chat", modules: "github.com/go-webauthn/webauthn", tests: "internal/passkeytest"},
+	{name: "realnet/internal/mail", ours: "core/chat core/replica internal/mailconfig realnet/internal/socket realnet/wire",
+		modules: "github.com/wneessen/go-mail"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
 	{name: "realnet/internal/webpush/pushtest"},
 	{name: "realnet/internal/words", ours: "core/replica realnet/emoji", modules: "golang.org/x/text github.com/blevesearch/snowballstem"},
@@ -199,8 +204,8 @@ var rooms = []room{
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency " +
-		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
+	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency internal/mailconfig " +
+		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter mail pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/emoji realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
@@ -305,13 +310,13 @@ var rooms = []room{
 	{name: "cmd/parley", ours: inParley("verbs")},
 	{name: "cmd/parley/e2e",
 		tests: inParley("app verbs cluster demo exit format profile render") +
-			"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
+			"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
-		"core/chat core/replica realnet realnet/sqlite",
+		"core/chat core/replica realnet realnet/sqlite realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "cmd/parleyd/internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli health") + "internal/adminsocket internal/exposure " +
@@ -320,7 +325,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
 		"internal/openid realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket " +
+	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +
 		"cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
@@ -349,7 +354,7 @@ var rooms = []room{
 	{name: "cmd/parleyd", ours: inParleyd("program")},
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
-			"realnet realnet/progress github.com/spf13 " +
+			"realnet realnet/progress github.com/spf13 google.golang.org/grpc " +
 			"filippo.io/age cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites cmd/internal/slackexport " +
 			"cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
@@ -403,7 +408,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/whentest " +
+var testOnly = strings.Fields("testing internal/whentest internal/mailtest " +
 	"internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
