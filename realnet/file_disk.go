@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/dustin/go-humanize"
+	"time"
 
 	"parley/core/replica"
 	"parley/realnet/internal/blob"
@@ -21,6 +22,8 @@ import (
 // fileDisk is what a server knows of the disk of its files. That disk may be away, fill up or refuse writes while the
 // store's works.
 type fileDisk struct {
+	rescanAt time.Duration // 0: the last scan was complete. Only files.run uses it
+
 	telling sync.Mutex   // keeps FilesDisk.Away and the next FilesFound in order
 	away    atomic.Bool  // the replica was told so. It changes under telling
 	jobs    atomic.Int64 // that are running. A scan waits for their end
@@ -83,6 +86,7 @@ func (f *files) scan(ctx context.Context) {
 		return
 	}
 	if err != nil {
+		f.disk.rescanAt = f.server.now() + rescanEvery
 		f.server.warn(filesTopic,
 			fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
 	}
@@ -98,6 +102,23 @@ func (f *files) scan(ctx context.Context) {
 	f.tellFound(found)
 	f.disk.away.Store(false)
 	f.server.warn(awayTopic, "")
+}
+
+const rescanEvery = time.Minute
+
+// rescan completes a scan that met errors, once the disk works again.
+func (f *files) rescan(ctx context.Context) {
+	if f.disk.rescanAt == 0 || f.server.now() < f.disk.rescanAt {
+		return
+	}
+	found, err := f.store.Recover(ctx)
+	if err != nil {
+		f.disk.rescanAt = f.server.now() + rescanEvery
+		return
+	}
+	f.disk.rescanAt = 0
+	f.tellFound(found)
+	f.server.warn(filesTopic, "")
 }
 
 // lookAtFileDisk measures the disk, and tries a write if one has failed.

@@ -106,6 +106,7 @@ func (f *files) run(ctx context.Context) {
 		if f.disk.away.Load() {
 			f.scan(ctx)
 		} else if !f.noticeAway() {
+			f.rescan(ctx)
 			f.lookAtFileDisk(ctx)
 			for ctx.Err() == nil && f.store.RemoveHeldBack() {
 			}
