@@ -130,7 +130,7 @@ func (f *files) start(job replica.FileJob) {
 		done := replica.FileDone{ID: job.ID}
 		var err error
 		if done.Listed, err = f.do(f.ctx, &job); err != nil {
-			done.Failure = failureOf(job.Kind, err)
+			done.Failure = failureOf(err)
 			done.Why = plainly(err)
 			f.doubt(err)
 			f.logFailure(&job, done.Failure, err)
@@ -187,12 +187,10 @@ func asMissing(err error) error {
 	return err
 }
 
-func failureOf(kind replica.FileJobKind, err error) replica.FileFailure {
+func failureOf(err error) replica.FileFailure {
 	switch {
 	case errors.Is(err, errNoCopy):
 		return replica.FileMissing
-	case kind == replica.CheckFile && errors.Is(err, syscall.EIO): // the error may pass, so the copy is checked again
-		return replica.FileFailed
 	case errors.Is(err, blob.ErrWrong), errors.Is(err, blob.ErrDamaged):
 		return replica.FileWrong
 	case blob.NoSpace(err):

@@ -93,3 +93,17 @@ func TestDelayedRemovalIsSynced(t *testing.T) {
 		}
 	}
 }
+
+// An unreadable copy counts as corrupt only if the rest of the disk works. Otherwise the replica checks it again soon.
+func TestFailingDiskIsNotCorruption(t *testing.T) {
+	s := newFailingStore(t)
+	key, _ := put(t, s.Store, 1, 10)
+	s.failing = platter.Kinds
+	if err := s.Check(t.Context(), key, 10); err == nil || errors.Is(err, ErrDamaged) {
+		t.Errorf("on a failing disk, Check returns %v", err)
+	}
+	s.failing = []platter.Kind{platter.Reading}
+	if err := s.Check(t.Context(), key, 10); !errors.Is(err, ErrDamaged) {
+		t.Errorf("with a bad sector, Check returns %v", err)
+	}
+}
