@@ -154,7 +154,13 @@ func (c *machines) checkSchedule(after time.Time) (newest listedBackup, err erro
 			return newest, err
 		}
 		newest = own[0]
-		text, err := c.operate(v, "", "backup", "schedule")
+		var text string
+		err = c.awaitResting("the other servers' backups to finish", func() (err error) {
+			if text, err = c.operate(v, "", "backup", "schedule"); strings.Contains(text, "backup is unfinished") {
+				return errors.New(text)
+			}
+			return err
+		})
 		if err != nil {
 			return newest, err
 		}

@@ -129,13 +129,13 @@ func (d Folder) matches(ctx context.Context, name string, crcs []uint32) bool {
 	return err == nil && slices.Contains(crcs, got.CRC)
 }
 
-// dropRewritten removes from bad the encrypted copies that another server may just have written again. Each encryption
-// produces different bytes, whose checksum is unknown until that server has written its manifest. The claim outlasts
-// that step, so claims are read first.
+// dropRewritten removes from bad the encrypted copies that another server has just written again. Each encryption
+// produces different bytes, whose checksum is unknown until that server has written its manifest. Copies that it still
+// claims stay in bad with the value false, because they are neither known to be good nor known to be corrupt.
 func (d Folder) dropRewritten(ctx context.Context, bad keySet, have listing) error {
 	err := d.readNotes(ctx, claimSuffix, func(note string, key chat.FileKey) error {
-		if have.encrypted[key] && !strings.HasPrefix(path.Base(note), d.Owner) {
-			delete(bad, key)
+		if bad[key] && have.encrypted[key] && !strings.HasPrefix(path.Base(note), d.Owner) {
+			bad[key] = false
 		}
 		return nil
 	})

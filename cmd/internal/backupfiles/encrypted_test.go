@@ -100,8 +100,8 @@ func TestDamageIsFoundWithoutTheKey(t *testing.T) {
 	m.mustDecrypt(t, keys, "[1 2 3]")
 }
 
-// A copy that another server has rewritten is not reported as corrupt before that server has written its manifest.
-func TestRewrittenCopyIsNotCorrupt(t *testing.T) {
+// A copy that another server has rewritten counts as unverified until that server has written its manifest.
+func TestRewrittenCopyIsUnverified(t *testing.T) {
 	m := newMemory()
 	a, _ := encrypting(t, m)
 	mustBackUp(t, a, "1", 1, 2)
@@ -110,9 +110,9 @@ func TestRewrittenCopyIsNotCorrupt(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.files[a.encryptedName(1)][190]++
-	m.files[a.encryptedName(2)][190]++
-	if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil || lacking["a-1.backup"].Files != 1 {
-		t.Errorf("lacking: %v, %v; want only the unclaimed copy", lacking, err)
+	lacking, err := a.Lacking(t.Context(), "a-1.backup")
+	if s := lacking["a-1.backup"]; err != nil || s.Files != 1 || !strings.Contains(s.Example, "cannot be verified") {
+		t.Errorf("lacking: %v, %v; want one unverified copy", lacking, err)
 	}
 }
 

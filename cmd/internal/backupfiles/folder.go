@@ -309,12 +309,16 @@ func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortf
 	}
 	found := map[string]Shortfall{}
 	return found, d.eachNeeded(ctx, names, func(name string, c chat.File) {
-		if have.has(c) && !damaged[c.Key()] {
+		isCertain, isBad := damaged[c.Key()]
+		if have.has(c) && !isBad {
 			return
 		}
 		s := Shortfall{found[name].Files + 1, found[name].Bytes + c.Size, fmt.Sprintf("file %d is missing", c.ID)}
 		if _, there := have.sizes[c.Key()]; there {
 			s.Example = have.name(c.Key()) + " is damaged or cannot be read"
+		}
+		if isBad && !isCertain {
+			s.Example = have.name(c.Key()) + " cannot be verified while another server's backup is unfinished"
 		}
 		found[name] = s
 	})
