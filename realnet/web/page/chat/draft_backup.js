@@ -3,12 +3,16 @@
 
 /** @import { Conversation } from './conversations.js' */
 /** @import { Draft } from './drafts.js' */
-import { remember, remembered } from '../lib/state.js';
+import { position, remember, remembered } from '../lib/state.js';
+import { hasSurvived } from '../net/connection.js';
 import { post, readBox, textsIn } from '../net/sender.js';
 import { NO_CONVERSATION, joined } from './conversations.js';
-import { hasID, joinDrafts, loadDraft, saveDraft } from './drafts.js';
+import { encodeTargets, hasID, joinDrafts, loadDraft, saveDraft } from './drafts.js';
 
-/** @typedef {{id: string, conversation: number, to: string, root: number, draft: Draft}} Backup id is the line's */
+/**
+ * @typedef {{id: string, conversation: number, to: string, root: number, at: ReturnType<typeof position>, draft: Draft}}
+ *   Backup id is the line's
+ */
 
 const BACKUPS = 'draft backups';
 
@@ -33,7 +37,8 @@ const dropBackup = (id) => setBackups(backups().filter((backup) => backup.id !==
  */
 export async function postDraft(c, root, draft, line) {
   const id = crypto.randomUUID();
-  setBackups([{ id, conversation: c.id, to: c.name, root, draft }, ...backups()]);
+  const stripped = JSON.parse(encodeTargets(draft)); // erasure can't reach quoted text here
+  setBackups([{ id, conversation: c.id, to: c.name, root, at: position(), draft: stripped }, ...backups()]);
   try {
     await post(line, id);
   } catch (error) {
@@ -66,10 +71,12 @@ export const recoverDrafts = () => (recovery ??= recover(backups()));
 async function recover(list) {
   if (list.length === 0) return false;
   const box = await readBox().catch(() => null);
-  const lines = box ? [...textsIn(box), ...box.receipts] : [];
-  for (const { id, conversation, to, root, draft } of list) {
+  if (!box) return false; // the messages may be in it, so the backups wait for the next load
+  const lines = [...textsIn(box), ...box.receipts];
+  for (const { id, conversation, to, root, at, draft } of list) {
     // After a restore, the ID may belong to another conversation.
-    const c = joined().find((other) => other.id === conversation && other.name === to);
+    let c = joined().find((other) => other.id === conversation);
+    if (c && c.name !== to && !(await hasSurvived(at).catch(() => false))) c = undefined;
     if (!lines.some((line) => hasID(line, id)))
       restoreDraft(c ?? { ...NO_CONVERSATION, name: to }, c ? root : 0, draft);
     dropBackup(id);
