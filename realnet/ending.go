@@ -38,15 +38,22 @@ func (s *Server) stop(why *replica.Stop) { s.fail(why.Doing, why.Err) }
 // like a hung disk.
 const closeSteps = 20
 
+// syncsToClose is how many syncs a server may need to finish its writes and close its files.
+const syncsToClose = 12
+
 // unlessHung has the server end in order, and waits for that unless the disk has stalled.
 func (s *Server) unlessHung(end func() error) (failed error, ended bool) {
 	done := make(chan error, 1)
 	go func() { done <- end() }() // ends, or waits for the disk as long as the process lives
+	limit := s.stallAfter()
+	if sync := time.Duration(s.lastSync.Load()); sync < limit/3 { // a longer one was a stall
+		limit = max(limit, syncsToClose*sync)
+	}
 	for range closeSteps {
 		select {
 		case failed := <-done:
 			return failed, true
-		case <-time.After(s.stallAfter() / closeSteps):
+		case <-time.After(limit / closeSteps):
 		}
 	}
 	return nil, false

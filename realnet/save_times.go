@@ -89,6 +89,7 @@ func (l *loop) noteSave(took time.Duration) {
 
 func (l *loop) noteSync(took time.Duration) {
 	l.saveTimes.add(took)
+	l.lastSync.Store(int64(took))
 	if took >= latency.SlowMedianSync {
 		l.startProbe()
 	}

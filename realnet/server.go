@@ -150,8 +150,9 @@ type Server struct {
 
 	emojiVersion emojiVersion
 
-	hasPasskeys atomic.Bool // some account has one
-	draining    atomic.Bool // see replica.Machine.Draining
+	hasPasskeys atomic.Bool  // some account has one
+	lastSync    atomic.Int64 // how long the latest sync took, as a time.Duration
+	draining    atomic.Bool  // see replica.Machine.Draining
 
 	listener      net.Listener
 	grpc          *grpc.Server
