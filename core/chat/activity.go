@@ -128,6 +128,7 @@ func (s *State) keepActivity(x execution, sub *subject) {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: stored.keyRow()})
 	}
 	out.Effects = appendDifference(out.Effects, before.listRows(msg), sub.listRows(msg))
+	s.ThreadIndex().update(x, msg, &before, &sub.activity)
 	s.markActive(sub.thread)
 	s.holdActivity(msg, stored.Bytes)
 }

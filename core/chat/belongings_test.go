@@ -171,6 +171,7 @@ var fates = []struct {
 		})
 	}},
 	{"++++ +++ ++++ ++", "followed", "account", nil},
+	{"++++ +++ ++++ ++", "unread_thread", "account", nil},
 	{"++++ +++ ++++ ++", "mention", "account", nil},
 	{"++++ +++ ---- --", "mention_source", "account", nil},
 	{"++++ ++- ---- --", "user_group", "she is a member or a manager", func(w *leaver) bool {
@@ -221,7 +222,7 @@ var impersonalTables = strings.Fields(`
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
 	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url missed_mention
-	import_calendar import_continued import_update import_note imported_message restored_room`)
+	import_calendar import_continued import_update import_note imported_message restored_room thread_backlog`)
 
 func (w *world) stores(t *row.Table, column string, v row.Value) bool {
 	i := slices.IndexFunc(t.Columns, func(c row.Column) bool { return c.Name == column })

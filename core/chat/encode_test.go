@@ -96,6 +96,7 @@ func examples() []Command {
 		ExpireImported{Items: []Expiry{{7, 300, -5}}},
 		DeleteErased{Conversation: 7, From: 1, To: 2, Rows: []RowKey{{0, [2]uint64{1 << 20}}, {3, [2]uint64{7, 2}}}},
 		BlankErased{Walk: 300, Done: Cursor{7, 2}, Messages: []Blanked{{Message{Index: 9, Conversation: 7, Seq: 2, Author: 4, Notice: true}, true, "a"}}},
+		IndexThreads{Conversation: 7, From: 1, To: 2, Changed: 300, Threads: []UnreadThread{{2, 9, 11, []UID{4, 300}}}},
 		CreateHook{Room: Where{"#ops", 300}, Name: "alerts", Hash: InviteHash(token)},
 		RevokeHook{ID: 300},
 		CreateBot{Name: "ci", Hash: InviteHash(token)},

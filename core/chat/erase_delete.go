@@ -141,6 +141,7 @@ func (c DeleteErased) apply(s *State, x execution) {
 		}
 		s.deleteRow(sweptTables[k.Table], k.Key, x.out)
 		sweepCounterpart(s, k, x.out)
+		s.ThreadIndex().sweep(k, x.out)
 		if sweptTables[k.Table] == messageTable {
 			s.removeFilesOf(k.Key[0]>>placeBits, x.out)
 		}

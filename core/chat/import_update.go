@@ -321,9 +321,7 @@ func (s *State) followLate(root *subject, msg *Message, hidden bool) {
 		}
 	}
 	for i, f := range root.followers {
-		if !f.stopped && !slices.ContainsFunc(root.recent, func(r reply) bool {
-			return r.seq > f.read && r.author != f.uid
-		}) {
+		if !f.stopped && !slices.ContainsFunc(root.recent, f.hasNotRead) {
 			root.followers[i].read = msg.Seq
 		}
 	}

@@ -100,6 +100,9 @@ func (s *State) raise(at Stamp, level uint8) {
 	if level >= Teams && s.level < Teams && s.anyEdited() {
 		s.beginWalk(at)
 	}
+	if level >= Safeguards && s.level < Safeguards {
+		s.ThreadIndex().startBacklog()
+	}
 	if level > s.Level() {
 		s.level = level
 		s.changed.level = true

@@ -130,7 +130,7 @@ func (g *generator) subjectOf(r row.Row, messages []ExportedMessage) *ExportedMe
 		index = n(0) >> placeBits
 	case editLogTable, mentionTable, sharedMentionTable:
 		index = n(1)
-	case referenceTable, followedTable:
+	case referenceTable, followedTable, unreadThreadTable:
 		index = n(2)
 	case replyTable:
 		index = n(3)

@@ -60,6 +60,8 @@ type follower struct {
 	stopped bool // it does not follow, although the first reply would make it
 }
 
+func (f follower) hasNotRead(r reply) bool { return r.seq > f.read && r.author != f.uid }
+
 func compareFollower(f follower, uid UID) int { return cmp.Compare(f.uid, uid) }
 
 // follower gives the entry of an account, or nil.
@@ -319,7 +321,7 @@ func (s *State) showThread(viewer UID, t *threadOfReplies, shown *Activity) {
 	if f := t.follower(viewer); f != nil && !f.stopped {
 		shown.Following = true
 		shown.Read = f.read
-		shown.Unread = uint64(count(t.recent, func(r reply) bool { return r.seq > f.read && r.author != viewer }))
+		shown.Unread = uint64(count(t.recent, f.hasNotRead))
 	}
 }
 

@@ -109,6 +109,7 @@ func Sound(left Remains) ([]row.Row, []Lost) {
 			t.fast.finishSalvage(m)
 		}
 	}
+	m.indexThreads()
 	return m.rows(), m.lost
 }
 

@@ -114,7 +114,7 @@ func (g *generator) wantReadable(left []row.Row) {
 		messages[msg.Conversation] = append(messages[msg.Conversation], msg)
 		there[msg.Index] = true
 	}
-	for _, r := range slices.Concat(rows[pinTable], rows[mentionTable], rows[followedTable]) {
+	for _, r := range slices.Concat(rows[pinTable], rows[mentionTable], rows[followedTable], rows[unreadThreadTable]) {
 		_, entry := Listed(r)
 		g.want("the message of "+storeKey(r)+" is there", there[entry], true)
 	}

@@ -53,6 +53,8 @@ type State struct {
 
 	sharedAlerts []*sharedAlert // by message
 
+	threadBacklog rowSet[threadBacklog] // see ThreadIndex
+
 	erasure erasure
 	reports []*report // the open ones, by position
 

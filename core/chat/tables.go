@@ -40,6 +40,7 @@ var tables = []*table{
 	scheduledState, confirmationState,
 	userGroupState, mentionedState,
 	layoutKeys.state(), groupMentionKeys.state(),
+	unreadThreadState, threadBacklogState,
 	intervalState,
 	sectionState, sectionPlaceState, callURLState,
 	leapState, newsState, toldMissState,

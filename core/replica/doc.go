@@ -36,6 +36,7 @@
 //   - turns.go, reply_size.go, share.go, crowd.go: fair sharing of the store, CPU time and connections.
 //   - fetch.go, edits.go, activity.go, mentions.go: loading messages with their edits, activities and mentions.
 //   - history.go, history_threads.go, message_lists.go, search.go, moderation.go: queries that read the store.
+//   - thread_indexer.go: the duty that indexes unread threads after an upgrade.
 //   - rooms.go, people.go, choices.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go, admin_lists.go,
 //     belongings.go: queries that are served from memory.
 //

@@ -16,6 +16,10 @@ type ListMessages struct {
 	In     chat.Where // Pins, Files
 	Before uint64     // Found.Next of the page before; 0: the first page
 	Limit  int
+
+	// Unread limits FollowedThreads to those with unread replies. Servers up to version 0.6 ignore it, so also check
+	// Activity.Unread.
+	Unread bool
 }
 
 // ListKind names a list of messages.
@@ -46,6 +50,8 @@ func (q ListMessages) rows(m *Machine, c *Call) (lists []row.Range, code chat.Co
 	switch {
 	case code != chat.OK:
 		return nil, code
+	case q.Kind == FollowedThreads && q.Unread:
+		lists = []row.Range{m.chat.ThreadIndex().Candidates(uid)}
 	case q.Kind == FollowedThreads:
 		lists = []row.Range{chat.FollowedList(uid)}
 	case q.Kind == Pins || q.Kind == Files:
@@ -134,7 +140,7 @@ func pageOfLists(uid chat.UID, v view, limit int) (messages []uint64, next uint6
 
 // listedFetched answers with the messages of a list, in its order.
 func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
-	kind := f.call.Query.(ListMessages).Kind
+	q := f.call.Query.(ListMessages)
 	r := *f.reply
 	found := *f.reply.Found
 	uid, code := m.access(f.call)
@@ -142,7 +148,7 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 		f.overtaken(m, 0) // and is refused as any read
 		return
 	}
-	if len(rows) != len(f.places) && !m.mayLack(f.call.Query.(ListMessages), uid) {
+	if len(rows) != len(f.places) && !m.mayLack(q, uid) {
 		m.stop("read a list of messages: %d where %d belong; verify the store", len(rows), len(f.places))
 		return
 	}
@@ -154,7 +160,7 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 		}
 		msg = m.present(&f, uid, msg)
 		if in, code := m.chat.Find(uid, chat.Where{ID: msg.Conversation}); code == chat.OK &&
-			m.lists(kind, uid, &in, &msg) {
+			m.lists(q, uid, &in, &msg) {
 			found.Hits = append(found.Hits, Hit{msg, in.FullName(), m.chat.ShownName(msg.Author)})
 		}
 	}
@@ -175,12 +181,13 @@ func (m *Machine) mayLack(q ListMessages, uid chat.UID) bool {
 }
 
 // lists says whether a message that stands in a list is shown there.
-func (m *Machine) lists(kind ListKind, uid chat.UID, in *chat.Summary, msg *chat.Message) bool {
+func (m *Machine) lists(q ListMessages, uid chat.UID, in *chat.Summary, msg *chat.Message) bool {
 	switch {
 	case msg.Seq < in.First:
 		return false
-	case kind == FollowedThreads:
-		return in.Member && !m.chat.Blocks(uid, in.Partner)
+	case q.Kind == FollowedThreads:
+		isUnread := msg.Activity != nil && msg.Activity.Unread > 0
+		return in.Member && !m.chat.Blocks(uid, in.Partner) && (isUnread || !q.Unread)
 	}
 	return !msg.Unsent()
 }

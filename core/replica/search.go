@@ -45,6 +45,10 @@ type Search struct {
 	// ExcludeForms makes -word in a Forgiving search exclude the word and its inflections, instead of every word that
 	// starts with it. Servers up to version 0.6 ignore it.
 	ExcludeForms bool
+
+	// Partial makes a search that runs out of time return its hits so far, with Found.Stopped, instead of NoSearch.
+	// Servers up to version 0.6 ignore it.
+	Partial bool
 }
 
 // Traits is a set of properties by which a Search can filter messages.
@@ -66,6 +70,12 @@ type Found struct {
 	Hits    []Hit      // newest first
 	Next    uint64     // for Search.Before; 0: there is no more
 	Indexed raft.Index // the index knows the log up to here. If that is below the reply's position, hits may be missing
+
+	// Stopped means that a Partial search ran out of time before it filled the page. Continue it with Next.
+	Stopped bool
+	// Building means that the server is building its index, newest messages first, so older hits may be missing.
+	// Indexed is then 0.
+	Building bool
 }
 
 // Hit is a message that was found.
@@ -107,6 +117,7 @@ type Match struct {
 	NotIn   []chat.ConversationID // … and those in these
 
 	ExcludeForms bool // see Search
+	Partial      bool // see Search
 }
 
 // Filter has the filters of a Search, with the author's name looked up.
@@ -179,6 +190,9 @@ type Matched struct {
 	Took    time.Duration // it counts against the account's share
 	Code    chat.Code     // BadSearch, NoSearch, or none
 	Why     string
+
+	StoppedAt uint64 // a Partial match has not searched the entries below this one; 0: it did not stop early
+	Building  bool   // some entries below Indexed are not indexed yet
 }
 
 func (Matched) isInput() {}
@@ -212,6 +226,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	match.Forgiving = q.Forgiving
 	match.Aliases = q.Aliases
 	match.ExcludeForms = q.ExcludeForms
+	match.Partial = q.Partial
 	match.NotFrom = f.excluded.authors
 	match.NotIn = f.excluded.conversations
 	if q.Before != 0 {
@@ -285,10 +300,13 @@ func (m *Machine) matched(in Matched, out *Output) {
 		r := *f.reply
 		entries := in.Entries
 		f.reply = &r
-		r.Found = &Found{Indexed: in.Indexed}
+		r.Found = &Found{Indexed: in.Indexed, Building: in.Building}
 		if n := f.call.Query.(Search).limit(); len(entries) > n {
 			r.Found.Next = entries[n-1]
 			entries = entries[:n]
+		} else if in.StoppedAt != 0 {
+			r.Found.Next = in.StoppedAt
+			r.Found.Stopped = true
 		}
 		m.fetchMessages(f, slices.Sorted(slices.Values(entries)), out)
 	}
@@ -323,6 +341,9 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 	}
 	r.Found = &found
 	found.Indexed = min(found.Indexed, r.Pos.Index)
+	if found.Building { // this is how older clients learn that hits may be missing
+		found.Indexed = 0
+	}
 	m.reply(f.call, r, out)
 }
 

@@ -26,8 +26,8 @@ import (
 //
 // Validation and use happen within one Step, so no entry can be applied between them.
 
-// A reader is whoever waits for rows: a query or a feed, the notifier, the sweeper, the expirer, or a command that
-// needs evidence.
+// A reader is whoever waits for rows: a query or a feed, the notifier, the sweeper, the expirer, the thread indexer,
+// or a command that needs evidence.
 type reader interface {
 	// pending is where it keeps the result of startRead.
 	pending() *storeRead
@@ -53,7 +53,7 @@ func (m *Machine) readers(yield func(reader) bool) {
 		}
 	}
 	sweeper, expirer := m.erasure.readers()
-	for _, r := range [...]reader{&m.notifier, sweeper, expirer} {
+	for _, r := range [...]reader{&m.notifier, sweeper, expirer, &m.threads} {
 		if !yield(r) {
 			return
 		}

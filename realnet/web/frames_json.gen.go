@@ -445,6 +445,8 @@ func appendFoundJSON(b []byte, m *wire.Found) []byte {
 	b = append(closeJSON(b, ']'), ',')
 	b = append(strconv.AppendUint(append(b, `"next":`...), m.GetNext(), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"indexed":`...), m.GetIndexed(), 10), ',')
+	b = append(strconv.AppendBool(append(b, `"stopped":`...), m.GetStopped()), ',')
+	b = append(strconv.AppendBool(append(b, `"building":`...), m.GetBuilding()), ',')
 	return closeJSON(b, '}')
 }
 

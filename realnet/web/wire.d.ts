@@ -341,6 +341,7 @@ declare namespace Sent {
     notIn?: string;
     aliases?: string;
     excludeForms?: boolean;
+    partial?: boolean;
   };
 
   type RevokeInvite = {
@@ -468,6 +469,7 @@ declare namespace Sent {
     in?: Where;
     before?: number | `${bigint}`;
     limit?: number;
+    unread?: boolean;
   };
 
   type ListKind =
@@ -1181,6 +1183,8 @@ declare namespace Received {
     hits: Array<Hit>;
     next: number;
     indexed: number;
+    stopped: boolean;
+    building: boolean;
   };
 
   type Hit = {

@@ -240,7 +240,7 @@ var callRows = slices.Concat([]*callRow{
 				Words: q.Words, In: q.In, Before: q.Before, Limit: encodeLimit(q.Limit), From: q.From,
 				Since: q.Since, Until: q.Until,
 				Forgiving: q.Forgiving, With: uint32(q.With), Without: uint32(q.Without),
-				NotFrom: q.NotFrom, NotIn: q.NotIn, Aliases: q.Aliases, ExcludeForms: q.ExcludeForms,
+				NotFrom: q.NotFrom, NotIn: q.NotIn, Aliases: q.Aliases, ExcludeForms: q.ExcludeForms, Partial: q.Partial,
 			}}
 		},
 		func(w *Call) (replica.Search, error) {
@@ -250,7 +250,7 @@ var callRows = slices.Concat([]*callRow{
 				From: m.GetFrom(), Since: m.GetSince(), Until: m.GetUntil(),
 				Forgiving: m.GetForgiving(), With: replica.Traits(m.GetWith()), Without: replica.Traits(m.GetWithout()),
 				NotFrom: m.GetNotFrom(), NotIn: normalRoomNames(m.GetNotIn()), Aliases: m.GetAliases(),
-				ExcludeForms: m.GetExcludeForms(),
+				ExcludeForms: m.GetExcludeForms(), Partial: m.GetPartial(),
 			}, nil
 		},
 		func(q replica.Search) error {

@@ -101,13 +101,13 @@ var conversationRows = []*callRow{
 	call(
 		func(q replica.ListMessages) *Call_ListMessages {
 			return &Call_ListMessages{&ListMessages{Kind: ListKind(q.Kind), In: encodeWhere(q.In), Before: q.Before,
-				Limit: encodeLimit(q.Limit)}}
+				Limit: encodeLimit(q.Limit), Unread: q.Unread}}
 		},
 		func(w *Call) (replica.ListMessages, error) {
 			m := w.GetListMessages()
 			return replica.ListMessages{
 				Kind: replica.ListKind(enumByte(m.GetKind())), In: decodeWhere(m.GetIn()), Before: m.GetBefore(),
-				Limit: limit(m.GetLimit()),
+				Limit: limit(m.GetLimit()), Unread: m.GetUnread(),
 			}, nil
 		},
 		func(q replica.ListMessages) error {

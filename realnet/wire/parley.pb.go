@@ -7485,8 +7485,9 @@ type Search struct {
 	NotFrom string `protobuf:"bytes,900,opt,name=not_from,json=notFrom,proto3" json:"not_from,omitempty"` // authors to leave out, one on each line
 	NotIn   string `protobuf:"bytes,901,opt,name=not_in,json=notIn,proto3" json:"not_in,omitempty"`       // conversations to leave out, one on each line
 	Aliases string `protobuf:"bytes,902,opt,name=aliases,proto3" json:"aliases,omitempty"`                // each line has a word, a space, and the part of words for which it may stand
-	// A server whose hello names a level below 11 ignores the next one.
+	// A server whose hello names a level below 11 ignores the next two.
 	ExcludeForms  bool `protobuf:"varint,970,opt,name=exclude_forms,json=excludeForms,proto3" json:"exclude_forms,omitempty"` // -word excludes the word and its forms, instead of every word that starts with it
+	Partial       bool `protobuf:"varint,971,opt,name=partial,proto3" json:"partial,omitempty"`                               // a search that runs out of time returns its hits so far, instead of an error
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7619,12 +7620,21 @@ func (x *Search) GetExcludeForms() bool {
 	return false
 }
 
+func (x *Search) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
 // Found is a page of what a Search finds, newest first.
 type Found struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hits          []*Hit                 `protobuf:"bytes,1,rep,name=hits,proto3" json:"hits,omitempty"`
-	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`       // 0: no more
-	Indexed       uint64                 `protobuf:"varint,3,opt,name=indexed,proto3" json:"indexed,omitempty"` // the index knows the log up to here
+	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`         // 0: no more
+	Indexed       uint64                 `protobuf:"varint,3,opt,name=indexed,proto3" json:"indexed,omitempty"`   // the index knows the log up to here
+	Stopped       bool                   `protobuf:"varint,4,opt,name=stopped,proto3" json:"stopped,omitempty"`   // a partial search ran out of time; continue it with next
+	Building      bool                   `protobuf:"varint,5,opt,name=building,proto3" json:"building,omitempty"` // the index is being built, so older hits may be missing; indexed is 0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7680,6 +7690,81 @@ func (x *Found) GetIndexed() uint64 {
 	return 0
 }
 
+func (x *Found) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
+func (x *Found) GetBuilding() bool {
+	if x != nil {
+		return x.Building
+	}
+	return false
+}
+
+// IndexBuild is the progress of a server that is building its search index.
+type IndexBuild struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Done          uint64                 `protobuf:"varint,1,opt,name=done,proto3" json:"done,omitempty"` // log entries
+	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
+	LeftMs        int64                  `protobuf:"varint,3,opt,name=left_ms,json=leftMs,proto3" json:"left_ms,omitempty"` // estimated; 0: not known yet
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IndexBuild) Reset() {
+	*x = IndexBuild{}
+	mi := &file_parley_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IndexBuild) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IndexBuild) ProtoMessage() {}
+
+func (x *IndexBuild) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IndexBuild.ProtoReflect.Descriptor instead.
+func (*IndexBuild) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *IndexBuild) GetDone() uint64 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *IndexBuild) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *IndexBuild) GetLeftMs() int64 {
+	if x != nil {
+		return x.LeftMs
+	}
+	return 0
+}
+
 type Hit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Message       *Message               `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
@@ -7691,7 +7776,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7703,7 +7788,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7716,7 +7801,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Hit) GetMessage() *Message {
@@ -7750,7 +7835,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7762,7 +7847,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7775,7 +7860,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Block) GetName() string {
@@ -7794,7 +7879,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7806,7 +7891,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7819,7 +7904,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Unblock) GetName() string {
@@ -7837,7 +7922,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7849,7 +7934,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7862,7 +7947,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -7879,7 +7964,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7891,7 +7976,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7904,7 +7989,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -7953,7 +8038,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7965,7 +8050,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7978,7 +8063,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SetRole) GetName() string {
@@ -8011,7 +8096,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8023,7 +8108,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8036,7 +8121,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Suspend) GetName() string {
@@ -8055,7 +8140,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8067,7 +8152,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8080,7 +8165,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Resume) GetName() string {
@@ -8099,7 +8184,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8111,7 +8196,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8124,7 +8209,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -8146,7 +8231,7 @@ type CleanRooms struct {
 
 func (x *CleanRooms) Reset() {
 	*x = CleanRooms{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8158,7 +8243,7 @@ func (x *CleanRooms) String() string {
 func (*CleanRooms) ProtoMessage() {}
 
 func (x *CleanRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8171,7 +8256,7 @@ func (x *CleanRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
 func (*CleanRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CleanRooms) GetName() string {
@@ -8204,7 +8289,7 @@ type LeaveRooms struct {
 
 func (x *LeaveRooms) Reset() {
 	*x = LeaveRooms{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8216,7 +8301,7 @@ func (x *LeaveRooms) String() string {
 func (*LeaveRooms) ProtoMessage() {}
 
 func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8229,7 +8314,7 @@ func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
 func (*LeaveRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *LeaveRooms) GetInvitedBy() string {
@@ -8249,7 +8334,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8261,7 +8346,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8274,7 +8359,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -8292,7 +8377,7 @@ type ListInvites struct {
 
 func (x *ListInvites) Reset() {
 	*x = ListInvites{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8304,7 +8389,7 @@ func (x *ListInvites) String() string {
 func (*ListInvites) ProtoMessage() {}
 
 func (x *ListInvites) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8317,7 +8402,7 @@ func (x *ListInvites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
 func (*ListInvites) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 type InviteList struct {
@@ -8329,7 +8414,7 @@ type InviteList struct {
 
 func (x *InviteList) Reset() {
 	*x = InviteList{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8341,7 +8426,7 @@ func (x *InviteList) String() string {
 func (*InviteList) ProtoMessage() {}
 
 func (x *InviteList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8354,7 +8439,7 @@ func (x *InviteList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
 func (*InviteList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *InviteList) GetOpen() []*OpenInvite {
@@ -8378,7 +8463,7 @@ type OpenInvite struct {
 
 func (x *OpenInvite) Reset() {
 	*x = OpenInvite{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8390,7 +8475,7 @@ func (x *OpenInvite) String() string {
 func (*OpenInvite) ProtoMessage() {}
 
 func (x *OpenInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8403,7 +8488,7 @@ func (x *OpenInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
 func (*OpenInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *OpenInvite) GetHash() []byte {
@@ -8459,7 +8544,7 @@ type ListDevices struct {
 
 func (x *ListDevices) Reset() {
 	*x = ListDevices{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8471,7 +8556,7 @@ func (x *ListDevices) String() string {
 func (*ListDevices) ProtoMessage() {}
 
 func (x *ListDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8484,7 +8569,7 @@ func (x *ListDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevices.ProtoReflect.Descriptor instead.
 func (*ListDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ListDevices) GetName() string {
@@ -8504,7 +8589,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8516,7 +8601,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8529,7 +8614,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DeviceList) GetName() string {
@@ -8560,7 +8645,7 @@ type Device struct {
 
 func (x *Device) Reset() {
 	*x = Device{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8572,7 +8657,7 @@ func (x *Device) String() string {
 func (*Device) ProtoMessage() {}
 
 func (x *Device) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8585,7 +8670,7 @@ func (x *Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Device.ProtoReflect.Descriptor instead.
 func (*Device) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Device) GetId() []byte {
@@ -8641,7 +8726,7 @@ type EndDevices struct {
 
 func (x *EndDevices) Reset() {
 	*x = EndDevices{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8653,7 +8738,7 @@ func (x *EndDevices) String() string {
 func (*EndDevices) ProtoMessage() {}
 
 func (x *EndDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8666,7 +8751,7 @@ func (x *EndDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndDevices.ProtoReflect.Descriptor instead.
 func (*EndDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *EndDevices) GetName() string {
@@ -8701,7 +8786,7 @@ type CreateReset struct {
 
 func (x *CreateReset) Reset() {
 	*x = CreateReset{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8713,7 +8798,7 @@ func (x *CreateReset) String() string {
 func (*CreateReset) ProtoMessage() {}
 
 func (x *CreateReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8726,7 +8811,7 @@ func (x *CreateReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateReset.ProtoReflect.Descriptor instead.
 func (*CreateReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CreateReset) GetName() string {
@@ -8761,7 +8846,7 @@ type UseReset struct {
 
 func (x *UseReset) Reset() {
 	*x = UseReset{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8773,7 +8858,7 @@ func (x *UseReset) String() string {
 func (*UseReset) ProtoMessage() {}
 
 func (x *UseReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8786,7 +8871,7 @@ func (x *UseReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseReset.ProtoReflect.Descriptor instead.
 func (*UseReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *UseReset) GetName() string {
@@ -8819,7 +8904,7 @@ type ListAllRooms struct {
 
 func (x *ListAllRooms) Reset() {
 	*x = ListAllRooms{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8831,7 +8916,7 @@ func (x *ListAllRooms) String() string {
 func (*ListAllRooms) ProtoMessage() {}
 
 func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8844,7 +8929,7 @@ func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRooms.ProtoReflect.Descriptor instead.
 func (*ListAllRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ListAllRooms) GetAfter() uint64 {
@@ -8864,7 +8949,7 @@ type RoomList struct {
 
 func (x *RoomList) Reset() {
 	*x = RoomList{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8876,7 +8961,7 @@ func (x *RoomList) String() string {
 func (*RoomList) ProtoMessage() {}
 
 func (x *RoomList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8889,7 +8974,7 @@ func (x *RoomList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomList.ProtoReflect.Descriptor instead.
 func (*RoomList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RoomList) GetRooms() []*RoomOverview {
@@ -8922,7 +9007,7 @@ type RoomOverview struct {
 
 func (x *RoomOverview) Reset() {
 	*x = RoomOverview{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8934,7 +9019,7 @@ func (x *RoomOverview) String() string {
 func (*RoomOverview) ProtoMessage() {}
 
 func (x *RoomOverview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8947,7 +9032,7 @@ func (x *RoomOverview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomOverview.ProtoReflect.Descriptor instead.
 func (*RoomOverview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RoomOverview) GetId() uint64 {
@@ -9018,7 +9103,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9030,7 +9115,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9043,7 +9128,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Where) GetName() string {
@@ -9074,7 +9159,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9086,7 +9171,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9099,7 +9184,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -9155,7 +9240,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9167,7 +9252,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9180,7 +9265,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -9214,7 +9299,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9226,7 +9311,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9239,7 +9324,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -9267,7 +9352,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9279,7 +9364,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9292,7 +9377,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -9328,7 +9413,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9340,7 +9425,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9353,7 +9438,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -9395,7 +9480,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9407,7 +9492,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9420,7 +9505,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -9453,7 +9538,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9465,7 +9550,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9478,7 +9563,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -9521,7 +9606,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9533,7 +9618,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9546,7 +9631,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -9738,7 +9823,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9750,7 +9835,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9763,7 +9848,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -9820,7 +9905,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9832,7 +9917,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9845,7 +9930,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -9890,7 +9975,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9902,7 +9987,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9915,7 +10000,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *React) GetIn() *Where {
@@ -9957,7 +10042,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9969,7 +10054,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9982,7 +10067,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Pin) GetIn() *Where {
@@ -10017,7 +10102,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10029,7 +10114,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10042,7 +10127,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Follow) GetIn() *Where {
@@ -10078,7 +10163,7 @@ type MarkThread struct {
 
 func (x *MarkThread) Reset() {
 	*x = MarkThread{}
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10090,7 +10175,7 @@ func (x *MarkThread) String() string {
 func (*MarkThread) ProtoMessage() {}
 
 func (x *MarkThread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10103,7 +10188,7 @@ func (x *MarkThread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkThread.ProtoReflect.Descriptor instead.
 func (*MarkThread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{104}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *MarkThread) GetIn() *Where {
@@ -10146,7 +10231,7 @@ type SetProfile struct {
 
 func (x *SetProfile) Reset() {
 	*x = SetProfile{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10158,7 +10243,7 @@ func (x *SetProfile) String() string {
 func (*SetProfile) ProtoMessage() {}
 
 func (x *SetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10171,7 +10256,7 @@ func (x *SetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProfile.ProtoReflect.Descriptor instead.
 func (*SetProfile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SetProfile) GetParts() uint32 {
@@ -10213,7 +10298,7 @@ type ConfigureRoom struct {
 
 func (x *ConfigureRoom) Reset() {
 	*x = ConfigureRoom{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10225,7 +10310,7 @@ func (x *ConfigureRoom) String() string {
 func (*ConfigureRoom) ProtoMessage() {}
 
 func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10238,7 +10323,7 @@ func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigureRoom.ProtoReflect.Descriptor instead.
 func (*ConfigureRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ConfigureRoom) GetOp() ConfigureOp {
@@ -10278,7 +10363,7 @@ type ChangeUserGroup struct {
 
 func (x *ChangeUserGroup) Reset() {
 	*x = ChangeUserGroup{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10290,7 +10375,7 @@ func (x *ChangeUserGroup) String() string {
 func (*ChangeUserGroup) ProtoMessage() {}
 
 func (x *ChangeUserGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10303,7 +10388,7 @@ func (x *ChangeUserGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserGroup.ProtoReflect.Descriptor instead.
 func (*ChangeUserGroup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ChangeUserGroup) GetOp() UserGroupOp {
@@ -10365,7 +10450,7 @@ type ListUserGroups struct {
 
 func (x *ListUserGroups) Reset() {
 	*x = ListUserGroups{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10377,7 +10462,7 @@ func (x *ListUserGroups) String() string {
 func (*ListUserGroups) ProtoMessage() {}
 
 func (x *ListUserGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10390,7 +10475,7 @@ func (x *ListUserGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUserGroups.ProtoReflect.Descriptor instead.
 func (*ListUserGroups) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ListUserGroups) GetAfter() string {
@@ -10417,7 +10502,7 @@ type UserGroupList struct {
 
 func (x *UserGroupList) Reset() {
 	*x = UserGroupList{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10429,7 +10514,7 @@ func (x *UserGroupList) String() string {
 func (*UserGroupList) ProtoMessage() {}
 
 func (x *UserGroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10442,7 +10527,7 @@ func (x *UserGroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroupList.ProtoReflect.Descriptor instead.
 func (*UserGroupList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *UserGroupList) GetList() []*UserGroup {
@@ -10477,7 +10562,7 @@ type UserGroup struct {
 
 func (x *UserGroup) Reset() {
 	*x = UserGroup{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10489,7 +10574,7 @@ func (x *UserGroup) String() string {
 func (*UserGroup) ProtoMessage() {}
 
 func (x *UserGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10502,7 +10587,7 @@ func (x *UserGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroup.ProtoReflect.Descriptor instead.
 func (*UserGroup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *UserGroup) GetId() uint64 {
@@ -10586,7 +10671,7 @@ type UserGroupMember struct {
 
 func (x *UserGroupMember) Reset() {
 	*x = UserGroupMember{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10598,7 +10683,7 @@ func (x *UserGroupMember) String() string {
 func (*UserGroupMember) ProtoMessage() {}
 
 func (x *UserGroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10611,7 +10696,7 @@ func (x *UserGroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroupMember.ProtoReflect.Descriptor instead.
 func (*UserGroupMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *UserGroupMember) GetUid() uint64 {
@@ -10647,7 +10732,7 @@ type SetRoomOption struct {
 
 func (x *SetRoomOption) Reset() {
 	*x = SetRoomOption{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10659,7 +10744,7 @@ func (x *SetRoomOption) String() string {
 func (*SetRoomOption) ProtoMessage() {}
 
 func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10672,7 +10757,7 @@ func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoomOption.ProtoReflect.Descriptor instead.
 func (*SetRoomOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *SetRoomOption) GetRoom() *Where {
@@ -10706,7 +10791,7 @@ type SetChoice struct {
 
 func (x *SetChoice) Reset() {
 	*x = SetChoice{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10718,7 +10803,7 @@ func (x *SetChoice) String() string {
 func (*SetChoice) ProtoMessage() {}
 
 func (x *SetChoice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10731,7 +10816,7 @@ func (x *SetChoice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetChoice.ProtoReflect.Descriptor instead.
 func (*SetChoice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SetChoice) GetKey() string {
@@ -10756,7 +10841,7 @@ type ListChoices struct {
 
 func (x *ListChoices) Reset() {
 	*x = ListChoices{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10768,7 +10853,7 @@ func (x *ListChoices) String() string {
 func (*ListChoices) ProtoMessage() {}
 
 func (x *ListChoices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10781,7 +10866,7 @@ func (x *ListChoices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChoices.ProtoReflect.Descriptor instead.
 func (*ListChoices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 type ChoiceList struct {
@@ -10794,7 +10879,7 @@ type ChoiceList struct {
 
 func (x *ChoiceList) Reset() {
 	*x = ChoiceList{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10806,7 +10891,7 @@ func (x *ChoiceList) String() string {
 func (*ChoiceList) ProtoMessage() {}
 
 func (x *ChoiceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10819,7 +10904,7 @@ func (x *ChoiceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChoiceList.ProtoReflect.Descriptor instead.
 func (*ChoiceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ChoiceList) GetList() []*Choice {
@@ -10846,7 +10931,7 @@ type Choice struct {
 
 func (x *Choice) Reset() {
 	*x = Choice{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10858,7 +10943,7 @@ func (x *Choice) String() string {
 func (*Choice) ProtoMessage() {}
 
 func (x *Choice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10871,7 +10956,7 @@ func (x *Choice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Choice.ProtoReflect.Descriptor instead.
 func (*Choice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Choice) GetKey() string {
@@ -10901,7 +10986,7 @@ type Section struct {
 
 func (x *Section) Reset() {
 	*x = Section{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10913,7 +10998,7 @@ func (x *Section) String() string {
 func (*Section) ProtoMessage() {}
 
 func (x *Section) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10926,7 +11011,7 @@ func (x *Section) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Section.ProtoReflect.Descriptor instead.
 func (*Section) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Section) GetId() uint64 {
@@ -10971,7 +11056,7 @@ type ChangeSidebar struct {
 
 func (x *ChangeSidebar) Reset() {
 	*x = ChangeSidebar{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10983,7 +11068,7 @@ func (x *ChangeSidebar) String() string {
 func (*ChangeSidebar) ProtoMessage() {}
 
 func (x *ChangeSidebar) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10996,7 +11081,7 @@ func (x *ChangeSidebar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSidebar.ProtoReflect.Descriptor instead.
 func (*ChangeSidebar) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ChangeSidebar) GetOp() SidebarOp {
@@ -11041,13 +11126,14 @@ type ListMessages struct {
 	In            *Where                 `protobuf:"bytes,2,opt,name=in,proto3" json:"in,omitempty"` // pins and files
 	Before        uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"`
 	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Unread        bool                   `protobuf:"varint,5,opt,name=unread,proto3" json:"unread,omitempty"` // only followed threads with unread replies. A server whose hello names a level below 11 ignores it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11059,7 +11145,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11072,7 +11158,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -11103,6 +11189,13 @@ func (x *ListMessages) GetLimit() uint32 {
 	return 0
 }
 
+func (x *ListMessages) GetUnread() bool {
+	if x != nil {
+		return x.Unread
+	}
+	return false
+}
+
 type ListPeople struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
@@ -11114,7 +11207,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11126,7 +11219,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11139,7 +11232,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -11173,7 +11266,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11185,7 +11278,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11198,7 +11291,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *People) GetList() []*Person {
@@ -11235,7 +11328,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11247,7 +11340,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11260,7 +11353,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -11357,7 +11450,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11369,7 +11462,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11382,7 +11475,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -11411,7 +11504,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11423,7 +11516,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11436,7 +11529,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -11486,7 +11579,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11498,7 +11591,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11511,7 +11604,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -11596,7 +11689,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11608,7 +11701,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11621,7 +11714,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -11663,7 +11756,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11675,7 +11768,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11688,7 +11781,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -11734,7 +11827,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11746,7 +11839,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11759,7 +11852,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -11866,7 +11959,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11878,7 +11971,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11891,7 +11984,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -11931,7 +12024,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11943,7 +12036,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11956,7 +12049,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -11981,7 +12074,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11993,7 +12086,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12006,7 +12099,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -12075,7 +12168,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12087,7 +12180,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12100,7 +12193,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -12212,7 +12305,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12224,7 +12317,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12237,7 +12330,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -12266,7 +12359,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12278,7 +12371,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12291,7 +12384,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Member) GetId() uint64 {
@@ -12341,7 +12434,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12353,7 +12446,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12366,7 +12459,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -12535,7 +12628,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12547,7 +12640,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12560,7 +12653,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -12856,7 +12949,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12868,7 +12961,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12881,7 +12974,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Result) GetCode() string {
@@ -13021,7 +13114,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13033,7 +13126,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13046,7 +13139,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Page) GetNames() []string {
@@ -13084,7 +13177,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13096,7 +13189,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13109,7 +13202,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -13217,7 +13310,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13229,7 +13322,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13242,7 +13335,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -13365,7 +13458,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13377,7 +13470,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13390,7 +13483,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -13550,7 +13643,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13562,7 +13655,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13575,7 +13668,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -13650,7 +13743,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13662,7 +13755,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13675,7 +13768,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -13755,7 +13848,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13767,7 +13860,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13780,7 +13873,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -13932,7 +14025,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13944,7 +14037,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13957,7 +14050,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -14019,7 +14112,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14031,7 +14124,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14044,7 +14137,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -14122,6 +14215,7 @@ type StatusReply struct {
 	WebPush          *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
 	Scheduled        *ScheduledStatus       `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	IndexBuild       *IndexBuild            `protobuf:"bytes,1230,opt,name=index_build,json=indexBuild,proto3" json:"index_build,omitempty"` // none: the search index is complete or unavailable
 	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
 	NoLegacy         string                 `protobuf:"bytes,970,opt,name=no_legacy,json=noLegacy,proto3" json:"no_legacy,omitempty"`                         // the value of its --no-legacy flag
 	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`               // the newest feature level that it knows; 0: one below 9, or details are hidden
@@ -14140,7 +14234,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14152,7 +14246,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14165,7 +14259,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -14574,6 +14668,13 @@ func (x *StatusReply) GetErasure() *ErasureStatus {
 	return nil
 }
 
+func (x *StatusReply) GetIndexBuild() *IndexBuild {
+	if x != nil {
+		return x.IndexBuild
+	}
+	return nil
+}
+
 func (x *StatusReply) GetPosts() *PostCounts {
 	if x != nil {
 		return x.Posts
@@ -14671,7 +14772,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14683,7 +14784,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14696,7 +14797,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -14750,7 +14851,7 @@ type OldName struct {
 
 func (x *OldName) Reset() {
 	*x = OldName{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14762,7 +14863,7 @@ func (x *OldName) String() string {
 func (*OldName) ProtoMessage() {}
 
 func (x *OldName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14775,7 +14876,7 @@ func (x *OldName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldName.ProtoReflect.Descriptor instead.
 func (*OldName) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *OldName) GetName() string {
@@ -14828,7 +14929,7 @@ type RevokeDomainRequest struct {
 
 func (x *RevokeDomainRequest) Reset() {
 	*x = RevokeDomainRequest{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14840,7 +14941,7 @@ func (x *RevokeDomainRequest) String() string {
 func (*RevokeDomainRequest) ProtoMessage() {}
 
 func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14853,7 +14954,7 @@ func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 type RevokeDomainReply struct {
@@ -14867,7 +14968,7 @@ type RevokeDomainReply struct {
 
 func (x *RevokeDomainReply) Reset() {
 	*x = RevokeDomainReply{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14879,7 +14980,7 @@ func (x *RevokeDomainReply) String() string {
 func (*RevokeDomainReply) ProtoMessage() {}
 
 func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14892,7 +14993,7 @@ func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
 func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *RevokeDomainReply) GetDone() []string {
@@ -14929,7 +15030,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14941,7 +15042,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14954,7 +15055,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -15008,7 +15109,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15020,7 +15121,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15033,7 +15134,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -15096,7 +15197,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15108,7 +15209,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15121,7 +15222,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -15167,7 +15268,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15179,7 +15280,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15192,7 +15293,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -15348,7 +15449,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15360,7 +15461,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15373,7 +15474,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -15412,7 +15513,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15424,7 +15525,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15437,7 +15538,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 type UpgradeRequest struct {
@@ -15448,7 +15549,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15460,7 +15561,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15473,7 +15574,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 type UpgradeReply struct {
@@ -15485,7 +15586,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15497,7 +15598,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15510,7 +15611,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -15531,7 +15632,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15543,7 +15644,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15556,7 +15657,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -15586,7 +15687,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15598,7 +15699,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15611,7 +15712,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -15657,7 +15758,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15669,7 +15770,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15682,7 +15783,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *File) GetKey() string {
@@ -15748,7 +15849,7 @@ type Repeat struct {
 
 func (x *Repeat) Reset() {
 	*x = Repeat{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15760,7 +15861,7 @@ func (x *Repeat) String() string {
 func (*Repeat) ProtoMessage() {}
 
 func (x *Repeat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15773,7 +15874,7 @@ func (x *Repeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repeat.ProtoReflect.Descriptor instead.
 func (*Repeat) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *Repeat) GetZone() string {
@@ -15838,7 +15939,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15850,7 +15951,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15863,7 +15964,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *Schedule) GetKind() ScheduledKind {
@@ -15957,7 +16058,7 @@ type ChangeScheduled struct {
 
 func (x *ChangeScheduled) Reset() {
 	*x = ChangeScheduled{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15969,7 +16070,7 @@ func (x *ChangeScheduled) String() string {
 func (*ChangeScheduled) ProtoMessage() {}
 
 func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15982,7 +16083,7 @@ func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeScheduled.ProtoReflect.Descriptor instead.
 func (*ChangeScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ChangeScheduled) GetId() uint64 {
@@ -16038,7 +16139,7 @@ type ManageScheduled struct {
 
 func (x *ManageScheduled) Reset() {
 	*x = ManageScheduled{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16050,7 +16151,7 @@ func (x *ManageScheduled) String() string {
 func (*ManageScheduled) ProtoMessage() {}
 
 func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16063,7 +16164,7 @@ func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageScheduled.ProtoReflect.Descriptor instead.
 func (*ManageScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *ManageScheduled) GetId() uint64 {
@@ -16097,7 +16198,7 @@ type HoldScheduled struct {
 
 func (x *HoldScheduled) Reset() {
 	*x = HoldScheduled{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16109,7 +16210,7 @@ func (x *HoldScheduled) String() string {
 func (*HoldScheduled) ProtoMessage() {}
 
 func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16122,7 +16223,7 @@ func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldScheduled.ProtoReflect.Descriptor instead.
 func (*HoldScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *HoldScheduled) GetName() string {
@@ -16142,7 +16243,7 @@ type ListScheduled struct {
 
 func (x *ListScheduled) Reset() {
 	*x = ListScheduled{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16154,7 +16255,7 @@ func (x *ListScheduled) String() string {
 func (*ListScheduled) ProtoMessage() {}
 
 func (x *ListScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16167,7 +16268,7 @@ func (x *ListScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduled.ProtoReflect.Descriptor instead.
 func (*ListScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ListScheduled) GetAfter() uint64 {
@@ -16199,7 +16300,7 @@ type ManageReminder struct {
 
 func (x *ManageReminder) Reset() {
 	*x = ManageReminder{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16211,7 +16312,7 @@ func (x *ManageReminder) String() string {
 func (*ManageReminder) ProtoMessage() {}
 
 func (x *ManageReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16224,7 +16325,7 @@ func (x *ManageReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageReminder.ProtoReflect.Descriptor instead.
 func (*ManageReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ManageReminder) GetId() uint64 {
@@ -16275,7 +16376,7 @@ type ListRoomReminders struct {
 
 func (x *ListRoomReminders) Reset() {
 	*x = ListRoomReminders{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16287,7 +16388,7 @@ func (x *ListRoomReminders) String() string {
 func (*ListRoomReminders) ProtoMessage() {}
 
 func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16300,7 +16401,7 @@ func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomReminders.ProtoReflect.Descriptor instead.
 func (*ListRoomReminders) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ListRoomReminders) GetRoom() *Where {
@@ -16334,7 +16435,7 @@ type ScheduledList struct {
 
 func (x *ScheduledList) Reset() {
 	*x = ScheduledList{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16346,7 +16447,7 @@ func (x *ScheduledList) String() string {
 func (*ScheduledList) ProtoMessage() {}
 
 func (x *ScheduledList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16359,7 +16460,7 @@ func (x *ScheduledList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
 func (*ScheduledList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ScheduledList) GetList() []*Scheduled {
@@ -16404,7 +16505,7 @@ type Scheduled struct {
 
 func (x *Scheduled) Reset() {
 	*x = Scheduled{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16416,7 +16517,7 @@ func (x *Scheduled) String() string {
 func (*Scheduled) ProtoMessage() {}
 
 func (x *Scheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16429,7 +16530,7 @@ func (x *Scheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
 func (*Scheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *Scheduled) GetId() uint64 {
@@ -16586,7 +16687,7 @@ type ScheduledStatus struct {
 
 func (x *ScheduledStatus) Reset() {
 	*x = ScheduledStatus{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16598,7 +16699,7 @@ func (x *ScheduledStatus) String() string {
 func (*ScheduledStatus) ProtoMessage() {}
 
 func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16611,7 +16712,7 @@ func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
 func (*ScheduledStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ScheduledStatus) GetWaiting() int64 {
@@ -16664,7 +16765,7 @@ type LogSurvey struct {
 
 func (x *LogSurvey) Reset() {
 	*x = LogSurvey{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16676,7 +16777,7 @@ func (x *LogSurvey) String() string {
 func (*LogSurvey) ProtoMessage() {}
 
 func (x *LogSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16689,7 +16790,7 @@ func (x *LogSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogSurvey.ProtoReflect.Descriptor instead.
 func (*LogSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *LogSurvey) GetId() uint64 {
@@ -16747,7 +16848,7 @@ type HistoryCheck struct {
 
 func (x *HistoryCheck) Reset() {
 	*x = HistoryCheck{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16759,7 +16860,7 @@ func (x *HistoryCheck) String() string {
 func (*HistoryCheck) ProtoMessage() {}
 
 func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16772,7 +16873,7 @@ func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCheck.ProtoReflect.Descriptor instead.
 func (*HistoryCheck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *HistoryCheck) GetEntry() uint64 {
@@ -16815,7 +16916,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16827,7 +16928,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16840,7 +16941,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -16875,7 +16976,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16887,7 +16988,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16900,7 +17001,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -16926,7 +17027,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16938,7 +17039,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16951,7 +17052,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -16972,7 +17073,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16984,7 +17085,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16997,7 +17098,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -17032,7 +17133,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17044,7 +17145,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17057,7 +17158,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -17093,7 +17194,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17105,7 +17206,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17118,7 +17219,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -17158,7 +17259,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17170,7 +17271,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17183,7 +17284,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -17202,7 +17303,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17214,7 +17315,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17227,7 +17328,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -17251,7 +17352,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17263,7 +17364,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17276,7 +17377,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -17332,7 +17433,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17344,7 +17445,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17357,7 +17458,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -17392,7 +17493,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17404,7 +17505,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17417,7 +17518,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -17446,7 +17547,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17458,7 +17559,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17471,7 +17572,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -17514,7 +17615,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17526,7 +17627,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17539,7 +17640,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -17573,7 +17674,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17585,7 +17686,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17598,7 +17699,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -17624,7 +17725,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17636,7 +17737,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17649,7 +17750,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -17678,7 +17779,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17690,7 +17791,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17703,7 +17804,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -17786,7 +17887,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17798,7 +17899,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17811,7 +17912,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -17859,7 +17960,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17871,7 +17972,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17884,7 +17985,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -18045,7 +18146,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18057,7 +18158,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18070,7 +18171,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -18098,7 +18199,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18110,7 +18211,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18123,7 +18224,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -18156,7 +18257,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18168,7 +18269,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18181,7 +18282,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -18200,7 +18301,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18212,7 +18313,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18225,7 +18326,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -18246,7 +18347,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18258,7 +18359,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18271,7 +18372,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -18305,7 +18406,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18317,7 +18418,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18330,7 +18431,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -18356,7 +18457,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18368,7 +18469,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18381,7 +18482,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -18399,7 +18500,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18411,7 +18512,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18424,7 +18525,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 type OutsideReply struct {
@@ -18444,7 +18545,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18456,7 +18557,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18469,7 +18570,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -18551,7 +18652,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18563,7 +18664,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18576,7 +18677,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -18645,7 +18746,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18657,7 +18758,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18670,7 +18771,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -18753,7 +18854,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18765,7 +18866,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18778,7 +18879,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -18852,7 +18953,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18864,7 +18965,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18877,7 +18978,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -18939,7 +19040,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18951,7 +19052,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18964,7 +19065,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -18991,7 +19092,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19003,7 +19104,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19016,7 +19117,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -19042,7 +19143,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19054,7 +19155,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19067,7 +19168,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -19084,7 +19185,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19096,7 +19197,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19109,7 +19210,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -19155,7 +19256,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19167,7 +19268,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19180,7 +19281,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 type ShowNotify struct {
@@ -19191,7 +19292,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19203,7 +19304,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19216,7 +19317,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -19228,7 +19329,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19240,7 +19341,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19253,7 +19354,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 type NotifyState struct {
@@ -19271,7 +19372,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19283,7 +19384,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19296,7 +19397,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -19358,7 +19459,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19370,7 +19471,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19383,7 +19484,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -19412,7 +19513,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19424,7 +19525,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19437,7 +19538,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -19484,7 +19585,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19496,7 +19597,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19509,7 +19610,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -19571,7 +19672,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19583,7 +19684,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19596,7 +19697,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -19624,7 +19725,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19636,7 +19737,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19649,7 +19750,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -19683,7 +19784,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19695,7 +19796,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19708,7 +19809,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -19735,7 +19836,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19747,7 +19848,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19760,7 +19861,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -19787,7 +19888,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19799,7 +19900,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19812,7 +19913,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 type EraseUser struct {
@@ -19825,7 +19926,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19837,7 +19938,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19850,7 +19951,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *EraseUser) GetName() string {
@@ -19878,7 +19979,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19890,7 +19991,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19903,7 +20004,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -19936,7 +20037,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19948,7 +20049,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19961,7 +20062,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -19984,7 +20085,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19996,7 +20097,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20009,7 +20110,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -20057,7 +20158,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20069,7 +20170,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20082,7 +20183,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -20113,7 +20214,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20125,7 +20226,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20138,7 +20239,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -20202,7 +20303,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20214,7 +20315,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20227,7 +20328,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -20316,7 +20417,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20328,7 +20429,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20341,7 +20442,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -20362,7 +20463,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20374,7 +20475,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20387,7 +20488,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -20424,7 +20525,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20436,7 +20537,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20449,7 +20550,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -20497,7 +20598,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20509,7 +20610,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20522,7 +20623,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -20549,7 +20650,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20561,7 +20662,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20574,7 +20675,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -20604,7 +20705,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20616,7 +20717,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20629,7 +20730,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -20689,7 +20790,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20701,7 +20802,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20714,7 +20815,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -20813,7 +20914,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20825,7 +20926,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20838,7 +20939,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -20871,7 +20972,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20883,7 +20984,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20896,7 +20997,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -20915,7 +21016,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20927,7 +21028,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20940,7 +21041,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -20959,7 +21060,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20971,7 +21072,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20984,7 +21085,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -21012,7 +21113,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21024,7 +21125,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21037,7 +21138,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -21122,7 +21223,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21134,7 +21235,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21147,7 +21248,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -21182,7 +21283,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21194,7 +21295,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21207,7 +21308,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -21240,7 +21341,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21252,7 +21353,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21265,7 +21366,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *Offboard) GetName() string {
@@ -21327,7 +21428,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21339,7 +21440,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21352,7 +21453,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -21399,7 +21500,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21411,7 +21512,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21424,7 +21525,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -21585,7 +21686,7 @@ type LeftReminder struct {
 
 func (x *LeftReminder) Reset() {
 	*x = LeftReminder{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21597,7 +21698,7 @@ func (x *LeftReminder) String() string {
 func (*LeftReminder) ProtoMessage() {}
 
 func (x *LeftReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21610,7 +21711,7 @@ func (x *LeftReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
 func (*LeftReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *LeftReminder) GetId() uint64 {
@@ -21638,7 +21739,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21650,7 +21751,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21663,7 +21764,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *CreateBot) GetName() string {
@@ -21690,7 +21791,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21702,7 +21803,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21715,7 +21816,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -21743,7 +21844,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21755,7 +21856,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21768,7 +21869,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -21804,7 +21905,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21816,7 +21917,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21829,7 +21930,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -21874,7 +21975,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21886,7 +21987,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21899,7 +22000,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -21948,7 +22049,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21960,7 +22061,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21973,7 +22074,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -21998,7 +22099,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22010,7 +22111,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22023,7 +22124,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 type ImportSiteReply struct {
@@ -22035,7 +22136,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22047,7 +22148,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22060,7 +22161,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{255}
+	return file_parley_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -22080,7 +22181,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22092,7 +22193,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22105,7 +22206,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{256}
+	return file_parley_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -22131,7 +22232,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22143,7 +22244,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22156,7 +22257,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{257}
+	return file_parley_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -22175,7 +22276,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22187,7 +22288,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22200,7 +22301,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{258}
+	return file_parley_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -22223,7 +22324,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22235,7 +22336,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22248,7 +22349,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{259}
+	return file_parley_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -22755,7 +22856,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Whoami\"/\n" +
 	"\x03Set\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xe3\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xfe\x02\n" +
 	"\x06Search\x12\x14\n" +
 	"\x05words\x18\x01 \x01(\tR\x05words\x12\x0e\n" +
 	"\x02in\x18\x02 \x01(\tR\x02in\x12\x16\n" +
@@ -22770,11 +22871,19 @@ const file_parley_proto_rawDesc = "" +
 	"\bnot_from\x18\x84\a \x01(\tR\anotFrom\x12\x16\n" +
 	"\x06not_in\x18\x85\a \x01(\tR\x05notIn\x12\x19\n" +
 	"\aaliases\x18\x86\a \x01(\tR\aaliases\x12$\n" +
-	"\rexclude_forms\x18\xca\a \x01(\bR\fexcludeForms\"Y\n" +
+	"\rexclude_forms\x18\xca\a \x01(\bR\fexcludeForms\x12\x19\n" +
+	"\apartial\x18\xcb\a \x01(\bR\apartial\"\x8f\x01\n" +
 	"\x05Found\x12\"\n" +
 	"\x04hits\x18\x01 \x03(\v2\x0e.parley.v1.HitR\x04hits\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x18\n" +
-	"\aindexed\x18\x03 \x01(\x04R\aindexed\"[\n" +
+	"\aindexed\x18\x03 \x01(\x04R\aindexed\x12\x18\n" +
+	"\astopped\x18\x04 \x01(\bR\astopped\x12\x1a\n" +
+	"\bbuilding\x18\x05 \x01(\bR\bbuilding\"O\n" +
+	"\n" +
+	"IndexBuild\x12\x12\n" +
+	"\x04done\x18\x01 \x01(\x04R\x04done\x12\x14\n" +
+	"\x05total\x18\x02 \x01(\x04R\x05total\x12\x17\n" +
+	"\aleft_ms\x18\x03 \x01(\x03R\x06leftMs\"[\n" +
 	"\x03Hit\x12,\n" +
 	"\amessage\x18\x01 \x01(\v2\x12.parley.v1.MessageR\amessage\x12\x0e\n" +
 	"\x02in\x18\x02 \x01(\tR\x02in\x12\x16\n" +
@@ -23023,12 +23132,13 @@ const file_parley_proto_rawDesc = "" +
 	"\asection\x18\x02 \x01(\x04R\asection\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06before\x18\x04 \x01(\x04R\x06before\x12\"\n" +
-	"\fconversation\x18\x05 \x01(\x04R\fconversation\"\x87\x01\n" +
+	"\fconversation\x18\x05 \x01(\x04R\fconversation\"\x9f\x01\n" +
 	"\fListMessages\x12'\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x13.parley.v1.ListKindR\x04kind\x12 \n" +
 	"\x02in\x18\x02 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x16\n" +
 	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x14\n" +
-	"\x05limit\x18\x04 \x01(\rR\x05limit\"L\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06unread\x18\x05 \x01(\bR\x06unread\"L\n" +
 	"\n" +
 	"ListPeople\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x12\n" +
@@ -23320,7 +23430,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xd9\x12\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\x92\x13\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -23384,7 +23494,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileStatusR\x05files\x124\n" +
 	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x129\n" +
 	"\tscheduled\x18\x8e\a \x01(\v2\x1a.parley.v1.ScheduledStatusR\tscheduled\x123\n" +
-	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
+	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x127\n" +
+	"\vindex_build\x18\xce\t \x01(\v2\x15.parley.v1.IndexBuildR\n" +
+	"indexBuild\x12,\n" +
 	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12\x1c\n" +
 	"\tno_legacy\x18\xca\a \x01(\tR\bnoLegacy\x12!\n" +
 	"\fnewest_level\x18h \x01(\rR\vnewestLevel\x12(\n" +
@@ -24211,7 +24323,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 260)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 261)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -24299,200 +24411,201 @@ var file_parley_proto_goTypes = []any{
 	(*Set)(nil),                  // 83: parley.v1.Set
 	(*Search)(nil),               // 84: parley.v1.Search
 	(*Found)(nil),                // 85: parley.v1.Found
-	(*Hit)(nil),                  // 86: parley.v1.Hit
-	(*Block)(nil),                // 87: parley.v1.Block
-	(*Unblock)(nil),              // 88: parley.v1.Unblock
-	(*ListBlocked)(nil),          // 89: parley.v1.ListBlocked
-	(*CreateInvite)(nil),         // 90: parley.v1.CreateInvite
-	(*SetRole)(nil),              // 91: parley.v1.SetRole
-	(*Suspend)(nil),              // 92: parley.v1.Suspend
-	(*Resume)(nil),               // 93: parley.v1.Resume
-	(*ResetPassword)(nil),        // 94: parley.v1.ResetPassword
-	(*CleanRooms)(nil),           // 95: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),           // 96: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),         // 97: parley.v1.RevokeInvite
-	(*ListInvites)(nil),          // 98: parley.v1.ListInvites
-	(*InviteList)(nil),           // 99: parley.v1.InviteList
-	(*OpenInvite)(nil),           // 100: parley.v1.OpenInvite
-	(*ListDevices)(nil),          // 101: parley.v1.ListDevices
-	(*DeviceList)(nil),           // 102: parley.v1.DeviceList
-	(*Device)(nil),               // 103: parley.v1.Device
-	(*EndDevices)(nil),           // 104: parley.v1.EndDevices
-	(*CreateReset)(nil),          // 105: parley.v1.CreateReset
-	(*UseReset)(nil),             // 106: parley.v1.UseReset
-	(*ListAllRooms)(nil),         // 107: parley.v1.ListAllRooms
-	(*RoomList)(nil),             // 108: parley.v1.RoomList
-	(*RoomOverview)(nil),         // 109: parley.v1.RoomOverview
-	(*Where)(nil),                // 110: parley.v1.Where
-	(*ChangeRoom)(nil),           // 111: parley.v1.ChangeRoom
-	(*Edit)(nil),                 // 112: parley.v1.Edit
-	(*Unsend)(nil),               // 113: parley.v1.Unsend
-	(*MarkRead)(nil),             // 114: parley.v1.MarkRead
-	(*ListConversations)(nil),    // 115: parley.v1.ListConversations
-	(*ListRooms)(nil),            // 116: parley.v1.ListRooms
-	(*ListMembers)(nil),          // 117: parley.v1.ListMembers
-	(*Summary)(nil),              // 118: parley.v1.Summary
-	(*RoomMember)(nil),           // 119: parley.v1.RoomMember
-	(*Listing)(nil),              // 120: parley.v1.Listing
-	(*React)(nil),                // 121: parley.v1.React
-	(*Pin)(nil),                  // 122: parley.v1.Pin
-	(*Follow)(nil),               // 123: parley.v1.Follow
-	(*MarkThread)(nil),           // 124: parley.v1.MarkThread
-	(*SetProfile)(nil),           // 125: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),        // 126: parley.v1.ConfigureRoom
-	(*ChangeUserGroup)(nil),      // 127: parley.v1.ChangeUserGroup
-	(*ListUserGroups)(nil),       // 128: parley.v1.ListUserGroups
-	(*UserGroupList)(nil),        // 129: parley.v1.UserGroupList
-	(*UserGroup)(nil),            // 130: parley.v1.UserGroup
-	(*UserGroupMember)(nil),      // 131: parley.v1.UserGroupMember
-	(*SetRoomOption)(nil),        // 132: parley.v1.SetRoomOption
-	(*SetChoice)(nil),            // 133: parley.v1.SetChoice
-	(*ListChoices)(nil),          // 134: parley.v1.ListChoices
-	(*ChoiceList)(nil),           // 135: parley.v1.ChoiceList
-	(*Choice)(nil),               // 136: parley.v1.Choice
-	(*Section)(nil),              // 137: parley.v1.Section
-	(*ChangeSidebar)(nil),        // 138: parley.v1.ChangeSidebar
-	(*ListMessages)(nil),         // 139: parley.v1.ListMessages
-	(*ListPeople)(nil),           // 140: parley.v1.ListPeople
-	(*People)(nil),               // 141: parley.v1.People
-	(*Person)(nil),               // 142: parley.v1.Person
-	(*Typing)(nil),               // 143: parley.v1.Typing
-	(*Typist)(nil),               // 144: parley.v1.Typist
-	(*Activity)(nil),             // 145: parley.v1.Activity
-	(*Reaction)(nil),             // 146: parley.v1.Reaction
-	(*ActivityChange)(nil),       // 147: parley.v1.ActivityChange
-	(*Attach)(nil),               // 148: parley.v1.Attach
-	(*Ack)(nil),                  // 149: parley.v1.Ack
-	(*Detach)(nil),               // 150: parley.v1.Detach
-	(*ServerFrame)(nil),          // 151: parley.v1.ServerFrame
-	(*ServerHello)(nil),          // 152: parley.v1.ServerHello
-	(*Ancestor)(nil),             // 153: parley.v1.Ancestor
-	(*Member)(nil),               // 154: parley.v1.Member
-	(*Policy)(nil),               // 155: parley.v1.Policy
-	(*Reply)(nil),                // 156: parley.v1.Reply
-	(*Result)(nil),               // 157: parley.v1.Result
-	(*Page)(nil),                 // 158: parley.v1.Page
-	(*Thread)(nil),               // 159: parley.v1.Thread
-	(*Identity)(nil),             // 160: parley.v1.Identity
-	(*Message)(nil),              // 161: parley.v1.Message
-	(*Event)(nil),                // 162: parley.v1.Event
-	(*Attached)(nil),             // 163: parley.v1.Attached
-	(*Push)(nil),                 // 164: parley.v1.Push
-	(*Closing)(nil),              // 165: parley.v1.Closing
-	(*StatusRequest)(nil),        // 166: parley.v1.StatusRequest
-	(*StatusReply)(nil),          // 167: parley.v1.StatusReply
-	(*DomainStatus)(nil),         // 168: parley.v1.DomainStatus
-	(*OldName)(nil),              // 169: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),  // 170: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),    // 171: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),            // 172: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),    // 173: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),       // 174: parley.v1.RollbackReport
-	(*MemberStatus)(nil),         // 175: parley.v1.MemberStatus
-	(*BackupStatus)(nil),         // 176: parley.v1.BackupStatus
-	(*BackupRequest)(nil),        // 177: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 178: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 179: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 180: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 181: parley.v1.BackupHead
-	(*File)(nil),                 // 182: parley.v1.File
-	(*Repeat)(nil),               // 183: parley.v1.Repeat
-	(*Schedule)(nil),             // 184: parley.v1.Schedule
-	(*ChangeScheduled)(nil),      // 185: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),      // 186: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),        // 187: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),        // 188: parley.v1.ListScheduled
-	(*ManageReminder)(nil),       // 189: parley.v1.ManageReminder
-	(*ListRoomReminders)(nil),    // 190: parley.v1.ListRoomReminders
-	(*ScheduledList)(nil),        // 191: parley.v1.ScheduledList
-	(*Scheduled)(nil),            // 192: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),      // 193: parley.v1.ScheduledStatus
-	(*LogSurvey)(nil),            // 194: parley.v1.LogSurvey
-	(*HistoryCheck)(nil),         // 195: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),         // 196: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 197: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 198: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 199: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 200: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 201: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 202: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 203: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 204: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 205: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 206: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 207: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 208: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 209: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 210: parley.v1.FilePart
-	(*FileReport)(nil),           // 211: parley.v1.FileReport
-	(*FileCount)(nil),            // 212: parley.v1.FileCount
-	(*FileStatus)(nil),           // 213: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 214: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 215: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 216: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 217: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 218: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 219: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 220: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 221: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 222: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 223: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 224: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 225: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 226: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 227: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 228: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 229: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 230: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 231: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 232: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 233: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 234: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 235: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 236: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 237: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 238: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 239: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 240: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 241: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 242: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 243: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 244: parley.v1.SetRetention
-	(*ListErased)(nil),           // 245: parley.v1.ListErased
-	(*ErasedList)(nil),           // 246: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 247: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 248: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 249: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 250: parley.v1.ListReports
-	(*ReportList)(nil),           // 251: parley.v1.ReportList
-	(*Report)(nil),               // 252: parley.v1.Report
-	(*ListActions)(nil),          // 253: parley.v1.ListActions
-	(*ActionList)(nil),           // 254: parley.v1.ActionList
-	(*Action)(nil),               // 255: parley.v1.Action
-	(*ErasureStatus)(nil),        // 256: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 257: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 258: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 259: parley.v1.ListHooks
-	(*HookList)(nil),             // 260: parley.v1.HookList
-	(*Hook)(nil),                 // 261: parley.v1.Hook
-	(*SetHookOption)(nil),        // 262: parley.v1.SetHookOption
-	(*TakeHook)(nil),             // 263: parley.v1.TakeHook
-	(*Offboard)(nil),             // 264: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 265: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 266: parley.v1.Belongings
-	(*LeftReminder)(nil),         // 267: parley.v1.LeftReminder
-	(*CreateBot)(nil),            // 268: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 269: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 270: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 271: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 272: parley.v1.GivenUp
-	(*Relay)(nil),                // 273: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 274: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 275: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 276: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 277: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 278: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 279: parley.v1.PostCounts
+	(*IndexBuild)(nil),           // 86: parley.v1.IndexBuild
+	(*Hit)(nil),                  // 87: parley.v1.Hit
+	(*Block)(nil),                // 88: parley.v1.Block
+	(*Unblock)(nil),              // 89: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 90: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 91: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 92: parley.v1.SetRole
+	(*Suspend)(nil),              // 93: parley.v1.Suspend
+	(*Resume)(nil),               // 94: parley.v1.Resume
+	(*ResetPassword)(nil),        // 95: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 96: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 97: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 98: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 99: parley.v1.ListInvites
+	(*InviteList)(nil),           // 100: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 101: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 102: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 103: parley.v1.DeviceList
+	(*Device)(nil),               // 104: parley.v1.Device
+	(*EndDevices)(nil),           // 105: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 106: parley.v1.CreateReset
+	(*UseReset)(nil),             // 107: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 108: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 109: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 110: parley.v1.RoomOverview
+	(*Where)(nil),                // 111: parley.v1.Where
+	(*ChangeRoom)(nil),           // 112: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 113: parley.v1.Edit
+	(*Unsend)(nil),               // 114: parley.v1.Unsend
+	(*MarkRead)(nil),             // 115: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 116: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 117: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 118: parley.v1.ListMembers
+	(*Summary)(nil),              // 119: parley.v1.Summary
+	(*RoomMember)(nil),           // 120: parley.v1.RoomMember
+	(*Listing)(nil),              // 121: parley.v1.Listing
+	(*React)(nil),                // 122: parley.v1.React
+	(*Pin)(nil),                  // 123: parley.v1.Pin
+	(*Follow)(nil),               // 124: parley.v1.Follow
+	(*MarkThread)(nil),           // 125: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 126: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 127: parley.v1.ConfigureRoom
+	(*ChangeUserGroup)(nil),      // 128: parley.v1.ChangeUserGroup
+	(*ListUserGroups)(nil),       // 129: parley.v1.ListUserGroups
+	(*UserGroupList)(nil),        // 130: parley.v1.UserGroupList
+	(*UserGroup)(nil),            // 131: parley.v1.UserGroup
+	(*UserGroupMember)(nil),      // 132: parley.v1.UserGroupMember
+	(*SetRoomOption)(nil),        // 133: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 134: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 135: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 136: parley.v1.ChoiceList
+	(*Choice)(nil),               // 137: parley.v1.Choice
+	(*Section)(nil),              // 138: parley.v1.Section
+	(*ChangeSidebar)(nil),        // 139: parley.v1.ChangeSidebar
+	(*ListMessages)(nil),         // 140: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 141: parley.v1.ListPeople
+	(*People)(nil),               // 142: parley.v1.People
+	(*Person)(nil),               // 143: parley.v1.Person
+	(*Typing)(nil),               // 144: parley.v1.Typing
+	(*Typist)(nil),               // 145: parley.v1.Typist
+	(*Activity)(nil),             // 146: parley.v1.Activity
+	(*Reaction)(nil),             // 147: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 148: parley.v1.ActivityChange
+	(*Attach)(nil),               // 149: parley.v1.Attach
+	(*Ack)(nil),                  // 150: parley.v1.Ack
+	(*Detach)(nil),               // 151: parley.v1.Detach
+	(*ServerFrame)(nil),          // 152: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 153: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 154: parley.v1.Ancestor
+	(*Member)(nil),               // 155: parley.v1.Member
+	(*Policy)(nil),               // 156: parley.v1.Policy
+	(*Reply)(nil),                // 157: parley.v1.Reply
+	(*Result)(nil),               // 158: parley.v1.Result
+	(*Page)(nil),                 // 159: parley.v1.Page
+	(*Thread)(nil),               // 160: parley.v1.Thread
+	(*Identity)(nil),             // 161: parley.v1.Identity
+	(*Message)(nil),              // 162: parley.v1.Message
+	(*Event)(nil),                // 163: parley.v1.Event
+	(*Attached)(nil),             // 164: parley.v1.Attached
+	(*Push)(nil),                 // 165: parley.v1.Push
+	(*Closing)(nil),              // 166: parley.v1.Closing
+	(*StatusRequest)(nil),        // 167: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 168: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 169: parley.v1.DomainStatus
+	(*OldName)(nil),              // 170: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 171: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 172: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 173: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 174: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 175: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 176: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 177: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 178: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 179: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 180: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 181: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 182: parley.v1.BackupHead
+	(*File)(nil),                 // 183: parley.v1.File
+	(*Repeat)(nil),               // 184: parley.v1.Repeat
+	(*Schedule)(nil),             // 185: parley.v1.Schedule
+	(*ChangeScheduled)(nil),      // 186: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),      // 187: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),        // 188: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),        // 189: parley.v1.ListScheduled
+	(*ManageReminder)(nil),       // 190: parley.v1.ManageReminder
+	(*ListRoomReminders)(nil),    // 191: parley.v1.ListRoomReminders
+	(*ScheduledList)(nil),        // 192: parley.v1.ScheduledList
+	(*Scheduled)(nil),            // 193: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),      // 194: parley.v1.ScheduledStatus
+	(*LogSurvey)(nil),            // 195: parley.v1.LogSurvey
+	(*HistoryCheck)(nil),         // 196: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),         // 197: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 198: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 199: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 200: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 201: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 202: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 203: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 204: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 205: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 206: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 207: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 208: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 209: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 210: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 211: parley.v1.FilePart
+	(*FileReport)(nil),           // 212: parley.v1.FileReport
+	(*FileCount)(nil),            // 213: parley.v1.FileCount
+	(*FileStatus)(nil),           // 214: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 215: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 216: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 217: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 218: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 219: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 220: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 221: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 222: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 223: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 224: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 225: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 226: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 227: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 228: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 229: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 230: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 231: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 232: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 233: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 234: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 235: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 236: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 237: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 238: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 239: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 240: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 241: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 242: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 243: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 244: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 245: parley.v1.SetRetention
+	(*ListErased)(nil),           // 246: parley.v1.ListErased
+	(*ErasedList)(nil),           // 247: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 248: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 249: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 250: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 251: parley.v1.ListReports
+	(*ReportList)(nil),           // 252: parley.v1.ReportList
+	(*Report)(nil),               // 253: parley.v1.Report
+	(*ListActions)(nil),          // 254: parley.v1.ListActions
+	(*ActionList)(nil),           // 255: parley.v1.ActionList
+	(*Action)(nil),               // 256: parley.v1.Action
+	(*ErasureStatus)(nil),        // 257: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 258: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 259: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 260: parley.v1.ListHooks
+	(*HookList)(nil),             // 261: parley.v1.HookList
+	(*Hook)(nil),                 // 262: parley.v1.Hook
+	(*SetHookOption)(nil),        // 263: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 264: parley.v1.TakeHook
+	(*Offboard)(nil),             // 265: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 266: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 267: parley.v1.Belongings
+	(*LeftReminder)(nil),         // 268: parley.v1.LeftReminder
+	(*CreateBot)(nil),            // 269: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 270: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 271: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 272: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 273: parley.v1.GivenUp
+	(*Relay)(nil),                // 274: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 275: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 276: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 277: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 278: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 279: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 280: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -24519,16 +24632,16 @@ var file_parley_proto_depIdxs = []int32{
 	36,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
 	30,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	144, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	211, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	273, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	196, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	194, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	195, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	145, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	212, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	274, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	197, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	195, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	196, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
 	39,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	42,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	271, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	272, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	272, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	273, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	46,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	51,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -24537,9 +24650,9 @@ var file_parley_proto_depIdxs = []int32{
 	49,  // 39: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
 	59,  // 40: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
 	60,  // 41: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	148, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	149, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	150, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	149, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	150, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	151, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
 	58,  // 45: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
 	56,  // 46: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
 	1,   // 47: parley.v1.Call.way:type_name -> parley.v1.Way
@@ -24550,34 +24663,34 @@ var file_parley_proto_depIdxs = []int32{
 	77,  // 52: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
 	78,  // 53: parley.v1.Call.send:type_name -> parley.v1.Send
 	79,  // 54: parley.v1.Call.void:type_name -> parley.v1.Void
-	87,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
-	88,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	90,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	91,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	92,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	93,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	94,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	111, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	112, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	113, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	114, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	115, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	116, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	117, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	95,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	96,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	88,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
+	89,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	91,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	92,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	93,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	94,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	95,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	112, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	113, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	114, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	115, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	116, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	117, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	118, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	96,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	97,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
 	80,  // 71: parley.v1.Call.list:type_name -> parley.v1.List
 	81,  // 72: parley.v1.Call.history:type_name -> parley.v1.History
 	82,  // 73: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	89,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	90,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
 	83,  // 75: parley.v1.Call.set:type_name -> parley.v1.Set
 	84,  // 76: parley.v1.Call.search:type_name -> parley.v1.Search
-	97,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	98,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	101, // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	104, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	105, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	106, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	98,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	99,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	102, // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	105, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	106, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	107, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
 	61,  // 83: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
 	62,  // 84: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
 	63,  // 85: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
@@ -24589,289 +24702,290 @@ var file_parley_proto_depIdxs = []int32{
 	69,  // 91: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
 	70,  // 92: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
 	40,  // 93: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	107, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	108, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
 	37,  // 95: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	121, // 96: parley.v1.Call.react:type_name -> parley.v1.React
-	122, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	123, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	124, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	125, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	126, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	139, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	140, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	143, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	132, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	133, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	134, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	138, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
-	202, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	203, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	197, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	198, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	199, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	227, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	228, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	229, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	230, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	231, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	232, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	233, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	238, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	239, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	240, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	241, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	243, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	244, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	245, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	248, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	250, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	253, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	242, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	257, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	258, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	259, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	268, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	269, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	270, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	262, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	264, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	263, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	265, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	184, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	185, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	186, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	188, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	189, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
-	190, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
-	187, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	127, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	128, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	122, // 96: parley.v1.Call.react:type_name -> parley.v1.React
+	123, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	124, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	125, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	126, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	127, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	140, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	141, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	144, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	133, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	134, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	135, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	139, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
+	203, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	204, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	198, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	199, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	200, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	228, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	229, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	230, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	231, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	232, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	233, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	234, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	239, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	240, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	241, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	242, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	244, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	245, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	246, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	249, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	251, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	254, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	243, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	258, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	259, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	260, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	269, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	270, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	271, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	263, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	265, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	264, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	266, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	185, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	186, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	187, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	189, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	190, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
+	191, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
+	188, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	128, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	129, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
 	72,  // 151: parley.v1.FactorList.list:type_name -> parley.v1.Factor
 	2,   // 152: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	86,  // 153: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	161, // 154: parley.v1.Hit.message:type_name -> parley.v1.Message
-	100, // 155: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	103, // 156: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	109, // 157: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	87,  // 153: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	162, // 154: parley.v1.Hit.message:type_name -> parley.v1.Message
+	101, // 155: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	104, // 156: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	110, // 157: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
 	3,   // 158: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	110, // 159: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	110, // 160: parley.v1.Edit.in:type_name -> parley.v1.Where
-	110, // 161: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	110, // 162: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	110, // 163: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	110, // 164: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	118, // 165: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	119, // 166: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	110, // 167: parley.v1.React.in:type_name -> parley.v1.Where
-	110, // 168: parley.v1.Pin.in:type_name -> parley.v1.Where
-	110, // 169: parley.v1.Follow.in:type_name -> parley.v1.Where
-	110, // 170: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	111, // 159: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	111, // 160: parley.v1.Edit.in:type_name -> parley.v1.Where
+	111, // 161: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	111, // 162: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	111, // 163: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	111, // 164: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	119, // 165: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	120, // 166: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	111, // 167: parley.v1.React.in:type_name -> parley.v1.Where
+	111, // 168: parley.v1.Pin.in:type_name -> parley.v1.Where
+	111, // 169: parley.v1.Follow.in:type_name -> parley.v1.Where
+	111, // 170: parley.v1.MarkThread.in:type_name -> parley.v1.Where
 	4,   // 171: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	110, // 172: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	111, // 172: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
 	6,   // 173: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	130, // 174: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	131, // 175: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	131, // 176: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	110, // 177: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	131, // 174: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	132, // 175: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	132, // 176: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	111, // 177: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
 	5,   // 178: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	136, // 179: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	137, // 180: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
+	137, // 179: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	138, // 180: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
 	7,   // 181: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
 	8,   // 182: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	110, // 183: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	142, // 184: parley.v1.People.list:type_name -> parley.v1.Person
-	110, // 185: parley.v1.Typing.in:type_name -> parley.v1.Where
-	146, // 186: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	145, // 187: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	111, // 183: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	143, // 184: parley.v1.People.list:type_name -> parley.v1.Person
+	111, // 185: parley.v1.Typing.in:type_name -> parley.v1.Where
+	147, // 186: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	146, // 187: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
 	52,  // 188: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	152, // 189: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	163, // 190: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	164, // 191: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	156, // 192: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	165, // 193: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	153, // 189: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	164, // 190: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	165, // 191: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	157, // 192: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	166, // 193: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
 	57,  // 194: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	154, // 195: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	155, // 196: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	153, // 197: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	155, // 195: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	156, // 196: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	154, // 197: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
 	9,   // 198: parley.v1.Reply.class:type_name -> parley.v1.Class
-	157, // 199: parley.v1.Reply.result:type_name -> parley.v1.Result
-	158, // 200: parley.v1.Reply.page:type_name -> parley.v1.Page
-	159, // 201: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	160, // 202: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	158, // 199: parley.v1.Reply.result:type_name -> parley.v1.Result
+	159, // 200: parley.v1.Reply.page:type_name -> parley.v1.Page
+	160, // 201: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	161, // 202: parley.v1.Reply.identity:type_name -> parley.v1.Identity
 	85,  // 203: parley.v1.Reply.found:type_name -> parley.v1.Found
-	120, // 204: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	99,  // 205: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	102, // 206: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	121, // 204: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	100, // 205: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	103, // 206: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
 	41,  // 207: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	108, // 208: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	109, // 208: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
 	38,  // 209: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	135, // 210: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	136, // 210: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
 	71,  // 211: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	141, // 212: parley.v1.Reply.people:type_name -> parley.v1.People
-	234, // 213: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	246, // 214: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	249, // 215: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	251, // 216: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	254, // 217: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	260, // 218: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	266, // 219: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	191, // 220: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	129, // 221: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	200, // 222: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	161, // 223: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	142, // 212: parley.v1.Reply.people:type_name -> parley.v1.People
+	235, // 213: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	247, // 214: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	250, // 215: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	252, // 216: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	255, // 217: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	261, // 218: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	267, // 219: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	192, // 220: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	130, // 221: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	201, // 222: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	162, // 223: parley.v1.Thread.messages:type_name -> parley.v1.Message
 	2,   // 224: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	145, // 225: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	182, // 226: parley.v1.Message.files:type_name -> parley.v1.File
+	146, // 225: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	183, // 226: parley.v1.Message.files:type_name -> parley.v1.File
 	10,  // 227: parley.v1.Message.mention:type_name -> parley.v1.Mention
 	11,  // 228: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	162, // 229: parley.v1.Push.event:type_name -> parley.v1.Event
-	161, // 230: parley.v1.Push.message:type_name -> parley.v1.Message
-	118, // 231: parley.v1.Push.read:type_name -> parley.v1.Summary
-	147, // 232: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	144, // 233: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	163, // 229: parley.v1.Push.event:type_name -> parley.v1.Event
+	162, // 230: parley.v1.Push.message:type_name -> parley.v1.Message
+	119, // 231: parley.v1.Push.read:type_name -> parley.v1.Summary
+	148, // 232: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	145, // 233: parley.v1.Push.typist:type_name -> parley.v1.Typist
 	12,  // 234: parley.v1.Closing.why:type_name -> parley.v1.Why
 	13,  // 235: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	175, // 236: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	155, // 237: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	176, // 238: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	174, // 239: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	168, // 240: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	173, // 241: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	213, // 242: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	236, // 243: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	193, // 244: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	256, // 245: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	279, // 246: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	172, // 247: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	169, // 248: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	181, // 249: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	49,  // 250: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 251: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	183, // 252: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 253: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	110, // 254: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	183, // 255: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 256: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 257: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	110, // 258: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	192, // 259: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 260: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 261: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	183, // 262: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 263: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	182, // 264: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	110, // 265: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	49,  // 266: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	49,  // 267: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	201, // 268: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	182, // 269: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	204, // 270: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	156, // 271: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	182, // 272: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	156, // 273: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	182, // 274: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	212, // 275: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	212, // 276: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	212, // 277: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	212, // 278: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	212, // 279: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	212, // 280: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	212, // 281: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	215, // 282: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	182, // 283: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	225, // 284: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	225, // 285: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	226, // 286: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	110, // 287: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 288: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	226, // 289: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	235, // 290: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 291: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	237, // 292: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	110, // 293: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	110, // 294: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	110, // 295: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	247, // 296: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 297: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	212, // 298: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	252, // 299: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	86,  // 300: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	255, // 301: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	110, // 302: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	110, // 303: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	261, // 304: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	109, // 305: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	261, // 306: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	100, // 307: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	103, // 308: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	267, // 309: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	23,  // 310: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 311: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	209, // 312: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 313: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	21,  // 314: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	55,  // 315: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	166, // 316: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	205, // 317: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	207, // 318: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	177, // 319: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	37,  // 320: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	40,  // 321: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	98,  // 322: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	101, // 323: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	265, // 324: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	107, // 325: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	178, // 326: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	36,  // 327: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 328: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	216, // 329: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	217, // 330: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	219, // 331: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	221, // 332: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	170, // 333: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	223, // 334: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	248, // 335: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	274, // 336: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	278, // 337: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	276, // 338: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	205, // 339: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	207, // 340: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 341: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 342: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	210, // 343: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 344: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	22,  // 345: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	151, // 346: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	167, // 347: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	206, // 348: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	208, // 349: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	180, // 350: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	38,  // 351: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	41,  // 352: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	99,  // 353: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	156, // 354: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	156, // 355: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	108, // 356: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	179, // 357: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	156, // 358: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 359: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	214, // 360: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	218, // 361: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	220, // 362: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	222, // 363: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	171, // 364: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	224, // 365: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	156, // 366: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	275, // 367: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	156, // 368: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	277, // 369: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	206, // 370: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	208, // 371: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	341, // [341:372] is the sub-list for method output_type
-	310, // [310:341] is the sub-list for method input_type
-	310, // [310:310] is the sub-list for extension type_name
-	310, // [310:310] is the sub-list for extension extendee
-	0,   // [0:310] is the sub-list for field type_name
+	176, // 236: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	156, // 237: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	177, // 238: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	175, // 239: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	169, // 240: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	174, // 241: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	214, // 242: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	237, // 243: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	194, // 244: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	257, // 245: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	86,  // 246: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
+	280, // 247: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	173, // 248: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	170, // 249: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	182, // 250: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	49,  // 251: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 252: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	184, // 253: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 254: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	111, // 255: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	184, // 256: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 257: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 258: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	111, // 259: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	193, // 260: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 261: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 262: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	184, // 263: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 264: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	183, // 265: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	111, // 266: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	49,  // 267: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	49,  // 268: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	202, // 269: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	183, // 270: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	205, // 271: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	157, // 272: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	183, // 273: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	157, // 274: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	183, // 275: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	213, // 276: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	213, // 277: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	213, // 278: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	213, // 279: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	213, // 280: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	213, // 281: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	213, // 282: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	216, // 283: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	183, // 284: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	226, // 285: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	226, // 286: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	227, // 287: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	111, // 288: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 289: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	227, // 290: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	236, // 291: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 292: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	238, // 293: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	111, // 294: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	111, // 295: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	111, // 296: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	248, // 297: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 298: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	213, // 299: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	253, // 300: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	87,  // 301: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	256, // 302: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	111, // 303: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	111, // 304: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	262, // 305: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	110, // 306: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	262, // 307: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	101, // 308: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	104, // 309: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	268, // 310: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	23,  // 311: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 312: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	210, // 313: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 314: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	21,  // 315: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	55,  // 316: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	167, // 317: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	206, // 318: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	208, // 319: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	178, // 320: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	37,  // 321: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	40,  // 322: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	99,  // 323: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	102, // 324: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	266, // 325: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	108, // 326: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	179, // 327: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	36,  // 328: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 329: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	217, // 330: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	218, // 331: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	220, // 332: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	222, // 333: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	171, // 334: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	224, // 335: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	249, // 336: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	275, // 337: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	279, // 338: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	277, // 339: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	206, // 340: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	208, // 341: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 342: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 343: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	211, // 344: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 345: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	22,  // 346: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	152, // 347: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	168, // 348: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	207, // 349: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	209, // 350: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	181, // 351: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	38,  // 352: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	41,  // 353: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	100, // 354: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	157, // 355: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	157, // 356: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	109, // 357: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	180, // 358: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	157, // 359: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 360: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	215, // 361: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	219, // 362: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	221, // 363: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	223, // 364: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	172, // 365: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	225, // 366: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	157, // 367: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	276, // 368: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	157, // 369: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	278, // 370: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	207, // 371: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	209, // 372: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	342, // [342:373] is the sub-list for method output_type
+	311, // [311:342] is the sub-list for method input_type
+	311, // [311:311] is the sub-list for extension type_name
+	311, // [311:311] is the sub-list for extension extendee
+	0,   // [0:311] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -25010,7 +25124,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      20,
-			NumMessages:   260,
+			NumMessages:   261,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -34,7 +34,7 @@ func normalRoomNames(lines string) string {
 }
 
 func encodeFound(f *replica.Found) *Found {
-	w := &Found{Next: f.Next, Indexed: uint64(f.Indexed)}
+	w := &Found{Next: f.Next, Indexed: uint64(f.Indexed), Stopped: f.Stopped, Building: f.Building}
 	for i := range f.Hits {
 		w.Hits = append(w.Hits, encodeHit(&f.Hits[i]))
 	}
@@ -43,7 +43,8 @@ func encodeFound(f *replica.Found) *Found {
 
 func decodeFound(w *Found) (*replica.Found, error) {
 	hits, err := decodeEach("hits", w.GetHits(), decodeHit)
-	return &replica.Found{Hits: hits, Next: w.GetNext(), Indexed: raft.Index(w.GetIndexed())}, err
+	return &replica.Found{Hits: hits, Next: w.GetNext(), Indexed: raft.Index(w.GetIndexed()),
+		Stopped: w.GetStopped(), Building: w.GetBuilding()}, err
 }
 
 func encodeHit(h *replica.Hit) *Hit {

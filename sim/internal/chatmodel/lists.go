@@ -95,6 +95,7 @@ func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []lis
 	for _, msg := range when(q.Kind == replica.FollowedThreads || q.Kind == replica.Pins, m.active) {
 		shrunk = shrunk || len(msg.activity) > 1
 		switch t := msg.activityAt(pos); {
+		case asksForUnread(q) && !m.hasUnread(a, t):
 		case q.Kind == replica.FollowedThreads && t.mark(a) != 0:
 			list = append(list, listed{max(msg.Index, t.lastReply().Index), msg})
 		case q.Kind != replica.Pins || t.pinnedBy == nil || v == nil || msg.Conversation != v.ID:
@@ -123,12 +124,36 @@ func (m *Model) listMessagesRefusal(a *Account, q replica.ListMessages, pos uint
 // listDifference holds the places of a page to the answer's position, and what it shows of them to the
 // moment at which it leaves.
 func (s *Server) listDifference(d *Device, c Call, r *replica.Reply) *difference {
-	m := s.model
 	q := c.Query.(replica.ListMessages)
+	diff := s.pageDifference(d, c, r, q)
+	if diff == nil || !asksForUnread(q) {
+		return diff
+	}
+	// Until the unread threads are indexed, a server picks them from a page of all followed threads.
+	q.Unread = false
+	return when(s.pageDifference(d, c, r, q) != nil, diff)
+}
+
+func asksForUnread(q replica.ListMessages) bool { return q.Kind == replica.FollowedThreads && q.Unread }
+
+// hasUnread reports whether an account follows a thread and has unread replies in it.
+func (m *Model) hasUnread(a *Account, t *activity) bool {
+	counted := t.replies[max(0, len(t.replies)-m.sizes.KeptNumbers):]
+	return t.mark(a) != 0 && slices.ContainsFunc(counted, func(r *Message) bool {
+		return r.Seq > t.mark(a) && r.Author != a.UID
+	})
+}
+
+// pageDifference is listDifference for a server that has read a page of the list q.
+func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.ListMessages) *difference {
+	m := s.model
 	pos := uint64(r.Pos.Index)
 	got := r.Found
 	table := [...]string{replica.Mentions: "mention", replica.FollowedThreads: "followed", replica.Pins: "pin",
 		replica.Files: "shared_file"}[q.Kind]
+	if asksForUnread(q) {
+		table = "unread_thread"
+	}
 	all, shrunk := m.list(d.Account, q, pos)
 	owner := uint64(d.Account.UID)
 	if v, _ := m.Find(d.Account, q.In, pos); ofConversation(q.Kind) && v != nil {
@@ -159,7 +184,11 @@ func (s *Server) listDifference(d *Device, c Call, r *replica.Reply) *difference
 				if !d.MayRead(at.pos) {
 					return &difference{"a list", "a refusal: the device was closed or fenced meanwhile"}
 				}
-				return listsDifferBy(sameHit, got.Hits, m.listedHits(d.Account, q.Kind, page, at), m.hitText)
+				hits := m.listedHits(d.Account, q.Kind, page, at)
+				if asksForUnread(c.Query.(replica.ListMessages)) {
+					hits = slices.DeleteFunc(hits, func(h replica.Hit) bool { return h.Message.Activity.Unread == 0 })
+				}
+				return listsDifferBy(sameHit, got.Hits, hits, m.hitText)
 			}))
 	})
 }

@@ -285,6 +285,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		m.deleteErased(c)
 	case chat.BlankErased:
 		m.blankErased(e, c, got)
+	case chat.IndexThreads: // it changes no response
 	case chat.RemoveMessage:
 		return m.removeMessage(e, by, c)
 	case chat.ReportMessage:

@@ -438,7 +438,7 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	everywhere, spans, _ := m.searchScope(d.Account, q, pos)
 	entries, more := pageOf(x.Entries, q.Limit, 20, 100)
 	want := scope{Account: when(everywhere, d.Account.UID), Before: min(cmp.Or(q.Before, Now), pos+1),
-		UpToDate: min(uint64(x.Indexed), pos)}
+		Next: x.StoppedAt, UpToDate: when(!x.Building, min(uint64(x.Indexed), pos))}
 	if more {
 		want.Next = entries[len(entries)-1]
 	}
@@ -468,7 +468,8 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText),
 		differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
 		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields), differ(x.Filter, wantFilter, fields),
-		differ(x.Forgiving, q.Forgiving, fields),
+		differ(x.Forgiving, q.Forgiving, fields), differ(x.Partial, q.Partial, fields),
+		differ(r.Found.Building, x.Building, fields), differ(r.Found.Stopped, x.StoppedAt != 0 && !more, fields),
 		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], fields), listsDiffer(x.Hidden, hidden, fields),
 		listsDiffer(x.NotFrom, notFrom, fields), listsDiffer(x.NotIn, notIn, fields),
 		differ(x.Aliases, q.Aliases, fields), differ(x.ExcludeForms, q.ExcludeForms, fields),

@@ -184,6 +184,7 @@ func (c *crowd) threadQuery(name string, v *chatmodel.Conversation, root uint64)
 // list asks for a first page, or for one before some message of a conversation.
 func (c *crowd) list(kind replica.ListKind, in chat.Where, v *chatmodel.Conversation) replica.ListMessages {
 	q := replica.ListMessages{Kind: kind, In: in, Limit: pick(c, 0, 1, 2)}
+	q.Unread = kind == replica.FollowedThreads && c.left%2 == 0
 	if v != nil && v.Last() > 0 && c.oneIn(3) {
 		if msg := pick(c, v.Messages...); kind == replica.Pins {
 			q.Before = msg.Seq

@@ -383,6 +383,7 @@ func (c *crowd) search(in string) replica.Search {
 		q.NotIn = pick(c, "", chat.General, c.somebody()+"\n"+chat.General)
 		q.Aliases = "alias " + q.Words
 		q.ExcludeForms = q.Forgiving
+		q.Partial = true
 	}
 	if v := c.conversation(c.somebody(), false); v != nil && v.Last() > 0 && c.oneIn(4) {
 		q.Before = pick(c, v.Messages...).Index

@@ -33,6 +33,8 @@ func Command(c chat.Command) string {
 		chat.ExpireMessages,
 		chat.AgeImports, chat.ExpireImported, chat.DeleteErased, chat.BlankErased:
 		return erasureCommand(c)
+	case chat.IndexThreads:
+		return fmt.Sprintf("index the unread threads of messages %d to %d of conversation %d", c.From, c.To, c.Conversation)
 	case chat.Send:
 		if ids := c.Files.List(); ids != nil {
 			c.Files = ""

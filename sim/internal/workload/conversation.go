@@ -273,5 +273,6 @@ func everyList(c *world.Client) []replica.Query {
 	}
 	return []replica.Query{replica.ListMessages{Kind: replica.Mentions, Limit: 100},
 		replica.ListMessages{Kind: replica.FollowedThreads, Limit: 100},
+		replica.ListMessages{Kind: replica.FollowedThreads, Limit: 100, Unread: true},
 		replica.ListConversations{Groups: true}}
 }

@@ -6,8 +6,8 @@ import (
 )
 
 // searches plays the worst search index. It names the newest messages, whatever they say and whoever may read them, and
-// now and then an entry that is no message. A quarter of its answers lag. It also takes the long answers of calls
-// without a connection.
+// now and then an entry that is no message. A quarter of its answers lag, and some stop early or report a build. It
+// also takes the long answers of calls without a connection.
 func (s *Server) searches(out *replica.Output) {
 	for _, m := range out.Matches {
 		answer := replica.Matched{ID: m.ID, Indexed: m.Through}
@@ -18,6 +18,11 @@ func (s *Server) searches(out *replica.Output) {
 			if entry%16 == 0 || s.w.Checks.Ledger.Model.MessageOf(entry) != nil {
 				answer.Entries = append(answer.Entries, entry)
 			}
+		}
+		answer.Building = m.ID%5 == 0
+		if half := len(answer.Entries) / 2; m.Partial && m.ID%3 == 0 && half > 0 {
+			answer.StoppedAt = answer.Entries[half] + 1
+			answer.Entries = answer.Entries[:half]
 		}
 		s.later(s.readDelay(), "match", func() { s.take(answer) })
 	}

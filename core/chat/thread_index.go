@@ -1,0 +1,211 @@
+package chat
+
+import (
+	"slices"
+
+	"parley/core/row"
+)
+
+// ThreadIndex finds an account's unread threads without reading all the threads that it follows. From level Safeguards,
+// every change to an activity also updates unreadThreadTable.
+//
+// Older threads form a backlog, because Apply cannot read their rows. The leader reads them in windows, from the end of
+// each conversation, and proposes an IndexThreads for each window. Readers use the index once the backlog is empty.
+type ThreadIndex struct{ s *State }
+
+// ThreadIndex returns the index of unread threads.
+func (s *State) ThreadIndex() ThreadIndex { return ThreadIndex{s} }
+
+// HasBacklog reports whether threads from before level Safeguards still have to be indexed.
+func (x ThreadIndex) HasBacklog() bool { return len(x.s.threadBacklog) > 0 }
+
+// Candidates returns a part of FollowedList that includes all of an account's unread threads.
+func (x ThreadIndex) Candidates(uid UID) row.Range {
+	if x.s.level < Safeguards || x.HasBacklog() {
+		return FollowedList(uid)
+	}
+	return listRange(unreadThreadTable, uint64(uid), 0)
+}
+
+// update records a change to the thread that starts with root. It uses the level in force instead of the entry's,
+// because an entry that was proposed before the Raise can be applied after it.
+func (x ThreadIndex) update(e execution, root *Message, before, after *activity) {
+	if x.s.level < Safeguards {
+		return
+	}
+	effects := len(e.out.Effects)
+	e.out.Effects = appendDifference(e.out.Effects,
+		before.unreadThread(root.Seq, root.Index).rows(), after.unreadThread(root.Seq, root.Index).rows())
+	b, found := x.s.threadBacklog.find(rowKey{uint64(root.Conversation)})
+	if found && len(e.out.Effects) > effects && x.windowStart(b) <= root.Seq && root.Seq <= b.through {
+		b.changed = e.at.Index
+		x.s.threadBacklog.put(x.s, b)
+	}
+}
+
+// sweep deletes the index row that repeats a swept row of followedTable.
+func (x ThreadIndex) sweep(swept RowKey, out *Outcome) {
+	if x.s.level >= Safeguards && sweptTables[swept.Table] == followedTable {
+		x.s.deleteRow(unreadThreadTable, swept.Key, out)
+	}
+}
+
+// startBacklog is called when level Safeguards is enabled.
+func (x ThreadIndex) startBacklog() {
+	for c := x.s.threadFrom(0); c != nil; c = x.s.threadFrom(c.id + 1) {
+		if x.s.HasActivity(c.id) && c.last > c.erasedPart().through {
+			x.s.threadBacklog.put(x.s, threadBacklog{conversation: c.id, through: c.last})
+		}
+	}
+}
+
+// windowStart returns the first message of the backlog's next window.
+func (x ThreadIndex) windowStart(b threadBacklog) uint64 {
+	return b.through - min(b.through, uint64(x.s.sizes.SweptMessages)) + 1
+}
+
+// NextWindow returns the ranges that Step needs, or nil if there is no backlog.
+func (x ThreadIndex) NextWindow() []row.Range {
+	if !x.HasBacklog() {
+		return nil
+	}
+	b := x.s.threadBacklog[0]
+	return ActivityRanges(b.conversation, x.windowStart(b), b.through)
+}
+
+// Step builds a command from the current rows of NextWindow. It covers only the end of a window that has many unread
+// threads.
+func (x ThreadIndex) Step(rows []row.Row) (IndexThreads, error) {
+	b := x.s.threadBacklog[0]
+	c := IndexThreads{Conversation: b.conversation, From: x.windowStart(b), To: b.through, Changed: b.changed}
+	activities, _, err := ActivitiesOf(rows)
+	size := 0
+	for _, a := range slices.Backward(activities) {
+		if size >= x.s.sizes.SweptRows {
+			c.From = a.Seq + 1
+			break
+		}
+		if t := a.activity.unreadThread(a.Seq, a.Message); len(t.Accounts) > 0 {
+			c.Threads = append(c.Threads, t)
+			size += len(t.Accounts)
+		}
+	}
+	return c, err
+}
+
+// IndexThreads is the leader's command that moves the messages From…To from the backlog to the ThreadIndex. It has no
+// effect if it is a duplicate, or if one of their threads has changed since the leader read it.
+type IndexThreads struct {
+	Conversation ConversationID
+	From, To     uint64
+	Changed      uint64 // the backlog's last change when the leader read the threads
+	Threads      []UnreadThread
+}
+
+// UnreadThread is a thread with the followers who have unread replies in it.
+type UnreadThread struct {
+	Seq, Message uint64 // the root's number and position
+	LastEntry    uint64 // the position of the last reply
+	Accounts     []UID  // sorted
+}
+
+func (IndexThreads) info() Info {
+	return Info{Kind: 97, Name: "indexthreads", Level: Safeguards, From: FromLeader, Rate: Unlimited}
+}
+
+func (c IndexThreads) appendTo(b []byte) []byte {
+	for _, n := range [...]uint64{uint64(c.Conversation), c.From, c.To, c.Changed, uint64(len(c.Threads))} {
+		b = appendNumber(b, n)
+	}
+	for _, t := range c.Threads {
+		for _, n := range [...]uint64{t.Seq, t.Message, t.LastEntry, uint64(len(t.Accounts))} {
+			b = appendNumber(b, n)
+		}
+		for _, uid := range t.Accounts {
+			b = appendNumber(b, uint64(uid))
+		}
+	}
+	return b
+}
+
+func (IndexThreads) decode(r *reader) Command {
+	account := func() UID { return UID(r.number()) }
+	thread := func() UnreadThread { return UnreadThread{r.number(), r.number(), r.number(), readList(r, 1, account)} }
+	return IndexThreads{ConversationID(r.number()), r.number(), r.number(), r.number(), readList(r, 4, thread)}
+}
+
+func (c IndexThreads) apply(s *State, x execution) {
+	b, found := s.threadBacklog.find(rowKey{uint64(c.Conversation)})
+	if !found || c.To != b.through || c.Changed != b.changed || c.From > c.To {
+		return
+	}
+	erased := s.ErasedThrough(c.Conversation)
+	for _, t := range c.Threads {
+		if t.Seq > erased { // otherwise the sweep may have passed it already
+			x.out.Effects = appendDifference(x.out.Effects, nil, t.rows())
+		}
+	}
+	if c.From <= erased+1 {
+		s.threadBacklog.remove(s, b.key())
+		return
+	}
+	b.through = c.From - 1
+	s.threadBacklog.put(s, b)
+}
+
+func (t *threadOfReplies) unreadThread(seq, message uint64) UnreadThread {
+	unread := UnreadThread{Seq: seq, Message: message, LastEntry: t.lastIndex}
+	for _, f := range t.followers {
+		if !f.stopped && slices.ContainsFunc(t.recent, f.hasNotRead) {
+			unread.Accounts = append(unread.Accounts, f.uid)
+		}
+	}
+	return unread
+}
+
+func (t UnreadThread) rows() (rows []row.Row) {
+	for _, uid := range t.Accounts {
+		rows = append(rows, numberRow(unreadThreadTable, uint64(uid), t.LastEntry, t.Message))
+	}
+	return rows
+}
+
+// threadBacklog is the part of a conversation that is not indexed yet.
+type threadBacklog struct {
+	conversation ConversationID
+	through      uint64 // its last message
+	changed      uint64 // the last entry that changed the unread threads in the next window
+}
+
+func (b *threadBacklog) columns(c *columns) {
+	numberColumn(c, "conversation", &b.conversation)
+	numberColumn(c, "through", &b.through)
+	numberColumn(c, "changed", &b.changed)
+}
+
+func (b threadBacklog) key() rowKey  { return rowKey{uint64(b.conversation)} }
+func (b threadBacklog) row() row.Row { return rowOf(threadBacklogTable, &b) }
+
+var (
+	// unreadThreadTable repeats the rows of followedTable whose account has unread replies in the thread.
+	unreadThreadTable = &row.Table{Name: "unread_thread", Key: 2, Later: true, Columns: followedTable.Columns}
+	// salvaged by indexThreads
+	unreadThreadState = &table{Table: unreadThreadTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
+
+	threadBacklogTable = &row.Table{Name: "thread_backlog", Key: 1, Hot: true, Later: true,
+		Columns: columnsOf(new(threadBacklog))}
+	threadBacklogState = unownedRowSetTable(threadBacklogTable, Safeguards,
+		func(s *State) *rowSet[threadBacklog] { return &s.threadBacklog },
+		readIf(func(s *State, b threadBacklog) bool { return s.threadOf(b.conversation) != nil && b.through > 0 }))
+)
+
+// indexThreads rebuilds the whole index from the salvaged activities. It runs last, when the feature level is known.
+func (m *mender) indexThreads() {
+	m.s.threadBacklog = nil
+	for _, r := range m.cold {
+		if r.Table == activityTable && m.s.level >= Safeguards {
+			a, _ := activityOf(r) // the mender has encoded it
+			m.cold = append(m.cold, a.activity.unreadThread(a.Seq, a.Message).rows()...)
+		}
+	}
+}

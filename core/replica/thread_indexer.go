@@ -1,0 +1,67 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+)
+
+// threadIndexer works through the backlog of chat.ThreadIndex on the leader. It reads a window, proposes its step and
+// waits until the step is applied. It then pauses for as long as that took, to leave time for other work.
+type threadIndexer struct {
+	read   storeRead
+	entry  raft.Index    // the step that is not applied yet, or 0
+	since  time.Duration // when the window's read started
+	nextAt time.Duration
+}
+
+func (x *threadIndexer) tend(m *Machine, out *Output) {
+	if !m.chat.ThreadIndex().HasBacklog() || !m.decides() {
+		*x = threadIndexer{}
+		return
+	}
+	if x.entry != 0 && m.applied >= x.entry {
+		x.pause(m.now)
+	}
+	if m.now >= x.deadline(m) {
+		x.since = m.now
+		x.read = m.startRead(m.chat.ThreadIndex().NextWindow(), out)
+	}
+}
+
+func (x *threadIndexer) deadline(m *Machine) time.Duration {
+	isIdle := x.read.id == 0 && x.entry == 0
+	if m.chat.ThreadIndex().HasBacklog() && isIdle && m.decides() && !m.needsReserve() {
+		return x.nextAt
+	}
+	return never
+}
+
+func (x *threadIndexer) pause(now time.Duration) {
+	x.entry = 0
+	x.nextAt = now + min(max(now-x.since, time.Millisecond), longestRest)
+}
+
+func (x *threadIndexer) pending() *storeRead { return &x.read }
+
+// needs nothing, because Apply skips erased threads.
+func (x *threadIndexer) needs() need { return need{} }
+
+func (x *threadIndexer) overtaken(m *Machine, _ raft.Index) { x.pause(m.now) }
+
+func (x *threadIndexer) take(m *Machine, v view, out *Output) {
+	index := m.chat.ThreadIndex()
+	if !slices.Equal(v.ranges, index.NextWindow()) { // an earlier step was applied during the read
+		x.pause(m.now)
+		return
+	}
+	step, err := index.Step(v.current())
+	if err != nil {
+		m.stop("read activities: %v; verify the store", err)
+		return
+	}
+	if x.entry = proposeStep(m, step, out); x.entry == 0 {
+		x.nextAt = m.now + refusedPause
+	}
+}
