@@ -9,6 +9,7 @@ import (
 
 	"parley/core/replica"
 	"parley/realnet/search"
+	"parley/realnet/wire"
 )
 
 const searchName = "search"
@@ -29,6 +30,12 @@ func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
 
 // keepIndex ends with ctx.
 func (s *Server) keepIndex(ctx context.Context) { s.index.Run(ctx) }
+
+func (s *Server) describeIndex(reply *wire.StatusReply) {
+	if b := s.index.Building(); b != nil {
+		reply.IndexBuild = &wire.IndexBuild{Done: b.Done, Total: b.Total, LeftMs: b.Left.Milliseconds()}
+	}
+}
 
 func (l *loop) handOutMatches() {
 	for _, m := range l.out.Matches {

@@ -48,6 +48,7 @@ func (l *loop) status() *wire.StatusReply {
 	}
 	reply.WarningTopics, reply.Warnings = l.warnings.list()
 	l.describeCopies(reply)
+	l.describeIndex(reply)
 	describeWebPush(reply, &st.WebPush)
 	describeScheduled(reply, &st.Scheduled)
 	if st.Mending == "" {

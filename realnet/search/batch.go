@@ -41,11 +41,11 @@ func documentOf(m *chat.Message) document {
 // position is how far an index has followed the log. Edits have a number of their own, so that an index which lacks
 // many messages can forget a text without catching up first.
 type position struct {
-	messages raft.Index // it has the messages up to here …
+	messages raft.Index // it has the messages up to here, except those in gaps …
 	edits    raft.Index // … and none with a text that was replaced up to here
 }
 
-// through is the last entry up to which nothing is missing.
+// through is the last entry up to which nothing is missing outside of gaps.
 func (p position) through() raft.Index { return min(p.messages, p.edits) }
 
 // batch is what the entries behind some position change in the index.
@@ -57,6 +57,13 @@ type batch struct {
 	roots     map[place]bool // of the replies among the documents
 	bytes     int
 	stored    raft.Index // how far the store is
+
+	gap   entryRange // the newest gap before this batch, if any: see backfill.go
+	fills entryRange // the entries of that gap which the batch covers; zero if the batch follows the log
+}
+
+func newBatch(at position) *batch {
+	return &batch{position: at, audiences: map[chat.ConversationID]chat.Audience{}, roots: map[place]bool{}}
 }
 
 // A read of the store is short, as clients' reads wait for it. A transaction is long, as FTS5 makes a segment of each.
@@ -69,25 +76,30 @@ const (
 // readBatch reads what follows a position. Messages and edits are stored in log order until they are erased, so it
 // makes no difference whether they came in entries, in a snapshot or from a backup.
 func readBatch(rows Rows, after position, known *erasures) (b *batch, err error) {
-	b = &batch{position: after, audiences: map[chat.ConversationID]chat.Audience{}, roots: map[place]bool{}}
+	b = newBatch(after)
 	for more := true; more; more = b.through() < b.stored && b.bytes < batchBytes {
 		if err := b.readMore(rows); err != nil {
 			return nil, err
 		}
 	}
+	return b, b.complete(rows, known)
+}
+
+// complete reads everything else that is needed to index the batch's documents.
+func (b *batch) complete(rows Rows, known *erasures) (err error) {
 	if err := b.markRoots(rows); err != nil {
-		return nil, err
+		return err
 	}
 	// FTS5 is slow out of order
 	slices.SortStableFunc(b.documents, func(x, y document) int { return cmp.Compare(x.entry, y.entry) })
 	if b.erased, err = known.refresh(rows); err != nil {
-		return nil, err
+		return err
 	}
 	if err := b.readAudiences(rows); err != nil {
-		return nil, err
+		return err
 	}
 	b.markReminders()
-	return b, nil
+	return nil
 }
 
 // markReminders finds the messages without an author in an account's conversation with itself.
@@ -123,14 +135,7 @@ func (b *batch) readMore(rows Rows) error {
 				document{entry: e.Message, conversation: e.Conversation, seq: e.Seq, edited: true})
 		}
 	}
-	for _, m := range messages {
-		if !m.Notice {
-			documents = append(documents, documentOf(&m))
-		}
-		if m.Placement != chat.InConversation {
-			b.roots[place{m.Conversation, m.ReplyTo}] = true
-		}
-	}
+	documents = append(documents, b.documentsOf(messages)...)
 	b.position = position{view.Index, view.Index}
 	b.stored = view.Index
 	if len(messages) == rowsAtOnce {
@@ -140,6 +145,19 @@ func (b *batch) readMore(rows Rows) error {
 		b.edits = raft.Index(edits[rowsAtOnce-1].Index)
 	}
 	return b.addWithPresentTexts(rows, documents)
+}
+
+// documentsOf converts messages, and adds the roots of the replies among them to b.roots.
+func (b *batch) documentsOf(messages []chat.Message) (documents []document) {
+	for _, m := range messages {
+		if !m.Notice {
+			documents = append(documents, documentOf(&m))
+		}
+		if m.Placement != chat.InConversation {
+			b.roots[place{m.Conversation, m.ReplyTo}] = true
+		}
+	}
+	return documents
 }
 
 // addWithPresentTexts adds documents, each with the text of its newest edit if it has one. The row of such a message

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"modernc.org/sqlite"
 	lib "modernc.org/sqlite/lib"
@@ -92,6 +93,7 @@ func anyAuthor(uids []chat.UID) string {
 type file struct {
 	*sql.DB
 	vocabulary *vocabulary
+	patience   time.Duration // a partial search starts no further part after this time
 }
 
 // openFile opens or makes the database in dir, and says how far it knows the log.
@@ -115,12 +117,15 @@ func openFile(dir, history string) (f file, at position, err error) {
 	}
 	f.SetMaxIdleConns(Searchers + 1)
 	f.vocabulary = newVocabulary()
+	f.patience = partialAfter
 	history = format + " " + history
 	var stored string
-	if _, err = f.Exec(filePragmas+schema+"INSERT OR IGNORE INTO progress VALUES (1, ?, 0)", history); err == nil {
+	_, err = f.Exec(filePragmas+schema+gapSchema+"INSERT OR IGNORE INTO progress VALUES (1, ?, 0)", history)
+	if err == nil {
 		err = f.QueryRow("SELECT history, progress.through, edits.through FROM progress, edits").Scan(&stored,
 			&at.messages, &at.edits)
 	}
+	stored = strings.TrimPrefix(stored, hasGaps)
 	switch {
 	case err != nil:
 	case !strings.HasPrefix(stored, format+" "):
@@ -170,29 +175,49 @@ func (f file) write(b *batch, partBytes int) error {
 	return f.update(func(u *update) {
 		var parts []part
 		parts, u.err = readParts(context.Background(), u.tx)
-		added := 0 // to the last part
+		if b.fillsGap() {
+			u.shrinkGap(b)
+		}
+		var target *part // of the new messages
+		added := 0
 		for _, d := range b.documents {
+			if d.edited && d.inThread {
+				u.noteRootInGap(d.entry)
+			}
 			if (d.edited && !u.withdraw(parts, &d)) || d.body == "" || b.erased.cover(&d) {
 				continue
 			}
 			if !d.edited {
 				if added == 0 {
-					parts = u.makeRoom(parts, d.entry, partBytes)
+					parts = u.makeRoom(parts, b, d.entry, partBytes)
+					target = partOf(parts, d.entry)
 				}
 				added += d.bytes()
+			}
+			if u.err != nil {
+				return
 			}
 			terms := words.Terms(d.body)
 			f.vocabulary.add(terms)
 			u.insert(partOf(parts, d.entry), &d, terms, b.audiences[d.conversation])
 		}
-		u.exec("UPDATE part SET bytes = bytes + ? WHERE id = (SELECT max(id) FROM part)", added)
+		if target != nil {
+			u.exec("UPDATE part SET bytes = bytes + ? WHERE id = ?", added, target.from)
+			if b.fillsGap() && b.fills.from == b.gap.from {
+				u.exec(target.sql(mergeSQL))
+			}
+		}
 		for day, s := range b.days() {
-			u.exec("INSERT INTO day VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET last = excluded.last",
+			u.exec("INSERT INTO day VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET first = min(first, ?2), last = max(last, ?3)",
 				day, s.from, s.before-1)
 		}
-		u.exec("UPDATE progress SET through = ?", b.messages)
-		u.exec("UPDATE edits SET through = ?", b.edits)
+		u.setPosition(b.position)
 	})
+}
+
+func (u *update) setPosition(at position) {
+	u.exec("UPDATE progress SET through = ?", at.messages)
+	u.exec("UPDATE edits SET through = ?", at.edits)
 }
 
 func (u *update) insert(p *part, d *document, terms string, a chat.Audience) {
@@ -239,12 +264,21 @@ type scope struct {
 	anyOrigin    bool // the next need not be checked
 	since, until int64
 	hidden       []chat.ConversationID // the rooms to leave out. As terms behind a NOT, hundreds of them are slow
+	stopBy       time.Time             // when a partial search stops; zero for other searches
 }
+
+// stoppedAt is the error of a partial search that ran out of time. Its hits are complete from this entry on.
+type stoppedAt uint64
+
+func (s stoppedAt) Error() string { return fmt.Sprintf("the search stopped at entry %d", uint64(s)) }
 
 func (f file) scopeOf(ctx context.Context, q *replica.Match) (scope, error) {
 	anyDate := q.Filter.Since == 0 && q.Filter.Until == 0
 	s := scope{entryRange{before: q.Before}, anyDate && len(q.Hidden) == 0,
-		cmp.Or(q.Filter.Since, math.MinInt64), cmp.Or(q.Filter.Until, math.MaxInt64), slices.Clone(q.Hidden)}
+		cmp.Or(q.Filter.Since, math.MinInt64), cmp.Or(q.Filter.Until, math.MaxInt64), slices.Clone(q.Hidden), time.Time{}}
+	if q.Partial {
+		s.stopBy = time.Now().Add(f.patience)
+	}
 	if anyDate {
 		return s, nil
 	}
@@ -254,7 +288,7 @@ func (f file) scopeOf(ctx context.Context, q *replica.Match) (scope, error) {
 }
 
 // find gives the newest messages that match a query and q's filter, among those that the asker may see. The empty query
-// matches all.
+// matches all. The entries are also valid with a stoppedAt error.
 func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (entries []uint64, err error) {
 	within, err := f.scopeOf(ctx, q)
 	if err != nil {
@@ -282,8 +316,9 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 	}
 	for len(first) > 0 && len(entries) < q.Limit {
 		readers := strings.Join(slices.Sorted(maps.Keys(first)), " OR ")
-		hits, err := f.match(ctx, query.FTS5("("+readers+")"+filters), within, q.Limit)
-		if err != nil {
+		var hits []document
+		hits, err = f.match(ctx, query.FTS5("("+readers+")"+filters), within, q.Limit)
+		if err != nil && !errors.As(err, new(stoppedAt)) {
 			return nil, err
 		}
 		for _, h := range hits {
@@ -304,7 +339,7 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 			break
 		}
 	}
-	return entries[:min(len(entries), q.Limit)], nil
+	return entries[:min(len(entries), q.Limit)], err
 }
 
 // match runs one query in each part, the newest first.
@@ -315,9 +350,21 @@ func (f file) match(ctx context.Context, expression string, s scope, limit int) 
 	}
 	defer tx.Rollback()
 	parts, err := readParts(ctx, tx)
+	var reached stoppedAt // stays 0 until a partial search has made progress
 	for _, p := range slices.Backward(parts) {
-		if err == nil && len(hits) < limit && p.from < s.before && s.from < p.before {
-			hits, err = p.match(ctx, tx, hits, expression, s, limit)
+		if err != nil || len(hits) == limit || p.from >= s.before || s.from >= p.before {
+			continue
+		}
+		if reached != 0 && !time.Now().Before(s.stopBy) {
+			return hits, reached
+		}
+		complete := hits
+		hits, err = p.match(ctx, tx, hits, expression, s, limit)
+		if reached != 0 && ctx.Err() != nil {
+			return complete, reached
+		}
+		if !s.stopBy.IsZero() {
+			reached = stoppedAt(p.from)
 		}
 	}
 	return hits, err

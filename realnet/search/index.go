@@ -39,10 +39,10 @@ type Config struct {
 const Searchers = 2
 
 const (
-	followEvery = time.Second
-	waitAtMost  = 2 * time.Second // for the index to reach a search's position …
-	waitBelow   = 20_000          // … if it lacks fewer entries than this
-	findWithin  = 2 * time.Second
+	followEvery  = time.Second
+	waitAtMost   = 2 * time.Second // for the index to reach a search's position
+	findWithin   = 2 * time.Second
+	partialAfter = time.Second // see replica.Search.Partial
 
 	// While the log grows by more entries a second, indexing takes only one part in floodShare of the time, unless a
 	// search waits.
@@ -62,13 +62,17 @@ type Index struct {
 	newErasures chan struct{} // cap 1
 	forgetting  chan struct{} // cap 1: full during a round through the parts
 
+	log growth // used only by the goroutine that calls step
+
 	mu   sync.RWMutex // searches hold it to read; a writer, to open and close the file and to empty its WAL
 	file file
 
 	writer    disk.Mutex // held to change the file, progress, and what follows
 	needs     int64      // spare bytes without which Run does not build the index
 	partBytes int
-	rebuildAt time.Time         // when it began to replace the file of another version; zero: it is not doing that
+	maxLag    raft.Index
+	gaps      backfill
+	rebuildAt time.Time         // when it logged the start of a build; zero: none is in progress
 	erased    *erasures         // as last read; nil: not since the file was opened
 	checked   map[uint64]uint64 // by a part's first entry: the version of the erasures of which it has no message
 }
@@ -76,7 +80,8 @@ type Index struct {
 // progress is how the index stands. A writer replaces it, and then closes outdated.
 type progress struct {
 	position
-	off      error // why there is no index
+	off      error  // why there is no index
+	build    *Build // nil if the index has no gaps
 	outdated chan struct{}
 }
 
@@ -92,7 +97,7 @@ var (
 // New touches no file yet. condemned is that of replica.Recovered.
 func New(cfg Config, condemned bool) *Index {
 	x := &Index{
-		cfg: cfg, wake: make(chan struct{}, 1), damaged: make(chan error, 1), partBytes: partBytes,
+		cfg: cfg, wake: make(chan struct{}, 1), damaged: make(chan error, 1), partBytes: partBytes, maxLag: maxLag,
 		newErasures: make(chan struct{}, 1), forgetting: make(chan struct{}, 1),
 	}
 	first := &progress{off: errStarting, outdated: make(chan struct{})}
@@ -146,8 +151,8 @@ func (x *Index) follow(ctx context.Context) {
 		pause   = followEvery
 		wake    = x.wake
 		backoff time.Duration // after the next failure
-		log     = growth{at: time.Now()}
 	)
+	x.log = growth{at: time.Now()}
 	for {
 		select {
 		case <-ctx.Done():
@@ -168,12 +173,12 @@ func (x *Index) follow(ctx context.Context) {
 			continue
 		case b == nil:
 			continue
-		case log.floods(b.stored, begin) && x.waiting.Load() == 0:
+		case x.log.floods(b.stored, begin) && x.waiting.Load() == 0:
 			pause = min((floodShare-1)*time.Since(begin), 5*followEvery)
 			if b.through() == b.stored { // else an index that has caught up would look again at once
 				pause = max(pause, followEvery)
 			}
-		case b.through() == b.stored:
+		case b.through() == b.stored && x.Building() == nil:
 			backoff = 0
 		default:
 			pause = 0
@@ -195,7 +200,8 @@ func (g *growth) floods(stored raft.Index, now time.Time) bool {
 	return g.flood
 }
 
-// step indexes one batch; none, if there is to be no index now.
+// step indexes and returns the next batch; none, if there is to be no index now. Once the index has reached the end
+// of the log, step also fills a part of a gap.
 func (x *Index) step() (*batch, error) {
 	x.writer.Lock()
 	defer x.writer.Unlock()
@@ -216,15 +222,37 @@ func (x *Index) step() (*batch, error) {
 	if err := x.open(); err != nil {
 		return nil, errors.Join(err, x.discard(errBroken))
 	}
+	if err := x.skipAhead(); err != nil {
+		return nil, err
+	}
+	b, err := x.followLog()
+	if err != nil || b.through() < b.stored {
+		return b, err
+	}
+	if x.gaps.missing > 0 {
+		err = x.fillGap()
+	}
+	if err == nil && !x.rebuildAt.IsZero() && x.gaps.missing == 0 {
+		x.cfg.Log.Info("the search index is complete again", "took", time.Since(x.rebuildAt).Round(time.Millisecond))
+		x.rebuildAt = time.Time{}
+	}
+	return b, err
+}
+
+// storeError wraps a failure that leaves the index valid.
+func storeError(err error) error { return fmt.Errorf("read the store: %w", err) }
+
+// followLog indexes the batch after the current position.
+func (x *Index) followLog() (*batch, error) {
 	at := x.progress.Load().position
-	known := cmp.Or(x.erased, new(erasures))
-	b, err := readBatch(x.cfg.Rows, at, known)
+	b, err := readBatch(x.cfg.Rows, at, cmp.Or(x.erased, new(erasures)))
 	switch through := max(at.messages, at.edits); {
-	case err != nil: // what the index has stays good
-		return nil, fmt.Errorf("read the store: %w", err)
+	case err != nil:
+		return nil, storeError(err)
 	case b.stored < through:
 		err = fmt.Errorf("the index is at entry %d, the store only at %d", through, b.stored)
 	case len(b.documents) > 0:
+		b.gap = x.gaps.newest
 		err = x.file.write(b, x.partBytes)
 	}
 	if err == nil {
@@ -233,16 +261,17 @@ func (x *Index) step() (*batch, error) {
 	if err != nil {
 		return nil, errors.Join(err, x.discard(errBroken))
 	}
-	if b.erased.version != known.version {
+	x.advance(b)
+	return b, nil
+}
+
+// advance publishes the state after a batch was written.
+func (x *Index) advance(b *batch) {
+	if b.erased.version != cmp.Or(x.erased, new(erasures)).version {
 		offer(x.newErasures, struct{}{})
 	}
 	x.erased = b.erased
-	if !x.rebuildAt.IsZero() && b.through() == b.stored {
-		x.cfg.Log.Info("the search index is complete again", "took", time.Since(x.rebuildAt).Round(time.Millisecond))
-		x.rebuildAt = time.Time{}
-	}
 	x.publish(b.position, nil)
-	return b, nil
 }
 
 // open opens the file, or sees that the open one is still there.
@@ -271,6 +300,10 @@ func (x *Index) open() error {
 	x.needs = 0
 	x.erased = nil
 	x.checked = map[uint64]uint64{}
+	x.gaps = backfill{}
+	if err := x.gaps.load(f); err != nil {
+		return err
+	}
 	x.publish(at, nil)
 	return nil
 }
@@ -285,6 +318,7 @@ func (x *Index) close() {
 }
 
 func (x *Index) discard(why error) error {
+	x.gaps = backfill{}
 	if x.progress.Load().off != why {
 		x.cfg.Log.Warn("search is off on this server for now", "reason", why)
 		x.publish(position{}, why)
@@ -294,7 +328,7 @@ func (x *Index) discard(why error) error {
 }
 
 func (x *Index) publish(at position, off error) {
-	close(x.progress.Swap(&progress{at, off, make(chan struct{})}).outdated)
+	close(x.progress.Swap(&progress{at, off, x.gaps.progress(at), make(chan struct{})}).outdated)
 }
 
 // Find answers a Match that was asked for at some moment. Its wait for the index counts from then.
@@ -308,7 +342,13 @@ func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) rep
 	}
 	x.await(ctx, q.Through, asked.Add(waitAtMost))
 	begin := time.Now()
-	if answer.Entries, answer.Indexed, err = x.find(ctx, query, q); err != nil {
+	var stopped stoppedAt
+	if entries, at, err := x.find(ctx, query, q); err == nil || errors.As(err, &stopped) {
+		answer.Entries = entries
+		answer.Indexed = at.through()
+		answer.Building = at.build != nil
+		answer.StoppedAt = uint64(stopped)
+	} else {
 		answer.Code = replica.NoSearch
 		answer.Why = err.Error()
 	}
@@ -332,7 +372,7 @@ func queryOf(q *replica.Match) (words.Query, error) {
 	return query.WithAliases(q.Aliases), err
 }
 
-// await lets an index that is nearly there reach an entry.
+// await lets the index reach an entry. It does not wait for a long backlog of edits.
 func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) {
 	ctx, stop := context.WithDeadline(ctx, until)
 	defer stop()
@@ -340,7 +380,7 @@ func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) 
 		if p.off != nil {
 			return p.off != errStarting && p.off != errBroken
 		}
-		return p.through() >= through || through-p.through() > waitBelow
+		return p.messages >= through && (p.edits >= through || through-p.edits > maxLag)
 	})
 }
 
@@ -359,25 +399,25 @@ func (x *Index) awaitProgress(ctx context.Context, enough func(*progress) bool) 
 	return true
 }
 
-func (x *Index) find(ctx context.Context, query words.Query, q *replica.Match) ([]uint64, raft.Index, error) {
+func (x *Index) find(ctx context.Context, query words.Query, q *replica.Match) ([]uint64, *progress, error) {
 	ctx, stop := context.WithTimeout(ctx, findWithin)
 	defer stop()
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	p := x.progress.Load()
 	if p.off != nil || x.file.DB == nil {
-		return nil, 0, cmp.Or(p.off, errStarting)
+		return nil, nil, cmp.Or(p.off, errStarting)
 	}
 	entries, err := x.file.find(ctx, query, q)
 	switch {
-	case err == nil:
-		return entries, p.through(), nil
+	case err == nil, errors.As(err, new(stoppedAt)):
+		return entries, p, err
 	case ctx.Err() != nil:
-		return nil, 0, errSlow
+		return nil, nil, errSlow
 	case !isDamage(err):
-		return nil, 0, fmt.Errorf("read the search index: %w", err)
+		return nil, nil, fmt.Errorf("read the search index: %w", err)
 	}
 	offer(x.damaged, err)
 	offer(x.wake, struct{}{})
-	return nil, 0, errBroken
+	return nil, nil, errBroken
 }

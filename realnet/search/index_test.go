@@ -95,7 +95,11 @@ func (f *fixture) say(who, to, body string) *chat.Message {
 func (f *fixture) rows(ranges []row.Range) (replica.Rows, error) {
 	view := replica.Rows{Index: raft.Index(f.at.Index), Sets: make([][]row.Row, len(ranges))}
 	for i, r := range ranges {
-		for _, v := range f.tables[r.Table] {
+		inOrder := slices.All(f.tables[r.Table])
+		if r.Desc {
+			inOrder = slices.Backward(f.tables[r.Table])
+		}
+		for _, v := range inOrder {
 			n := v.Values[r.Table.Key-1].Int
 			inRange := r.From <= n && n <= r.To && (r.Table.Key == 1 || v.Values[0].Int == r.Eq)
 			if inRange && (r.Limit == 0 || len(view.Sets[i]) < r.Limit) {

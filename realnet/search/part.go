@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"math"
@@ -67,20 +68,29 @@ const createSQL = `CREATE VIRTUAL TABLE $part USING fts5(
 
 const mergeSQL = "INSERT INTO $part($part) VALUES ('optimize')"
 
-// makeRoom begins a part at an entry, unless the last one has room.
-func (u *update) makeRoom(parts []part, entry uint64, partBytes int) []part {
+// makeRoom ensures that there is a part with room for a batch's new messages, which start at entry.
+func (u *update) makeRoom(parts []part, b *batch, entry uint64, partBytes int) []part {
+	if b.fillsGap() {
+		return u.makeRoomInGap(parts, b.gap, partBytes)
+	}
 	if len(parts) > 0 {
 		last := &parts[len(parts)-1]
-		if last.bytes < partBytes {
+		if last.bytes < partBytes && last.from >= b.gap.from {
 			return parts
 		}
 		u.exec(last.sql(mergeSQL)) // a search looks into every segment of every part
-		last.before = entry
 	}
-	p := newPart(entry)
+	if len(parts) == 0 || parts[len(parts)-1].from < b.gap.from { // the gap's messages can share this part
+		entry = cmp.Or(b.gap.from, entry)
+	}
+	return append(parts, u.create(entry))
+}
+
+func (u *update) create(from uint64) part {
+	p := newPart(from)
 	u.exec(p.sql(createSQL))
-	u.exec("INSERT INTO part VALUES (?, 0, false)", entry)
-	return append(parts, p)
+	u.exec("INSERT INTO part VALUES (?, 0, false)", from)
+	return p
 }
 
 // remove takes a message out of all answers. Its terms stay in the file until the part is rewritten.

@@ -115,6 +115,8 @@ type MemberView struct {
 	LeftoverBackups []string     `json:"leftover_backups,omitempty"` // in folders that it no longer uses
 	Files           *memberFiles `json:"files,omitempty"`
 
+	IndexBuild *indexBuild `json:"index_build,omitempty"`
+
 	Erasure *memberErasure `json:"erasure,omitempty"`
 
 	Warnings []string `json:"warnings,omitempty"` // the server's own sentences; each is also among the problems
@@ -234,6 +236,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.LeftoverBackups = r.GetLeftoverBackups()
 	d.Files = memberFilesOf(r)
 	d.push = pushViewOf(d.ID, r)
+	d.IndexBuild = indexBuildOf(r)
 	d.scheduled = scheduledViewOf(r)
 	d.Erasure = memberErasureOf(r)
 	d.Aside = r.GetAside()
@@ -470,6 +473,7 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	}
 	v.printFiles(w)
 	v.WebPush.print(w)
+	v.printIndexBuilds(w)
 	v.Scheduled.print(w)
 	v.Erasure.print(w, "all servers")
 	v.printBackups(w)

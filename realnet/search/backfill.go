@@ -1,0 +1,207 @@
+package search
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/row"
+)
+
+// An index that is far behind, as on a new server, skips to the end of the log so that recent messages are searchable
+// immediately. The skipped entries form a gap, which the index fills from newest to oldest while it follows the log.
+//
+// A message in a gap is read with its current text, so its earlier edits can be ignored. Replies are indexed before
+// their root, so the table gap_root remembers which messages in a gap start a thread.
+//
+// No part has messages on both sides of a gap. The part that is being filled starts where the gap starts, and is
+// renamed to its real first entry once it is full.
+
+const (
+	gapSchema = `
+CREATE TABLE IF NOT EXISTS gap(id INTEGER PRIMARY KEY, before INTEGER);
+CREATE TABLE IF NOT EXISTS gap_root(id INTEGER PRIMARY KEY);`
+
+	// hasGaps is prefixed to progress.history, so that versions which know no gaps rebuild the file.
+	hasGaps = "incomplete "
+
+	maxLag = 20_000 // entries; an index that is further behind skips all but a tenth of this
+)
+
+// Build is the progress of an index that is still missing older messages.
+type Build struct {
+	Done, Total uint64        // log entries
+	Left        time.Duration // estimated; 0 if not known yet
+}
+
+// Building returns the progress of the build, or nil if the index is complete or unavailable. It never waits.
+func (x *Index) Building() *Build { return x.progress.Load().build }
+
+// backfill is the writer's knowledge of the gaps.
+type backfill struct {
+	newest  entryRange // zero if there is no gap
+	missing uint64     // entries in all gaps
+	since   time.Time  // when this process started to fill them
+	filled  uint64     // entries since then
+}
+
+func (g *backfill) load(f file) error {
+	if g.missing == 0 {
+		*g = backfill{since: time.Now()}
+	}
+	const query = "SELECT ifnull(max(id), 0), ifnull(max(before), 0), ifnull(sum(before - id), 0) FROM gap"
+	return f.QueryRow(query).Scan(&g.newest.from, &g.newest.before, &g.missing)
+}
+
+func (g *backfill) progress(at position) *Build {
+	if g.missing == 0 {
+		return nil
+	}
+	b := &Build{Done: uint64(at.messages) - g.missing, Total: uint64(at.messages)}
+	if g.filled > 0 {
+		b.Left = time.Duration(float64(time.Since(g.since)) * float64(g.missing) / float64(g.filled))
+	}
+	return b
+}
+
+// skipAhead opens a gap if the index is far behind the store. During a flood it does so only for a waiting search,
+// because each gap leaves a small part behind.
+func (x *Index) skipAhead() error {
+	if x.log.flood && x.waiting.Load() == 0 {
+		return nil
+	}
+	view, err := x.cfg.Rows([]row.Range{chat.LastErasureRange()}) // any read returns the store's position
+	if err != nil {
+		return storeError(err)
+	}
+	at := x.progress.Load().position
+	if view.Index <= at.messages+x.maxLag {
+		return nil
+	}
+	err = x.file.update(func(u *update) { at = u.skip(at, view.Index-x.maxLag/10) })
+	if err = errors.Join(err, x.gaps.load(x.file)); err != nil {
+		return errors.Join(err, x.discard(errBroken))
+	}
+	if x.rebuildAt.IsZero() {
+		x.cfg.Log.Info("building the search index, newest messages first", "entries", x.gaps.missing)
+		x.rebuildAt = time.Now()
+	}
+	x.publish(at, nil)
+	return nil
+}
+
+// skip records a gap that ends with the entry to, and returns the new position.
+func (u *update) skip(at position, to raft.Index) position {
+	var parts []part
+	parts, u.err = readParts(context.Background(), u.tx)
+	u.exec("UPDATE progress SET history = ? || history WHERE NOT EXISTS (SELECT 1 FROM gap)", hasGaps)
+	u.exec("INSERT INTO gap VALUES (?, ?)", at.messages+1, to+1)
+	at.messages = to
+	if len(parts) == 0 { // there is no text that an edit could replace
+		at.edits = max(at.edits, to)
+	}
+	u.setPosition(at)
+	return at
+}
+
+// fillGap indexes one batch from the end of the newest gap.
+func (x *Index) fillGap() error {
+	b := newBatch(x.progress.Load().position)
+	b.gap = x.gaps.newest
+	b.fills = entryRange{b.gap.before, b.gap.before}
+	for b.fills.from > b.gap.from && b.bytes < min(batchBytes, x.partBytes) {
+		if err := b.readOlder(x.cfg.Rows); err != nil {
+			return storeError(err)
+		}
+	}
+	if err := b.complete(x.cfg.Rows, x.erased); err != nil {
+		return storeError(err)
+	}
+	x.gaps.filled += b.fills.before - b.fills.from
+	if err := errors.Join(x.file.write(b, x.partBytes), x.gaps.load(x.file)); err != nil {
+		return errors.Join(err, x.discard(errBroken))
+	}
+	x.advance(b)
+	return nil
+}
+
+// readOlder extends b.fills towards the start of the gap.
+func (b *batch) readOlder(rows Rows) error {
+	older := chat.MessageAt(b.gap.from)
+	older.To = chat.MessageAt(b.fills.from - 1).To
+	older.Desc = true
+	older.Limit = rowsAtOnce
+	view, err := rows([]row.Range{older})
+	if err != nil {
+		return err
+	}
+	messages, err := decodeAll(view.Sets[0], chat.MessageOf)
+	if err != nil {
+		return err
+	}
+	slices.Reverse(messages)
+	b.fills.from = b.gap.from
+	if len(messages) == rowsAtOnce {
+		b.fills.from = messages[0].Index
+	}
+	return b.addWithPresentTexts(rows, b.documentsOf(messages))
+}
+
+func (b *batch) fillsGap() bool { return b.fills != entryRange{} }
+
+// makeRoomInGap ensures that a part with room starts where the gap starts, and returns all parts.
+func (u *update) makeRoomInGap(parts []part, gap entryRange, partBytes int) []part {
+	if p := partOf(parts, gap.from); p != nil && p.from == gap.from {
+		if p.bytes < partBytes {
+			return parts
+		}
+		u.exec(p.sql(mergeSQL))
+		u.exec("ALTER TABLE " + p.table + " RENAME TO " + newPart(gap.before).table)
+		u.exec("UPDATE part SET id = ? WHERE id = ?", gap.before, p.from)
+	}
+	u.create(gap.from)
+	if u.err == nil {
+		parts, u.err = readParts(context.Background(), u.tx)
+	}
+	return parts
+}
+
+// noteRootInGap remembers that a message starts a thread, if the message is in a gap.
+func (u *update) noteRootInGap(entry uint64) {
+	u.exec("INSERT OR IGNORE INTO gap_root SELECT ?1 FROM gap WHERE id <= ?1 AND ?1 < before", entry)
+}
+
+// shrinkGap removes a batch's entries from their gap, and marks the thread roots among its documents.
+func (u *update) shrinkGap(b *batch) {
+	var roots map[uint64]bool
+	if u.err == nil {
+		roots, u.err = takeRoots(u.tx, b.fills.from)
+	}
+	for i, d := range b.documents {
+		b.documents[i].inThread = d.inThread || roots[d.entry]
+	}
+	u.exec("UPDATE gap SET before = ? WHERE id = ?", b.fills.from, b.gap.from)
+	u.exec("DELETE FROM gap WHERE id = before")
+	u.exec("UPDATE progress SET history = substr(history, ?) WHERE NOT EXISTS (SELECT 1 FROM gap)", len(hasGaps)+1)
+}
+
+func takeRoots(tx *sql.Tx, from uint64) (map[uint64]bool, error) {
+	rows, err := tx.Query("DELETE FROM gap_root WHERE id >= ? RETURNING id", from)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	roots := map[uint64]bool{}
+	for rows.Next() {
+		var entry uint64
+		if err := rows.Scan(&entry); err != nil {
+			return nil, err
+		}
+		roots[entry] = true
+	}
+	return roots, rows.Err()
+}
