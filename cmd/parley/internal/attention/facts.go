@@ -14,8 +14,9 @@ import (
 type Facts struct {
 	Choices Choices
 
-	threads  map[chat.ConversationID][]thread  // that the account follows, by root
+	threads  map[chat.ConversationID][]thread  // followed, and at least the unread ones, by root
 	mentions map[chat.ConversationID][]message // that only threads show, by number
+	followed map[Place]bool                    // for the threads of Mentions.Roots
 	streams  map[Place]*stream
 }
 
@@ -58,7 +59,7 @@ func (m mark) isExact(root uint64) bool {
 	return m.unread > 0 && m.unread <= exactUpTo && (root == 0 || m.unread < chat.KeptNumbers)
 }
 
-// SetThreads takes the roots of all threads that the account follows.
+// SetThreads takes the roots of followed threads. Those without unread replies may be omitted.
 func (f *Facts) SetThreads(roots []event.Event) {
 	f.threads = map[chat.ConversationID][]thread{}
 	for _, e := range roots {
@@ -71,7 +72,7 @@ func (f *Facts) SetThreads(roots []event.Event) {
 	}
 }
 
-// Thread gives the activity of a thread, or nil if the account does not follow it.
+// Thread gives the activity of a thread, or nil if SetThreads did not include it.
 func (f *Facts) Thread(at Place) *chat.Activity {
 	list := f.threads[at.Conversation]
 	if i, found := slices.BinarySearchFunc(list, at.Root, func(t thread, root uint64) int {
@@ -82,10 +83,30 @@ func (f *Facts) Thread(at Place) *chat.Activity {
 	return nil
 }
 
-// SetMentions takes the newest part of the account's list of mentions.
-func (f *Facts) SetMentions(list []event.Event) {
+// follows reports whether the account follows a thread that contains an unread mention.
+func (f *Facts) follows(at Place) bool { return f.followed[at] || f.Thread(at) != nil }
+
+// SetFollowing takes a pushed change to a thread.
+func (f *Facts) SetFollowing(at Place, following bool) {
+	if _, matters := f.followed[at]; matters {
+		f.followed[at] = following
+	}
+}
+
+// Mentions is the newest part of the account's list of mentions.
+type Mentions struct {
+	List  []event.Event
+	Roots []event.Event // see MentionCheck.NeedsRootOf
+}
+
+// SetMentions replaces the known mentions.
+func (f *Facts) SetMentions(m Mentions) {
+	f.followed = map[Place]bool{}
+	for _, e := range m.Roots {
+		f.followed[Place{e.Conversation, e.Seq}] = e.Activity != nil && e.Activity.Following
+	}
 	f.mentions = map[chat.ConversationID][]message{}
-	for _, e := range slices.Backward(list) {
+	for _, e := range slices.Backward(m.List) {
 		if e.Placement == chat.InThread && !e.Unsent() {
 			f.mentions[e.Conversation] = append(f.mentions[e.Conversation], messageOf(&e))
 		}
@@ -116,6 +137,12 @@ func (f *Facts) MentionCheckFor(c *chat.Summary) (_ MentionCheck, needed bool) {
 		}
 	}
 	return check, c.Member && check.Mentions+check.LastReply > 0
+}
+
+// NeedsRootOf reports whether the servers count a mention that may have been read in its thread. Only the root tells a
+// thread that is fully read from a thread that the account does not follow.
+func (check MentionCheck) NeedsRootOf(e *event.Event) bool {
+	return e.Conversation == check.Conversation && e.Placement == chat.InThread && check.Mentions > 0 && e.Seq > check.Read
 }
 
 // IsSettledBy reports whether the beginning of the list of mentions has all that the servers count.

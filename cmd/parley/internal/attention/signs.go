@@ -56,7 +56,7 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 	outside, inThreads := f.newMentions(c, seen)
 	s.Mentions = outside + len(inThreads)
 	for _, m := range inThreads {
-		if f.Thread(Place{c.ID, m.root}) == nil {
+		if !f.follows(Place{c.ID, m.root}) {
 			s.Leads = append(s.Leads, Lead{m.root, m.seq, true})
 		}
 	}
@@ -119,7 +119,7 @@ func (f *Facts) isNewInThread(c *chat.Summary, m message, seen Replies) bool {
 	if a := f.Thread(Place{c.ID, m.root}); a != nil {
 		return a.Unread > 0 && m.seq > a.Read
 	}
-	return m.seq > c.Read && !seen[event.MessageID{Conversation: c.ID, Seq: m.seq}]
+	return m.seq > c.Read && !f.follows(Place{c.ID, m.root}) && !seen[event.MessageID{Conversation: c.ID, Seq: m.seq}]
 }
 
 // IsNewMention reports whether the person has yet to see a message of the list of mentions.
@@ -135,7 +135,7 @@ func (f *Facts) IsNewMention(c *chat.Summary, e *event.Event, seen Replies) bool
 func (f *Facts) HiddenMention(c *chat.Summary, seen Replies) (_ Lead, found bool) {
 	_, inThreads := f.newMentions(c, seen)
 	for _, m := range inThreads {
-		if f.Thread(Place{c.ID, m.root}) == nil {
+		if !f.follows(Place{c.ID, m.root}) {
 			return Lead{m.root, m.seq, true}, true
 		}
 	}

@@ -36,9 +36,9 @@ func (s *Session) SummaryOf(ctx context.Context, id chat.ConversationID) (chat.S
 
 // listUntil reads a list of messages, without their quotes, to its end or until it is enough.
 func (s *Session) listUntil(
-	ctx context.Context, kind replica.ListKind, enough func([]event.Event) bool,
+	ctx context.Context, q replica.ListMessages, enough func([]event.Event) bool,
 ) (list []event.Event, _ error) {
-	for q := (replica.ListMessages{Kind: kind, Limit: HistoryPage}); ; {
+	for q.Limit = HistoryPage; ; {
 		reply, err := s.askQuietly(ctx, q)
 		if err != nil || reply.Found == nil {
 			return list, err
@@ -53,23 +53,36 @@ func (s *Session) listUntil(
 	}
 }
 
-// FollowedThreads is for attention.Facts.SetThreads.
-func (s *Session) FollowedThreads(ctx context.Context) ([]event.Event, error) {
-	return s.listUntil(ctx, replica.FollowedThreads, func([]event.Event) bool { return false })
+// UnreadThreads is for attention.Facts.SetThreads.
+func (s *Session) UnreadThreads(ctx context.Context) ([]event.Event, error) {
+	return s.listUntil(ctx, unreadThreads, func([]event.Event) bool { return false })
 }
 
 // mostMentions is how far the list of mentions is read. Older ones count as if the conversation itself showed them.
 const mostMentions = 500
 
 // MentionsFor is for attention.Facts.SetMentions.
-func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionCheck) ([]event.Event, error) {
+func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionCheck) (m attention.Mentions, err error) {
 	if len(checks) == 0 {
-		return nil, nil
+		return m, nil
 	}
-	return s.listUntil(ctx, replica.Mentions, func(list []event.Event) bool {
+	m.List, err = s.listUntil(ctx, replica.ListMessages{Kind: replica.Mentions}, func(list []event.Event) bool {
 		isOpen := func(check attention.MentionCheck) bool { return !check.IsSettledBy(list) }
 		return len(list) >= mostMentions || !slices.ContainsFunc(checks, isOpen)
 	})
+	if err != nil {
+		return m, err
+	}
+	var wanted wantedMessages
+	for i := range m.List {
+		e := &m.List[i]
+		if slices.ContainsFunc(checks, func(check attention.MentionCheck) bool { return check.NeedsRootOf(e) }) {
+			wanted.add(e, e.Root())
+		}
+	}
+	roots, err := s.lookUp(ctx, wanted)
+	m.Roots = slices.Collect(maps.Values(roots))
+	return m, err
 }
 
 // PagesOf is for attention.Facts.Fill. It gives one page for each gap.
@@ -131,9 +144,9 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 	return signs, nil
 }
 
-// threadFacts asks which threads the account follows, and which of their replies in some conversations mention it.
+// threadFacts asks which threads are unread, and which replies in some conversations mention the account.
 func (s *Session) threadFacts(ctx context.Context, list []chat.Summary) (facts attention.Facts, _ error) {
-	roots, err := s.FollowedThreads(ctx)
+	roots, err := s.UnreadThreads(ctx)
 	if err != nil {
 		return facts, err
 	}

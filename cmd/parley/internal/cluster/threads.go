@@ -88,12 +88,15 @@ func (s *Session) HitEvent(hit replica.Hit, pos replica.Pos) event.Event {
 	return s.Profile.Device.Event([2]chat.UID{}, [2]string{hit.In, hit.Author}, pos, &hit.Message)
 }
 
+// unreadThreads is the query for threads with news. Servers up to version 0.6 return all followed threads.
+var unreadThreads = replica.ListMessages{Kind: replica.FollowedThreads, Unread: true}
+
 // HasNews reports whether a message begins a thread that the account follows and has not read to its end.
 func HasNews(root *event.Event) bool { return root.Activity != nil && root.Activity.Unread > 0 }
 
 // ThreadsWithNews gives the roots of those threads in one conversation, or with id 0 in all. Older servers have none.
 func (s *Session) ThreadsWithNews(ctx context.Context, id chat.ConversationID) ([]event.Event, error) {
-	list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.FollowedThreads}, 0, func(root *event.Event) bool {
+	list, err := s.ListMessages(ctx, unreadThreads, 0, func(root *event.Event) bool {
 		return HasNews(root) && (id == 0 || root.Conversation == id)
 	})
 	if problem.HasCode(err, string(replica.OlderServer)) {

@@ -43,6 +43,18 @@ func (d *Dialogue) answerQuestion(line string) []Action {
 	return append(q.no(d), note{"taken as no: " + safe.Text(line)})
 }
 
+// RunAndOffer runs a job. For as long as hasMore reports true afterwards, it offers to run the job again.
+func (d *Dialogue) RunAndOffer(do cluster.Job, hasMore func() bool, ask string) []Action {
+	return d.work(runJob{do, func(d *Dialogue) []Action {
+		if hasMore() {
+			again := func(d *Dialogue) []Action { return d.RunAndOffer(do, hasMore, ask) }
+			d.mode = atQuestion
+			d.question = &question{ask, again, func(*Dialogue) []Action { return nil }}
+		}
+		return nil
+	}})
+}
+
 // RunFor is Run for a job that gives the account with a name access or rights. In a pipe nobody is looked up or asked.
 func (d *Dialogue) RunFor(
 	name, ask string, warning cluster.Planner, job func(meant cluster.Person) cluster.Job,

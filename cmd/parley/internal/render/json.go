@@ -125,7 +125,7 @@ type SearchJSON struct {
 	T       string `json:"t"` // search
 	Hits    int    `json:"hits"`
 	More    bool   `json:"more"`
-	Indexed uint64 `json:"indexed"` // below pos: newer messages may be missing
+	Indexed uint64 `json:"indexed"` // below pos: messages may be missing
 	Pos     uint64 `json:"pos"`
 }
 

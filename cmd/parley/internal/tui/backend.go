@@ -35,7 +35,7 @@ type backend interface {
 	directory() ([]listed, error)
 	page(replica.History) (cluster.Page, error)
 	list(replica.ListKind) ([]event.Event, error)
-	search(text string) (Found, error)
+	search(text string, before uint64) (Found, error)
 	mentionNotes(to, body string) []string
 	revise(in string, seq uint64, body string) error
 	react(in string, seq uint64, emoji string, remove bool) error
@@ -58,7 +58,7 @@ type backend interface {
 type Jobs struct {
 	Revise func(in string, seq uint64, body string) cluster.Job // an empty body takes the message back
 	React  func(in string, seq uint64, emoji string, remove bool) cluster.Job
-	Search func(ctx context.Context, s *cluster.Session, text string, limit int) (Found, error)
+	Search func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (Found, error)
 	Zone   func(getenv func(string) string) (*time.Location, error) // in which the verbs read times; with an error, UTC
 }
 
@@ -67,6 +67,9 @@ type Found struct {
 	Hits   []event.Event
 	Query  replica.Search // as it was sent, with the accounts behind display names
 	Advice string         // how to find more, if there are no hits
+
+	StoppedAt uint64 // where to continue a search that ran out of time, or 0
+	Building  bool   // see replica.Found
 }
 
 // servers is the real backend.
@@ -84,7 +87,7 @@ type overview struct {
 	choices       attention.Choices   // the same
 	scheduled     []chat.Scheduled    // the same
 	noScheduled   error               // the servers are too old for those
-	threads       []event.Event       // with stale.threads: the roots of the followed ones
+	threads       []event.Event       // with stale.threads: the roots of the unread ones
 }
 
 func (b servers) overview(due stale) (o overview, _ error) {
@@ -93,7 +96,7 @@ func (b servers) overview(due stale) (o overview, _ error) {
 	add := func(part func() (err error)) { parts = append(parts, part) }
 	if due.threads {
 		add(func() (err error) {
-			o.threads, err = s.FollowedThreads(b.ctx)
+			o.threads, err = s.UnreadThreads(b.ctx)
 			return err
 		})
 	}
@@ -206,8 +209,8 @@ func (b servers) list(kind replica.ListKind) ([]event.Event, error) {
 	return b.Session.ListMessages(b.ctx, replica.ListMessages{Kind: kind}, mostHits, nil)
 }
 
-func (b servers) search(text string) (Found, error) {
-	return b.jobs.Search(b.ctx, b.Session, text, mostHits)
+func (b servers) search(text string, before uint64) (Found, error) {
+	return b.jobs.Search(b.ctx, b.Session, text, before, mostHits)
 }
 
 func (b servers) mentionNotes(to, body string) []string {

@@ -36,7 +36,8 @@ type dialog struct {
 	cancelled   func()                   // may be nil
 	completesAs string                   // the verb whose arguments Tab completes
 
-	listed []event.MessageID // the message that each item shows, in a list of messages
+	listed  []event.MessageID // the message that each item shows, in a list of messages
+	filling *hits             // the latest request for such a list; responses to others are dropped
 }
 
 type dialogKind uint8

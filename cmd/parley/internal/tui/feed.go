@@ -107,6 +107,7 @@ func (m *model) takeChange(push replica.Push) {
 	switch c := push.Activity; {
 	case c != nil:
 		m.list.stale.threads = m.list.stale.threads || c.Activity.Replies > 0
+		m.list.facts.SetFollowing(attention.Place{Conversation: c.Conversation, Root: c.Seq}, c.Activity.Following)
 		m.inPanes(c.Conversation, func(p *pane) { p.change(func(e *event.Event) bool { return followActivity(e, c) }) })
 	case push.Erased:
 		m.erased()

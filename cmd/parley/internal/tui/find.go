@@ -120,24 +120,42 @@ func matching(all []destination, typed string) []item {
 func (m *model) askForSearch() {
 	d := &dialog{title: "Search", completesAs: `\search `}
 	d.filter = func(string) []item {
+		d.title = "Search"
+		d.filling = nil
 		d.note = faint(`Words, "exact", -not, from:@ada, in:#ops, has:link or on:monday`)
 		return nil
 	}
-	d.entered = func(text string) {
-		h := &hits{typed: text}
-		m.fill(d, h, "No results.", func() ([]event.Event, error) {
-			found, err := m.backend.search(text)
-			h.query = found.Query // the model reads h only after the answer
-			h.advice = found.Advice
-			return found.Hits, err
-		})
-	}
+	d.entered = func(text string) { m.search(d, hits{typed: text}) }
 	m.push(d)
 	if m.hits != nil && m.hits.typed != "" {
 		d.field.Set(m.hits.typed)
 		d.offered = true
 		d.entered(m.hits.typed)
 	}
+}
+
+// search starts a search, or continues it if h has stopped.
+func (m *model) search(d *dialog, h hits) {
+	m.fill(d, &h, "No results.", func() ([]event.Event, error) {
+		found, err := m.backend.search(h.typed, h.stoppedAt)
+		if err == nil { // the model reads h only after the answer
+			h.query = found.Query
+			h.advice = found.Advice
+			h.stoppedAt = found.StoppedAt
+			h.building = found.Building
+		}
+		return found.Hits, err
+	})
+}
+
+// offerToContinue adds a last row to the hits of a search that ran out of time.
+func (m *model) offerToContinue(d *dialog, h *hits) {
+	reopen := func() { m.dialogs = append(m.dialogs, d) } // choosing a row closes the dialog
+	d.items = append(d.items, item{left: accent("Continue searching older messages"), choose: func() {
+		reopen()
+		d.items[len(d.items)-1] = item{left: faint("Searching…"), choose: reopen}
+		m.search(d, *h)
+	}})
 }
 
 func (m *model) showMentions() { m.showList("Mentions", "No mentions yet.", replica.Mentions) }
@@ -164,7 +182,7 @@ type hitRow struct {
 func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.Event, error)) {
 	d.note = faint("Loading…")
 	h.history = m.history
-	typed := d.field.Text()
+	d.filling = h
 	paint := m.paint
 	r := m.ruler
 	zone := m.now.Location()
@@ -177,15 +195,20 @@ func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.E
 		return rows, err
 	}
 	ask(m, find, func(rows []hitRow, err error) {
-		if d.field.Text() != typed {
+		if d.filling != h {
 			return
 		}
 		d.note = empty
-		if h.advice != "" {
+		if h.building {
+			d.title = "Search (still indexing older messages)"
+		} else if h.advice != "" {
 			d.note += " " + capitalized(h.advice) + "."
 		}
 		if err != nil {
 			d.note = safe.Text(problem.From(err).Text)
+			if h.stoppedAt != 0 { // the rows hide the note
+				m.brief(d.note)
+			}
 		}
 		m.listHits(d, h, rows)
 	})
@@ -196,17 +219,19 @@ const (
 	hitMargins  = 38 // about what a row of a list takes beside the text
 )
 
-// listHits chooses the hit that was opened last, if it is among them.
+// listHits adds rows to the hits that h already has. It chooses the hit that was opened last, if it is among them.
 func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
-	d.items = nil
-	d.listed = nil
-	d.chosen = 0
-	d.height = min(len(rows), longList)
-	placeWidth := 0
-	for _, e := range rows {
-		placeWidth = min(max(placeWidth, m.ruler.width(m.label(e.Peer()))), widestPlace)
+	d.items = d.items[:len(h.list)]
+	d.listed = d.listed[:len(h.list)]
+	d.chosen = len(h.list)
+	for i := range d.items {
+		d.items[i].choose = func() { m.openHit(h, i) }
 	}
-	for i, e := range rows {
+	for _, e := range rows {
+		h.placeWidth = min(max(h.placeWidth, m.ruler.width(m.label(e.Peer()))), widestPlace)
+	}
+	for _, e := range rows {
+		i := len(h.list)
 		text := oneLine(e.Author()) + ": " + e.text
 		if e.Body == "" {
 			text = m.quote(e.AsQuote())
@@ -215,11 +240,16 @@ func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
 		if d.offered && m.hasHits() && m.hits.isOpened(&e.Event) {
 			d.chosen = i
 		}
-		left := bold(m.ruler.fit(m.label(e.Peer()), placeWidth)) + " " + text
+		left := bold(m.ruler.fit(m.label(e.Peer()), h.placeWidth)) + " " + text
 		d.items = append(d.items, item{left: left, right: right, choose: func() { m.openHit(h, i) }})
 		d.listed = append(d.listed, idOf(&e.Event))
 		e.Body = ""
 		e.Quote = nil
 		h.list = append(h.list, e.Event)
 	}
+	if h.stoppedAt != 0 {
+		m.offerToContinue(d, h)
+	}
+	d.height = min(len(d.items), longList)
+	d.move(0)
 }

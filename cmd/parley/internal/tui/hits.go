@@ -23,6 +23,10 @@ type hits struct {
 	typed  string         // the search; empty for another list
 	query  replica.Search // of typed
 	advice string         // see Found
+
+	placeWidth int    // of the column that names the conversation
+	stoppedAt  uint64 // see Found
+	building   bool   // see Found
 }
 
 func (m *model) hasHits() bool { return m.hits != nil && m.hits.history == m.history }

@@ -67,3 +67,33 @@ func TestSearchWithoutHitsGivesAdvice(t *testing.T) {
 	w.press("^f zeppelin enter")
 	w.sees("No results. Try fewer.", 1)
 }
+
+// slowSearch finds one message, stops, and finds another when it is continued.
+type slowSearch struct{ *team }
+
+func (w slowSearch) search(_ string, before uint64) (found Found, err error) {
+	found, err = w.team.search("", 0)
+	found.Hits = found.Hits[:1]
+	found.Hits[0].Body = "older hit"
+	if before == 0 {
+		found.Hits[0].Body = "newer hit"
+		found.StoppedAt = 7
+		found.Building = true
+	}
+	return found, err
+}
+
+// A slow search lists its hits so far, and its last row continues the search.
+func TestSlowSearchOffersToContinue(t *testing.T) {
+	w := newTeam(t)
+	w.post(ops, "bob", event.Event{Body: "hit", Mention: true})
+	w.start(80, 24)
+	w.m.backend = slowSearch{w}
+	w.press("^f zeppelin enter")
+	w.sees("still indexing", 1)
+	w.sees("Continue searching", 1)
+	w.press("down enter")
+	w.sees("newer hit", 1)
+	w.sees("older hit", 1)
+	w.sees("Continue searching", 0)
+}

@@ -263,9 +263,10 @@ func (w *team) mentionNotes(_, body string) []string {
 }
 
 // search finds the mentions, and knows nq as Nora.
-func (w *team) search(text string) (Found, error) {
+func (w *team) search(text string, _ uint64) (Found, error) {
 	list, err := w.list(replica.Mentions)
-	return Found{list, replica.Search{Words: text, Forgiving: true, Aliases: "nq Nora"}, "try fewer"}, err
+	return Found{Hits: list, Query: replica.Search{Words: text, Forgiving: true, Aliases: "nq Nora"},
+		Advice: "try fewer"}, err
 }
 
 func (w *team) list(replica.ListKind) (hits []event.Event, _ error) {
@@ -353,8 +354,8 @@ func (w *team) markShown(b attention.Batch) ([]attention.Stop, error) {
 }
 
 func (w *team) facts(_ []attention.MentionCheck, gaps []attention.Gap) (f facts, _ error) {
-	f.mentions, _ = w.list(replica.Mentions)
-	slices.Reverse(f.mentions)
+	f.mentions.List, _ = w.list(replica.Mentions)
+	slices.Reverse(f.mentions.List)
 	for _, g := range gaps {
 		f.pages = append(f.pages, w.room(g.Conversation).history(g.Root, g.After, math.MaxInt64))
 	}

@@ -90,7 +90,7 @@ func (m *model) urgency(c *conversation) int {
 
 // facts is what backend.facts has found.
 type facts struct {
-	mentions []event.Event
+	mentions attention.Mentions
 	pages    [][]event.Event // one for each gap
 }
 

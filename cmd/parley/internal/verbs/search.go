@@ -10,7 +10,6 @@ import (
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
@@ -30,6 +29,7 @@ func searchCommand(a *app.App) *cobra.Command {
 		Long: `Search all the messages you can read. Results contain every word you pass and
 are listed newest first. Matching ignores case and accents. Use '"two words"'
 for a phrase and 'dep*' for a prefix. A search with no results is not an error.
+At a terminal, a slow search shows its results so far and offers to continue.
 
 You can use these filters with or without search words:
   from:@ada  from:me     by author
@@ -62,7 +62,7 @@ The following features are enabled at a terminal. To use them in a pipe or with
 			} else if cmd.Flags().Changed(forgivingFlag) {
 				r.mode = exact
 			}
-			return runSingle(cmd.Context(), a, r.job)
+			return r.runCommand(cmd.Context(), a)
 		},
 	}
 	cmd.Flags().StringVar(&in, "in", "", "search only in `CONV`: alice, '#ops' or ada,bob")
@@ -87,61 +87,96 @@ func typedSearch(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if len(words) == 0 {
 		return d.Invalid(c.Line, `\search WORDS, \search #ROOM WORDS or \search @NAME WORDS`)
 	}
-	return d.Run(searchRequest{text: strings.Join(words, " "), in: in, limit: usualHits}.job)
+	r := &searchRequest{text: strings.Join(words, " "), in: in, limit: usualHits}
+	return d.RunAndOffer(r.job, r.hasStopped, continueSearch)
 }
 
-func (request searchRequest) job(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-	found, err := request.run(ctx, s)
-	if err != nil {
-		return r, err
+const continueSearch = "Continue searching older messages?"
+
+func (r *searchRequest) hasStopped() bool { return r.before != 0 }
+
+// runCommand searches until the search is complete or the user declines to continue, which is not an error.
+func (r *searchRequest) runCommand(ctx context.Context, a *app.App) error {
+	for {
+		if err := runSingle(ctx, a, r.job); err != nil || !r.hasStopped() {
+			return err
+		}
+		if a.Confirm(ctx, continueSearch) != nil {
+			return nil
+		}
 	}
-	hits := found.hits
+}
+
+// job runs the search. If the search stops early, the next call continues it.
+func (r *searchRequest) job(ctx context.Context, s *cluster.Session) (result cluster.JobResult, _ error) {
+	r.partial = s.Painter().People && s.CanAsk()
+	found, err := r.run(ctx, s)
+	if err != nil {
+		return result, err
+	}
+	s.AddQuotes(ctx, found.hits)
+	result.AddMessages(s.Painter(), found.hits)
+	result.Add(found.end, "")
+	result.Notes = r.notesOn(found, s)
+	r.before = found.stoppedAt
+	r.limit = max(r.limit-len(found.hits), 0)
+	return result, nil
+}
+
+func (r *searchRequest) notesOn(found searchResult, s *cluster.Session) (notes []string) {
 	end := found.end
-	s.AddQuotes(ctx, hits)
-	r.AddMessages(s.Painter(), hits)
-	r.Add(end, "")
 	switch {
+	case found.stoppedAt != 0:
+		notes = []string{"this search is slow, and has not reached the oldest messages yet"}
 	case end.More:
-		r.Notes = []string{
+		notes = []string{
 			"there may be older ones: add a word, or use " + s.Complete("parley search WORDS --limit NUMBER"),
 		}
-	case len(hits) == 0 && s.Painter().People:
-		r.Notes = []string{"nothing found; " + request.advice()}
-	case len(hits) == 0:
-		r.Notes = []string{"nothing found"}
+	case end.Hits > 0:
+	case r.hasStopped():
+		notes = []string{"nothing found in older messages"}
+	case s.Painter().People && !found.building:
+		notes = []string{"nothing found; " + r.advice()}
+	default:
+		notes = []string{"nothing found"}
 	}
-	if end.Indexed < end.Pos {
-		r.Notes = append(r.Notes, fmt.Sprintf("the index is at position %d of %d: newer messages may be missing",
+	if found.building {
+		notes = append(notes, "the server is building its search index: older messages may be missing")
+	} else if end.Indexed < end.Pos {
+		notes = append(notes, fmt.Sprintf("the index is at position %d of %d: newer messages may be missing",
 			end.Indexed, end.Pos))
 	}
-	return r, nil
+	return notes
 }
 
-// collectHits collects pages; limit 0 is all.
-func collectHits(
-	ctx context.Context, s *cluster.Session, q replica.Search, limit int,
-) ([]event.Event, render.SearchJSON, error) {
-	var list []event.Event
-	end := render.SearchJSON{V: 1, T: "search", More: true}
-	for end.More && (limit == 0 || len(list) < limit) {
+// collectHits collects pages until it has limit hits or the server stops early; limit 0 is all.
+func collectHits(ctx context.Context, s *cluster.Session, q replica.Search, limit int) (searchResult, error) {
+	r := searchResult{query: q, end: render.SearchJSON{V: 1, T: "search", More: true}}
+	for stopped := false; r.end.More && (limit == 0 || len(r.hits) < limit); {
+		if stopped {
+			r.stoppedAt = q.Before
+			break
+		}
 		q.Limit = cluster.HistoryPage
 		if limit > 0 {
-			q.Limit = min(cluster.HistoryPage, limit-len(list))
+			q.Limit = min(cluster.HistoryPage, limit-len(r.hits))
 		}
 		reply, err := s.Query(ctx, q, problem.Details{Name: q.In})
 		if err != nil || reply.Found == nil {
-			return nil, end, err
+			return searchResult{query: r.query, end: r.end}, err
 		}
-		if q.Before == 0 {
-			end.Indexed = uint64(reply.Found.Indexed)
-			end.Pos = uint64(reply.Pos.Index)
+		if q.Before == r.query.Before || reply.Found.Building {
+			r.end.Indexed = uint64(reply.Found.Indexed)
+			r.end.Pos = uint64(reply.Pos.Index)
+			r.building = reply.Found.Building
 		}
 		for _, hit := range reply.Found.Hits {
-			list = append(list, s.HitEvent(hit, reply.Pos))
+			r.hits = append(r.hits, s.HitEvent(hit, reply.Pos))
 		}
 		q.Before = reply.Found.Next
-		end.More = reply.Found.Next != 0
-		end.Hits = len(list)
+		stopped = reply.Found.Stopped
+		r.end.More = reply.Found.Next != 0
+		r.end.Hits = len(r.hits)
 	}
-	return list, end, nil
+	return r, nil
 }

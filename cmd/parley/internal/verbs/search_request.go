@@ -24,6 +24,9 @@ type searchRequest struct {
 	in    string // the conversation that was named apart from the text
 	limit int
 	mode  searchMode
+
+	partial bool   // the user can continue a slow search, so it may stop early
+	before  uint64 // where it continues; 0: it starts with the newest message
 }
 
 type searchMode int
@@ -54,6 +57,9 @@ type searchResult struct {
 	hits  []event.Event
 	end   render.SearchJSON
 	query replica.Search
+
+	stoppedAt uint64 // for searchRequest.before, if the search ran out of time
+	building  bool   // see replica.Found
 }
 
 func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResult, error) {
@@ -68,20 +74,20 @@ func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResul
 	if err != nil {
 		return searchResult{}, err
 	}
-	hits, end, err := collectHits(ctx, s, q, r.limit)
+	found, err := collectHits(ctx, s, q, r.limit)
 	if q.Forgiving && q.From+q.NotFrom+q.NotIn != "" && problem.HasCode(err, string(replica.BadSearch)) {
 		// The server was asked first, because the directory lacks deleted accounts and webhooks.
 		if err = withAccounts(people, &q.From, &q.NotFrom, &q.NotIn); err == nil {
-			hits, end, err = collectHits(ctx, s, q, r.limit)
+			found, err = collectHits(ctx, s, q, r.limit)
 		}
 	}
 	mayBeExact := r.mode == forgivingIfKnown && q.With|q.Without == 0 && !leavesOut(q)
 	if mayBeExact && problem.HasCode(err, string(replica.OlderServer)) {
 		s.Note("the server runs an older version, and finds only whole words")
 		q.Forgiving = false
-		hits, end, err = collectHits(ctx, s, q, r.limit)
+		found, err = collectHits(ctx, s, q, r.limit)
 	}
-	return searchResult{hits, end, q}, err
+	return found, err
 }
 
 func (r searchRequest) query(ctx context.Context, s *cluster.Session, people markup.Directory) (replica.Search, error) {
@@ -102,6 +108,8 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session, people mar
 		return q, problem.Usage("both %s and in: name a conversation: give one", r.in)
 	}
 	q.In = cmp.Or(r.in, format.Bare(q.In))
+	q.Partial = r.partial
+	q.Before = r.before
 	q.Aliases = aliasesOf(people, q.Words)
 	// Scripts still exclude by prefix.
 	q.ExcludeForms = r.mode == forgivingIfKnown || (q.Forgiving && s.Painter().People)

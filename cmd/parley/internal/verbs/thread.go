@@ -224,7 +224,7 @@ func listThreads(all bool, limit int) cluster.Job {
 		none = "you follow no thread"
 	}
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.FollowedThreads}, limit, fits)
+		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.FollowedThreads, Unread: !all}, limit, fits)
 		p := s.Painter()
 		r.AddMessages(p, list)
 		for i := range list {

@@ -85,10 +85,11 @@ func screenJobs() tui.Jobs {
 		React: func(in string, seq uint64, emoji string, remove bool) cluster.Job {
 			return react(messageRef{name: in, seq: seq}, emoji, remove)
 		},
-		Search: func(ctx context.Context, s *cluster.Session, text string, limit int) (tui.Found, error) {
-			request := searchRequest{text: text, limit: limit, mode: forgivingIfKnown}
+		Search: func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (tui.Found, error) {
+			request := searchRequest{text: text, limit: limit, mode: forgivingIfKnown, partial: true, before: before}
 			found, err := request.run(ctx, s)
-			return tui.Found{Hits: found.hits, Query: found.query, Advice: request.advice()}, err
+			return tui.Found{Hits: found.hits, Query: found.query, Advice: request.advice(),
+				StoppedAt: found.stoppedAt, Building: found.building}, err
 		},
 	}
 }

@@ -1,0 +1,37 @@
+//go:build slow || nightly
+
+package verbs
+
+import (
+	"context"
+	"testing"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/profile"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// slowIndex returns one hit for each search, and stops ten entries further back.
+type slowIndex struct{ app.Link }
+
+func (slowIndex) Ask(_ context.Context, q replica.Query, _ bool) (replica.Reply, error) {
+	next := q.(replica.Search).Before - 10
+	found := &replica.Found{Hits: make([]replica.Hit, 1), Next: next, Stopped: next != 0}
+	return replica.Reply{Class: session.Applied, Found: found}, nil
+}
+
+// A search that the server stops can be continued, unless it has already reached its limit or the oldest message.
+func TestStoppedSearchCanContinue(t *testing.T) {
+	s := &cluster.Session{App: &app.App{}, Profile: &profile.Profile{Device: &profile.Device{}}, Link: slowIndex{}}
+	for _, c := range []struct {
+		limit        int
+		before, want uint64
+	}{{5, 30, 20}, {0, 30, 20}, {1, 30, 0}, {5, 10, 0}} {
+		found, err := collectHits(t.Context(), s, replica.Search{Before: c.before, Partial: true}, c.limit)
+		if err != nil || len(found.hits) != 1 || found.stoppedAt != c.want {
+			t.Errorf("%+v: %d hits, stopped at %d, %v", c, len(found.hits), found.stoppedAt, err)
+		}
+	}
+}
