@@ -338,3 +338,23 @@ func TestReleasedPageServerLacksThreads(t *testing.T) {
 	thread.holds("message 120", "too early")
 	room.endsWith("@channel now")
 }
+
+// An unread thread is counted and listed although more than a page of newer threads is fully read.
+func TestOldUnreadThread(t *testing.T) {
+	tier.Slow(t)
+	const newer = 150
+	c := startCluster(t, 1)
+	bob := c.named("bob", "Bob")
+	old := bob.say("#general", "old")
+	bob.reply("#general", old, "still unread")
+	last := bob.fill("#general", newer).Seq
+	in := chat.Where{ID: old.Conversation}
+	phone := c.named("ada", "Ada") // after the reply, so that her feed does not reveal the thread
+	phone.do(chat.MarkThread{In: in, Root: old.Seq, Back: true})
+	phone.submit(newer, func(i int) chat.Command { return chat.Follow{In: in, Seq: last - uint64(i)} })
+	phone.do(chat.Logout{})
+	ada := open(t, c.url).signIn("ada", password)
+	ada.sees("#threads .badge", "1")
+	ada.click("Threads")
+	ada.sees(".followed", "still unread")
+}

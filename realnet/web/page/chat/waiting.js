@@ -30,6 +30,9 @@ let timer = 0;
 /** @type {'idle' | 'asking' | 'outdated'} outdated: the facts have changed while it was asking */
 let phase = 'idle';
 let hasListed = false;
+let readBelow = 0; // the place in the list of threads below which olderUnread last found nothing
+/** @type {Set<string>} the threads that loadMentionedThreads has asked for */
+const lookedUp = new Set();
 
 /** @returns {Facts} */
 const facts = () => ({
@@ -87,7 +90,10 @@ async function askForTheRest() {
   while (phase === 'outdated') {
     await sleep(FEED_MS);
     phase = 'asking';
-    await unread.update(facts(), askAndKeep).catch(() => {}); // the servers' counts stand
+    await unread
+      .update(facts(), askAndKeep)
+      .then(loadMentionedThreads)
+      .catch(() => {}); // the servers' counts stand
     decide();
   }
   phase = 'idle';
@@ -108,19 +114,51 @@ function note(m) {
   recountSoon();
 }
 
-/** followedThreads gives the newest ones. It reads on until a page has no news, and gives what follows as next. */
-export async function followedThreads(query = ask, before = 0) {
-  /** @type {Received.Message[]} */
-  const roots = [];
-  for (let next = before; ;) {
-    const { found } = await query({ listMessages: { kind: 'LIST_KIND_FOLLOWED_THREADS', before: next, limit: PAGE } });
-    const page = found.hits.flatMap((hit) => hit.message ?? []);
-    roots.push(...page);
-    page.forEach(note);
-    ({ next } = found);
-    if (next && (page.length === 0 || page.some((m) => m.activity?.unread))) continue;
-    recount();
-    return { roots, next };
+/** @param {number} before @param {boolean} [onlyUnread] older servers return the read threads too */
+async function pageOfThreads(before, onlyUnread) {
+  const filter = onlyUnread && supports('unreadThreads') && { unread: true };
+  const { found } = await ask({ listMessages: { kind: 'LIST_KIND_FOLLOWED_THREADS', before, limit: PAGE, ...filter } });
+  const roots = found.hits.flatMap(({ message: m }) => (m && (!onlyUnread || m.activity?.unread) ? m : []));
+  roots.forEach(note);
+  return { roots, next: found.next };
+}
+
+/**
+ * olderUnread returns the unread threads after the first page. Without an index, the server must read every followed
+ * thread, so a tab asks for that only once. Later calls stop after the oldest thread that was unread then.
+ * @param {number} before
+ */
+async function olderUnread(before) {
+  const all = [];
+  let oldest = Infinity;
+  while (before) {
+    const { roots, next } = await pageOfThreads(before, true);
+    all.push(...roots);
+    before = next;
+    if (roots.length > 0) oldest = next;
+    else if (next <= readBelow && !supports('threadIndex')) break;
+  }
+  readBelow = oldest;
+  return all;
+}
+
+/** followedThreads returns a page of threads, newest first. The first page also includes all older unread threads. */
+export async function followedThreads(before = 0) {
+  let page = await pageOfThreads(before);
+  while (page.next && page.roots.length === 0) page = await pageOfThreads(page.next);
+  if (!before) page.roots.push(...(await olderUnread(page.next)));
+  recount();
+  return page;
+}
+
+// A mention may have been read in a followed thread that is too old for the first page.
+async function loadMentionedThreads() {
+  for (const m of unread.mentions) {
+    const key = streamKey(m.conversation, m.replyTo);
+    if (m.placement !== 'PLACEMENT_THREAD' || threads.has(key) || lookedUp.has(key) || !isUnseen(m)) continue;
+    const { thread } = await ask({ history: { conversation: m.conversation, after: m.replyTo - 1, limit: 1 } });
+    lookedUp.add(key);
+    thread.messages.forEach(note);
   }
 }
 
@@ -131,6 +169,7 @@ async function loadThreads() {
   if (!answer || mine !== unconfirmed) return;
   for (const m of answer.roots) mine.delete(streamKey(m.conversation, m.seq));
   for (const key of mine) threads.delete(key);
+  lookedUp.clear();
   recountSoon();
 }
 

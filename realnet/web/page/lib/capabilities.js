@@ -79,6 +79,9 @@ const CAPABILITIES = {
   userGroups: inForce(10),
 
   excludedForms: known(11), // -word excludes a word's forms rather than a prefix
+  partialSearch: known(11), // a slow search returns its results so far
+  unreadThreads: known(11), // the server can filter the list of threads
+  threadIndex: inForce(11), // that filter is fast however many threads the user follows
   roomReminders: inForce(11), // owners manage a room's recurring reminders, and an occurrence can be skipped
   holds: inForce(11), // holding scheduled items for review
   legacyOptions: inForce(11), // older bots and webhooks can keep their behaviour

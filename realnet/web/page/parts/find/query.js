@@ -93,6 +93,7 @@ export async function askFor(query) {
     ...query,
     ...(supports('forgivingSearch') && { forgiving: true }),
     ...(supports('excludedForms') && { excludeForms: true }),
+    ...(supports('partialSearch') && { partial: true }),
     ...(supports('searchAliases') && { aliases: aliasesOf(query.words) }),
   };
   const reply = await askNow({ search }).catch((error) => {

@@ -117,10 +117,13 @@ async function load(query) {
     hits.firstChild
       ? `${count(hits.childElementCount, 'message')}, newest first.`
       : `No ${found.next ? 'recent ' : ''}messages found.`,
-    found.indexed < index && ' Indexing is still in progress, so newer messages may be missing.',
-    adviceOn(query, hits.childElementCount),
+    found.stopped && ' This search is slow and has not reached the oldest messages yet.',
+    found.indexed < index &&
+      ` Indexing is still in progress, so ${found.building ? 'older' : 'newer'} messages may be missing.`,
+    !found.stopped && !found.building && adviceOn(query, hits.childElementCount),
   );
-  fill(more, found.next && button('Older messages', () => load({ ...query, before: found.next })));
+  const label = found.stopped ? 'Continue searching' : 'Older messages';
+  fill(more, found.next && button(label, () => load({ ...query, before: found.next })));
 }
 
 /** moveFocus lets Up and Down go through the field and the hits. @param {KeyboardEvent} event */

@@ -273,7 +273,7 @@ export class ThreadsView {
    */
   async #extend(roots, next) {
     const visit = this.#visit;
-    if (roots.length === 0) ({ roots, next } = await followedThreads(ask, next));
+    if (roots.length === 0) ({ roots, next } = await followedThreads(next));
     if (visit !== this.#visit) return;
     const withNews = roots.filter((m) => newReplies(m.conversation, m.seq));
     const rest = roots.filter((m) => !withNews.includes(m));
