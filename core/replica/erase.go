@@ -2,10 +2,7 @@ package replica
 
 import (
 	"fmt"
-	"time"
 
-	"parley/core/chat"
-	"parley/core/raft"
 )
 
 // erasure is all that a replica remembers of erasing. None of it is stored, and no list in it is changed in place, so a
@@ -41,17 +38,4 @@ func (e *erasure) summary(m *Machine) string {
 	}
 	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.entry, x.lookAt, w.piece, w.read.id,
 		w.entry, w.nextAt, w.walked)
-}
-
-// refusedPause is how long the leader waits after raft has not taken a step.
-const refusedPause = time.Second
-
-// proposeStep gives the position of the leader's own entry, or 0 if raft has not taken it.
-func proposeStep(m *Machine, cmd chat.Command, out *Output) raft.Index {
-	m.askForBallast(cmd, out)
-	m.proposeOwn(m.now, cmd, out)
-	if m.rout.Proposed.Refused != raft.NotRefused {
-		return 0
-	}
-	return m.rout.Proposed.First
 }

@@ -39,8 +39,9 @@ func (x *threadIndexer) deadline(m *Machine) time.Duration {
 }
 
 func (x *threadIndexer) pause(now time.Duration) {
+	const longest = 250 * time.Millisecond
 	x.entry = 0
-	x.nextAt = now + min(max(now-x.since, time.Millisecond), longestRest)
+	x.nextAt = now + min(max(now-x.since, time.Millisecond), longest)
 }
 
 func (x *threadIndexer) pending() *storeRead { return &x.read }
