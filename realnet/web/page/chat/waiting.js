@@ -59,7 +59,7 @@ export function countOf({ id }) {
   return sign ? Math.max(sign.unread, sign.mentions) : 0;
 }
 
-/** @param {Received.Message} m a mention */
+/** @param {import('./unread.js').Mention} m */
 export function isUnseen(m) {
   const sign = signs.conversations.get(m.conversation);
   return Boolean(sign && isNewMention(m, sign.c, { threads, seen }));
