@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-
 )
 
 // erasure is all that a replica remembers of erasing. None of it is stored, and no list in it is changed in place, so a
