@@ -53,7 +53,8 @@ type State struct {
 
 	sharedAlerts []*sharedAlert // by message
 
-	mail mailState // see Mail
+	threadBacklog rowSet[threadBacklog] // see ThreadIndex
+	mail          mailState             // see Mail
 
 	erasure erasure
 	reports []*report // the open ones, by position

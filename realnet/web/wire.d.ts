@@ -347,6 +347,7 @@ declare namespace Sent {
     notIn?: string;
     aliases?: string;
     excludeForms?: boolean;
+    partial?: boolean;
   };
 
   type RevokeInvite = {
@@ -474,6 +475,7 @@ declare namespace Sent {
     in?: Where;
     before?: number | `${bigint}`;
     limit?: number;
+    unread?: boolean;
   };
 
   type ListKind =
@@ -1217,6 +1219,8 @@ declare namespace Received {
     hits: Array<Hit>;
     next: number;
     indexed: number;
+    stopped: boolean;
+    building: boolean;
   };
 
   type Hit = {

@@ -7589,8 +7589,9 @@ type Search struct {
 	NotFrom string `protobuf:"bytes,900,opt,name=not_from,json=notFrom,proto3" json:"not_from,omitempty"` // authors to leave out, one on each line
 	NotIn   string `protobuf:"bytes,901,opt,name=not_in,json=notIn,proto3" json:"not_in,omitempty"`       // conversations to leave out, one on each line
 	Aliases string `protobuf:"bytes,902,opt,name=aliases,proto3" json:"aliases,omitempty"`                // each line has a word, a space, and the part of words for which it may stand
-	// A server whose hello names a level below 11 ignores the next one.
+	// A server whose hello names a level below 11 ignores the next two.
 	ExcludeForms  bool `protobuf:"varint,970,opt,name=exclude_forms,json=excludeForms,proto3" json:"exclude_forms,omitempty"` // -word excludes the word and its forms, instead of every word that starts with it
+	Partial       bool `protobuf:"varint,971,opt,name=partial,proto3" json:"partial,omitempty"`                               // a search that runs out of time returns its hits so far, instead of an error
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7723,12 +7724,21 @@ func (x *Search) GetExcludeForms() bool {
 	return false
 }
 
+func (x *Search) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
 // Found is a page of what a Search finds, newest first.
 type Found struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hits          []*Hit                 `protobuf:"bytes,1,rep,name=hits,proto3" json:"hits,omitempty"`
-	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`       // 0: no more
-	Indexed       uint64                 `protobuf:"varint,3,opt,name=indexed,proto3" json:"indexed,omitempty"` // the index knows the log up to here
+	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`         // 0: no more
+	Indexed       uint64                 `protobuf:"varint,3,opt,name=indexed,proto3" json:"indexed,omitempty"`   // the index knows the log up to here
+	Stopped       bool                   `protobuf:"varint,4,opt,name=stopped,proto3" json:"stopped,omitempty"`   // a partial search ran out of time; continue it with next
+	Building      bool                   `protobuf:"varint,5,opt,name=building,proto3" json:"building,omitempty"` // the index is being built, so older hits may be missing; indexed is 0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7784,6 +7794,81 @@ func (x *Found) GetIndexed() uint64 {
 	return 0
 }
 
+func (x *Found) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
+func (x *Found) GetBuilding() bool {
+	if x != nil {
+		return x.Building
+	}
+	return false
+}
+
+// IndexBuild is the progress of a server that is building its search index.
+type IndexBuild struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Done          uint64                 `protobuf:"varint,1,opt,name=done,proto3" json:"done,omitempty"` // log entries
+	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
+	LeftMs        int64                  `protobuf:"varint,3,opt,name=left_ms,json=leftMs,proto3" json:"left_ms,omitempty"` // estimated; 0: not known yet
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IndexBuild) Reset() {
+	*x = IndexBuild{}
+	mi := &file_parley_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IndexBuild) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IndexBuild) ProtoMessage() {}
+
+func (x *IndexBuild) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IndexBuild.ProtoReflect.Descriptor instead.
+func (*IndexBuild) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *IndexBuild) GetDone() uint64 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *IndexBuild) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *IndexBuild) GetLeftMs() int64 {
+	if x != nil {
+		return x.LeftMs
+	}
+	return 0
+}
+
 type Hit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Message       *Message               `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
@@ -7795,7 +7880,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7807,7 +7892,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7820,7 +7905,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Hit) GetMessage() *Message {
@@ -7854,7 +7939,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7866,7 +7951,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7879,7 +7964,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Block) GetName() string {
@@ -7898,7 +7983,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7910,7 +7995,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7923,7 +8008,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Unblock) GetName() string {
@@ -7941,7 +8026,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7953,7 +8038,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7966,7 +8051,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -7983,7 +8068,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7995,7 +8080,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8008,7 +8093,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -8057,7 +8142,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8069,7 +8154,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8082,7 +8167,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SetRole) GetName() string {
@@ -8115,7 +8200,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8127,7 +8212,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8140,7 +8225,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Suspend) GetName() string {
@@ -8159,7 +8244,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8171,7 +8256,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8184,7 +8269,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Resume) GetName() string {
@@ -8203,7 +8288,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8215,7 +8300,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8228,7 +8313,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -8250,7 +8335,7 @@ type CleanRooms struct {
 
 func (x *CleanRooms) Reset() {
 	*x = CleanRooms{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8262,7 +8347,7 @@ func (x *CleanRooms) String() string {
 func (*CleanRooms) ProtoMessage() {}
 
 func (x *CleanRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8275,7 +8360,7 @@ func (x *CleanRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
 func (*CleanRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CleanRooms) GetName() string {
@@ -8308,7 +8393,7 @@ type LeaveRooms struct {
 
 func (x *LeaveRooms) Reset() {
 	*x = LeaveRooms{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8320,7 +8405,7 @@ func (x *LeaveRooms) String() string {
 func (*LeaveRooms) ProtoMessage() {}
 
 func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8333,7 +8418,7 @@ func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
 func (*LeaveRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *LeaveRooms) GetInvitedBy() string {
@@ -8353,7 +8438,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8365,7 +8450,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8378,7 +8463,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -8396,7 +8481,7 @@ type ListInvites struct {
 
 func (x *ListInvites) Reset() {
 	*x = ListInvites{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8408,7 +8493,7 @@ func (x *ListInvites) String() string {
 func (*ListInvites) ProtoMessage() {}
 
 func (x *ListInvites) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8421,7 +8506,7 @@ func (x *ListInvites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
 func (*ListInvites) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 type InviteList struct {
@@ -8433,7 +8518,7 @@ type InviteList struct {
 
 func (x *InviteList) Reset() {
 	*x = InviteList{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8445,7 +8530,7 @@ func (x *InviteList) String() string {
 func (*InviteList) ProtoMessage() {}
 
 func (x *InviteList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8458,7 +8543,7 @@ func (x *InviteList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
 func (*InviteList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *InviteList) GetOpen() []*OpenInvite {
@@ -8482,7 +8567,7 @@ type OpenInvite struct {
 
 func (x *OpenInvite) Reset() {
 	*x = OpenInvite{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8494,7 +8579,7 @@ func (x *OpenInvite) String() string {
 func (*OpenInvite) ProtoMessage() {}
 
 func (x *OpenInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8507,7 +8592,7 @@ func (x *OpenInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
 func (*OpenInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *OpenInvite) GetHash() []byte {
@@ -8563,7 +8648,7 @@ type ListDevices struct {
 
 func (x *ListDevices) Reset() {
 	*x = ListDevices{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8575,7 +8660,7 @@ func (x *ListDevices) String() string {
 func (*ListDevices) ProtoMessage() {}
 
 func (x *ListDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8588,7 +8673,7 @@ func (x *ListDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevices.ProtoReflect.Descriptor instead.
 func (*ListDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ListDevices) GetName() string {
@@ -8608,7 +8693,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8620,7 +8705,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8633,7 +8718,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DeviceList) GetName() string {
@@ -8664,7 +8749,7 @@ type Device struct {
 
 func (x *Device) Reset() {
 	*x = Device{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8676,7 +8761,7 @@ func (x *Device) String() string {
 func (*Device) ProtoMessage() {}
 
 func (x *Device) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8689,7 +8774,7 @@ func (x *Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Device.ProtoReflect.Descriptor instead.
 func (*Device) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Device) GetId() []byte {
@@ -8745,7 +8830,7 @@ type EndDevices struct {
 
 func (x *EndDevices) Reset() {
 	*x = EndDevices{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8757,7 +8842,7 @@ func (x *EndDevices) String() string {
 func (*EndDevices) ProtoMessage() {}
 
 func (x *EndDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8770,7 +8855,7 @@ func (x *EndDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndDevices.ProtoReflect.Descriptor instead.
 func (*EndDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *EndDevices) GetName() string {
@@ -8805,7 +8890,7 @@ type CreateReset struct {
 
 func (x *CreateReset) Reset() {
 	*x = CreateReset{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8817,7 +8902,7 @@ func (x *CreateReset) String() string {
 func (*CreateReset) ProtoMessage() {}
 
 func (x *CreateReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8830,7 +8915,7 @@ func (x *CreateReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateReset.ProtoReflect.Descriptor instead.
 func (*CreateReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CreateReset) GetName() string {
@@ -8865,7 +8950,7 @@ type UseReset struct {
 
 func (x *UseReset) Reset() {
 	*x = UseReset{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8877,7 +8962,7 @@ func (x *UseReset) String() string {
 func (*UseReset) ProtoMessage() {}
 
 func (x *UseReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8890,7 +8975,7 @@ func (x *UseReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseReset.ProtoReflect.Descriptor instead.
 func (*UseReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *UseReset) GetName() string {
@@ -8923,7 +9008,7 @@ type ListAllRooms struct {
 
 func (x *ListAllRooms) Reset() {
 	*x = ListAllRooms{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8935,7 +9020,7 @@ func (x *ListAllRooms) String() string {
 func (*ListAllRooms) ProtoMessage() {}
 
 func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8948,7 +9033,7 @@ func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRooms.ProtoReflect.Descriptor instead.
 func (*ListAllRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ListAllRooms) GetAfter() uint64 {
@@ -8968,7 +9053,7 @@ type RoomList struct {
 
 func (x *RoomList) Reset() {
 	*x = RoomList{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8980,7 +9065,7 @@ func (x *RoomList) String() string {
 func (*RoomList) ProtoMessage() {}
 
 func (x *RoomList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8993,7 +9078,7 @@ func (x *RoomList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomList.ProtoReflect.Descriptor instead.
 func (*RoomList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RoomList) GetRooms() []*RoomOverview {
@@ -9026,7 +9111,7 @@ type RoomOverview struct {
 
 func (x *RoomOverview) Reset() {
 	*x = RoomOverview{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9038,7 +9123,7 @@ func (x *RoomOverview) String() string {
 func (*RoomOverview) ProtoMessage() {}
 
 func (x *RoomOverview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9051,7 +9136,7 @@ func (x *RoomOverview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomOverview.ProtoReflect.Descriptor instead.
 func (*RoomOverview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RoomOverview) GetId() uint64 {
@@ -9122,7 +9207,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9134,7 +9219,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9147,7 +9232,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Where) GetName() string {
@@ -9178,7 +9263,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9190,7 +9275,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9203,7 +9288,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -9259,7 +9344,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9271,7 +9356,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9284,7 +9369,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -9318,7 +9403,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9330,7 +9415,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9343,7 +9428,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -9371,7 +9456,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9383,7 +9468,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9396,7 +9481,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -9432,7 +9517,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9444,7 +9529,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9457,7 +9542,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -9499,7 +9584,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9511,7 +9596,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9524,7 +9609,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -9557,7 +9642,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9569,7 +9654,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9582,7 +9667,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -9625,7 +9710,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9637,7 +9722,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9650,7 +9735,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -9842,7 +9927,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9854,7 +9939,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9867,7 +9952,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -9924,7 +10009,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9936,7 +10021,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9949,7 +10034,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -9994,7 +10079,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10006,7 +10091,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10019,7 +10104,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *React) GetIn() *Where {
@@ -10061,7 +10146,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10073,7 +10158,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10086,7 +10171,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Pin) GetIn() *Where {
@@ -10121,7 +10206,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10133,7 +10218,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10146,7 +10231,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Follow) GetIn() *Where {
@@ -10182,7 +10267,7 @@ type MarkThread struct {
 
 func (x *MarkThread) Reset() {
 	*x = MarkThread{}
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10194,7 +10279,7 @@ func (x *MarkThread) String() string {
 func (*MarkThread) ProtoMessage() {}
 
 func (x *MarkThread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10207,7 +10292,7 @@ func (x *MarkThread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkThread.ProtoReflect.Descriptor instead.
 func (*MarkThread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{104}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *MarkThread) GetIn() *Where {
@@ -10250,7 +10335,7 @@ type SetProfile struct {
 
 func (x *SetProfile) Reset() {
 	*x = SetProfile{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10262,7 +10347,7 @@ func (x *SetProfile) String() string {
 func (*SetProfile) ProtoMessage() {}
 
 func (x *SetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10275,7 +10360,7 @@ func (x *SetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProfile.ProtoReflect.Descriptor instead.
 func (*SetProfile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SetProfile) GetParts() uint32 {
@@ -10317,7 +10402,7 @@ type ConfigureRoom struct {
 
 func (x *ConfigureRoom) Reset() {
 	*x = ConfigureRoom{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10329,7 +10414,7 @@ func (x *ConfigureRoom) String() string {
 func (*ConfigureRoom) ProtoMessage() {}
 
 func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10342,7 +10427,7 @@ func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigureRoom.ProtoReflect.Descriptor instead.
 func (*ConfigureRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ConfigureRoom) GetOp() ConfigureOp {
@@ -10382,7 +10467,7 @@ type ChangeUserGroup struct {
 
 func (x *ChangeUserGroup) Reset() {
 	*x = ChangeUserGroup{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10394,7 +10479,7 @@ func (x *ChangeUserGroup) String() string {
 func (*ChangeUserGroup) ProtoMessage() {}
 
 func (x *ChangeUserGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10407,7 +10492,7 @@ func (x *ChangeUserGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserGroup.ProtoReflect.Descriptor instead.
 func (*ChangeUserGroup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ChangeUserGroup) GetOp() UserGroupOp {
@@ -10469,7 +10554,7 @@ type ListUserGroups struct {
 
 func (x *ListUserGroups) Reset() {
 	*x = ListUserGroups{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10481,7 +10566,7 @@ func (x *ListUserGroups) String() string {
 func (*ListUserGroups) ProtoMessage() {}
 
 func (x *ListUserGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10494,7 +10579,7 @@ func (x *ListUserGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUserGroups.ProtoReflect.Descriptor instead.
 func (*ListUserGroups) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ListUserGroups) GetAfter() string {
@@ -10521,7 +10606,7 @@ type UserGroupList struct {
 
 func (x *UserGroupList) Reset() {
 	*x = UserGroupList{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10533,7 +10618,7 @@ func (x *UserGroupList) String() string {
 func (*UserGroupList) ProtoMessage() {}
 
 func (x *UserGroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10546,7 +10631,7 @@ func (x *UserGroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroupList.ProtoReflect.Descriptor instead.
 func (*UserGroupList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *UserGroupList) GetList() []*UserGroup {
@@ -10581,7 +10666,7 @@ type UserGroup struct {
 
 func (x *UserGroup) Reset() {
 	*x = UserGroup{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10593,7 +10678,7 @@ func (x *UserGroup) String() string {
 func (*UserGroup) ProtoMessage() {}
 
 func (x *UserGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10606,7 +10691,7 @@ func (x *UserGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroup.ProtoReflect.Descriptor instead.
 func (*UserGroup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *UserGroup) GetId() uint64 {
@@ -10690,7 +10775,7 @@ type UserGroupMember struct {
 
 func (x *UserGroupMember) Reset() {
 	*x = UserGroupMember{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10702,7 +10787,7 @@ func (x *UserGroupMember) String() string {
 func (*UserGroupMember) ProtoMessage() {}
 
 func (x *UserGroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10715,7 +10800,7 @@ func (x *UserGroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroupMember.ProtoReflect.Descriptor instead.
 func (*UserGroupMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *UserGroupMember) GetUid() uint64 {
@@ -10751,7 +10836,7 @@ type SetRoomOption struct {
 
 func (x *SetRoomOption) Reset() {
 	*x = SetRoomOption{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10763,7 +10848,7 @@ func (x *SetRoomOption) String() string {
 func (*SetRoomOption) ProtoMessage() {}
 
 func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10776,7 +10861,7 @@ func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoomOption.ProtoReflect.Descriptor instead.
 func (*SetRoomOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *SetRoomOption) GetRoom() *Where {
@@ -10810,7 +10895,7 @@ type SetChoice struct {
 
 func (x *SetChoice) Reset() {
 	*x = SetChoice{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10822,7 +10907,7 @@ func (x *SetChoice) String() string {
 func (*SetChoice) ProtoMessage() {}
 
 func (x *SetChoice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10835,7 +10920,7 @@ func (x *SetChoice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetChoice.ProtoReflect.Descriptor instead.
 func (*SetChoice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SetChoice) GetKey() string {
@@ -10860,7 +10945,7 @@ type ListChoices struct {
 
 func (x *ListChoices) Reset() {
 	*x = ListChoices{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10872,7 +10957,7 @@ func (x *ListChoices) String() string {
 func (*ListChoices) ProtoMessage() {}
 
 func (x *ListChoices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10885,7 +10970,7 @@ func (x *ListChoices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChoices.ProtoReflect.Descriptor instead.
 func (*ListChoices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 type ChoiceList struct {
@@ -10898,7 +10983,7 @@ type ChoiceList struct {
 
 func (x *ChoiceList) Reset() {
 	*x = ChoiceList{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10910,7 +10995,7 @@ func (x *ChoiceList) String() string {
 func (*ChoiceList) ProtoMessage() {}
 
 func (x *ChoiceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10923,7 +11008,7 @@ func (x *ChoiceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChoiceList.ProtoReflect.Descriptor instead.
 func (*ChoiceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ChoiceList) GetList() []*Choice {
@@ -10950,7 +11035,7 @@ type Choice struct {
 
 func (x *Choice) Reset() {
 	*x = Choice{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10962,7 +11047,7 @@ func (x *Choice) String() string {
 func (*Choice) ProtoMessage() {}
 
 func (x *Choice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10975,7 +11060,7 @@ func (x *Choice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Choice.ProtoReflect.Descriptor instead.
 func (*Choice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Choice) GetKey() string {
@@ -11005,7 +11090,7 @@ type Section struct {
 
 func (x *Section) Reset() {
 	*x = Section{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11017,7 +11102,7 @@ func (x *Section) String() string {
 func (*Section) ProtoMessage() {}
 
 func (x *Section) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11030,7 +11115,7 @@ func (x *Section) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Section.ProtoReflect.Descriptor instead.
 func (*Section) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Section) GetId() uint64 {
@@ -11075,7 +11160,7 @@ type ChangeSidebar struct {
 
 func (x *ChangeSidebar) Reset() {
 	*x = ChangeSidebar{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11087,7 +11172,7 @@ func (x *ChangeSidebar) String() string {
 func (*ChangeSidebar) ProtoMessage() {}
 
 func (x *ChangeSidebar) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11100,7 +11185,7 @@ func (x *ChangeSidebar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSidebar.ProtoReflect.Descriptor instead.
 func (*ChangeSidebar) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ChangeSidebar) GetOp() SidebarOp {
@@ -11145,13 +11230,14 @@ type ListMessages struct {
 	In            *Where                 `protobuf:"bytes,2,opt,name=in,proto3" json:"in,omitempty"` // pins and files
 	Before        uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"`
 	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Unread        bool                   `protobuf:"varint,5,opt,name=unread,proto3" json:"unread,omitempty"` // only followed threads with unread replies. A server whose hello names a level below 11 ignores it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11163,7 +11249,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11176,7 +11262,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -11207,6 +11293,13 @@ func (x *ListMessages) GetLimit() uint32 {
 	return 0
 }
 
+func (x *ListMessages) GetUnread() bool {
+	if x != nil {
+		return x.Unread
+	}
+	return false
+}
+
 type ListPeople struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
@@ -11218,7 +11311,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11230,7 +11323,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11243,7 +11336,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -11277,7 +11370,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11289,7 +11382,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11302,7 +11395,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *People) GetList() []*Person {
@@ -11339,7 +11432,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11351,7 +11444,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11364,7 +11457,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -11461,7 +11554,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11473,7 +11566,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11486,7 +11579,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -11515,7 +11608,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11527,7 +11620,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11540,7 +11633,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -11590,7 +11683,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11602,7 +11695,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11615,7 +11708,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -11700,7 +11793,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11712,7 +11805,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11725,7 +11818,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -11767,7 +11860,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11779,7 +11872,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11792,7 +11885,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -11838,7 +11931,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11850,7 +11943,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11863,7 +11956,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -11970,7 +12063,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11982,7 +12075,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11995,7 +12088,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -12035,7 +12128,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12047,7 +12140,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12060,7 +12153,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -12085,7 +12178,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12097,7 +12190,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12110,7 +12203,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -12179,7 +12272,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12191,7 +12284,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12204,7 +12297,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -12316,7 +12409,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12328,7 +12421,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12341,7 +12434,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -12370,7 +12463,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12382,7 +12475,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12395,7 +12488,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Member) GetId() uint64 {
@@ -12447,7 +12540,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12459,7 +12552,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12472,7 +12565,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -12656,7 +12749,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12668,7 +12761,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12681,7 +12774,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -12984,7 +13077,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12996,7 +13089,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13009,7 +13102,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Result) GetCode() string {
@@ -13149,7 +13242,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13161,7 +13254,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13174,7 +13267,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Page) GetNames() []string {
@@ -13212,7 +13305,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13224,7 +13317,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13237,7 +13330,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -13345,7 +13438,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13357,7 +13450,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13370,7 +13463,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -13493,7 +13586,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13505,7 +13598,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13518,7 +13611,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -13678,7 +13771,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13690,7 +13783,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13703,7 +13796,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -13778,7 +13871,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13790,7 +13883,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13803,7 +13896,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -13883,7 +13976,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13895,7 +13988,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13908,7 +14001,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -14060,7 +14153,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14072,7 +14165,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14085,7 +14178,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -14147,7 +14240,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14159,7 +14252,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14172,7 +14265,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -14251,6 +14344,7 @@ type StatusReply struct {
 	Mail             *MailStatus            `protobuf:"bytes,1250,opt,name=mail,proto3" json:"mail,omitempty"` // absent if email is off
 	Scheduled        *ScheduledStatus       `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	IndexBuild       *IndexBuild            `protobuf:"bytes,1230,opt,name=index_build,json=indexBuild,proto3" json:"index_build,omitempty"` // none: the search index is complete or unavailable
 	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
 	NoLegacy         string                 `protobuf:"bytes,970,opt,name=no_legacy,json=noLegacy,proto3" json:"no_legacy,omitempty"`                         // the value of its --no-legacy flag
 	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`               // the newest feature level that it knows; 0: one below 9, or details are hidden
@@ -14269,7 +14363,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14281,7 +14375,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14294,7 +14388,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -14710,6 +14804,13 @@ func (x *StatusReply) GetErasure() *ErasureStatus {
 	return nil
 }
 
+func (x *StatusReply) GetIndexBuild() *IndexBuild {
+	if x != nil {
+		return x.IndexBuild
+	}
+	return nil
+}
+
 func (x *StatusReply) GetPosts() *PostCounts {
 	if x != nil {
 		return x.Posts
@@ -14807,7 +14908,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14819,7 +14920,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14832,7 +14933,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -14886,7 +14987,7 @@ type OldName struct {
 
 func (x *OldName) Reset() {
 	*x = OldName{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14898,7 +14999,7 @@ func (x *OldName) String() string {
 func (*OldName) ProtoMessage() {}
 
 func (x *OldName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14911,7 +15012,7 @@ func (x *OldName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldName.ProtoReflect.Descriptor instead.
 func (*OldName) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *OldName) GetName() string {
@@ -14964,7 +15065,7 @@ type RevokeDomainRequest struct {
 
 func (x *RevokeDomainRequest) Reset() {
 	*x = RevokeDomainRequest{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14976,7 +15077,7 @@ func (x *RevokeDomainRequest) String() string {
 func (*RevokeDomainRequest) ProtoMessage() {}
 
 func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14989,7 +15090,7 @@ func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 type RevokeDomainReply struct {
@@ -15003,7 +15104,7 @@ type RevokeDomainReply struct {
 
 func (x *RevokeDomainReply) Reset() {
 	*x = RevokeDomainReply{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15015,7 +15116,7 @@ func (x *RevokeDomainReply) String() string {
 func (*RevokeDomainReply) ProtoMessage() {}
 
 func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15028,7 +15129,7 @@ func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
 func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *RevokeDomainReply) GetDone() []string {
@@ -15065,7 +15166,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15077,7 +15178,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15090,7 +15191,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -15144,7 +15245,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15156,7 +15257,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15169,7 +15270,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -15232,7 +15333,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15244,7 +15345,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15257,7 +15358,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -15303,7 +15404,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15315,7 +15416,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15328,7 +15429,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -15484,7 +15585,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15496,7 +15597,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15509,7 +15610,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -15548,7 +15649,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15560,7 +15661,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15573,7 +15674,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 type UpgradeRequest struct {
@@ -15584,7 +15685,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15596,7 +15697,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15609,7 +15710,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 type UpgradeReply struct {
@@ -15621,7 +15722,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15633,7 +15734,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15646,7 +15747,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -15667,7 +15768,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15679,7 +15780,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15692,7 +15793,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -15722,7 +15823,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15734,7 +15835,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15747,7 +15848,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -15793,7 +15894,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15805,7 +15906,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15818,7 +15919,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *File) GetKey() string {
@@ -15884,7 +15985,7 @@ type Repeat struct {
 
 func (x *Repeat) Reset() {
 	*x = Repeat{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15896,7 +15997,7 @@ func (x *Repeat) String() string {
 func (*Repeat) ProtoMessage() {}
 
 func (x *Repeat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15909,7 +16010,7 @@ func (x *Repeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repeat.ProtoReflect.Descriptor instead.
 func (*Repeat) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *Repeat) GetZone() string {
@@ -15974,7 +16075,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15986,7 +16087,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15999,7 +16100,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *Schedule) GetKind() ScheduledKind {
@@ -16093,7 +16194,7 @@ type ChangeScheduled struct {
 
 func (x *ChangeScheduled) Reset() {
 	*x = ChangeScheduled{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16105,7 +16206,7 @@ func (x *ChangeScheduled) String() string {
 func (*ChangeScheduled) ProtoMessage() {}
 
 func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16118,7 +16219,7 @@ func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeScheduled.ProtoReflect.Descriptor instead.
 func (*ChangeScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ChangeScheduled) GetId() uint64 {
@@ -16174,7 +16275,7 @@ type ManageScheduled struct {
 
 func (x *ManageScheduled) Reset() {
 	*x = ManageScheduled{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16186,7 +16287,7 @@ func (x *ManageScheduled) String() string {
 func (*ManageScheduled) ProtoMessage() {}
 
 func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16199,7 +16300,7 @@ func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageScheduled.ProtoReflect.Descriptor instead.
 func (*ManageScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *ManageScheduled) GetId() uint64 {
@@ -16233,7 +16334,7 @@ type HoldScheduled struct {
 
 func (x *HoldScheduled) Reset() {
 	*x = HoldScheduled{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16245,7 +16346,7 @@ func (x *HoldScheduled) String() string {
 func (*HoldScheduled) ProtoMessage() {}
 
 func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16258,7 +16359,7 @@ func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldScheduled.ProtoReflect.Descriptor instead.
 func (*HoldScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *HoldScheduled) GetName() string {
@@ -16278,7 +16379,7 @@ type ListScheduled struct {
 
 func (x *ListScheduled) Reset() {
 	*x = ListScheduled{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16290,7 +16391,7 @@ func (x *ListScheduled) String() string {
 func (*ListScheduled) ProtoMessage() {}
 
 func (x *ListScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16303,7 +16404,7 @@ func (x *ListScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduled.ProtoReflect.Descriptor instead.
 func (*ListScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ListScheduled) GetAfter() uint64 {
@@ -16335,7 +16436,7 @@ type ManageReminder struct {
 
 func (x *ManageReminder) Reset() {
 	*x = ManageReminder{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16347,7 +16448,7 @@ func (x *ManageReminder) String() string {
 func (*ManageReminder) ProtoMessage() {}
 
 func (x *ManageReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16360,7 +16461,7 @@ func (x *ManageReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageReminder.ProtoReflect.Descriptor instead.
 func (*ManageReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ManageReminder) GetId() uint64 {
@@ -16411,7 +16512,7 @@ type ListRoomReminders struct {
 
 func (x *ListRoomReminders) Reset() {
 	*x = ListRoomReminders{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16423,7 +16524,7 @@ func (x *ListRoomReminders) String() string {
 func (*ListRoomReminders) ProtoMessage() {}
 
 func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16436,7 +16537,7 @@ func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomReminders.ProtoReflect.Descriptor instead.
 func (*ListRoomReminders) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ListRoomReminders) GetRoom() *Where {
@@ -16470,7 +16571,7 @@ type ScheduledList struct {
 
 func (x *ScheduledList) Reset() {
 	*x = ScheduledList{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16482,7 +16583,7 @@ func (x *ScheduledList) String() string {
 func (*ScheduledList) ProtoMessage() {}
 
 func (x *ScheduledList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16495,7 +16596,7 @@ func (x *ScheduledList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
 func (*ScheduledList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ScheduledList) GetList() []*Scheduled {
@@ -16540,7 +16641,7 @@ type Scheduled struct {
 
 func (x *Scheduled) Reset() {
 	*x = Scheduled{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16552,7 +16653,7 @@ func (x *Scheduled) String() string {
 func (*Scheduled) ProtoMessage() {}
 
 func (x *Scheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16565,7 +16666,7 @@ func (x *Scheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
 func (*Scheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *Scheduled) GetId() uint64 {
@@ -16722,7 +16823,7 @@ type ScheduledStatus struct {
 
 func (x *ScheduledStatus) Reset() {
 	*x = ScheduledStatus{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16734,7 +16835,7 @@ func (x *ScheduledStatus) String() string {
 func (*ScheduledStatus) ProtoMessage() {}
 
 func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16747,7 +16848,7 @@ func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
 func (*ScheduledStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ScheduledStatus) GetWaiting() int64 {
@@ -16800,7 +16901,7 @@ type LogSurvey struct {
 
 func (x *LogSurvey) Reset() {
 	*x = LogSurvey{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16812,7 +16913,7 @@ func (x *LogSurvey) String() string {
 func (*LogSurvey) ProtoMessage() {}
 
 func (x *LogSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16825,7 +16926,7 @@ func (x *LogSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogSurvey.ProtoReflect.Descriptor instead.
 func (*LogSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *LogSurvey) GetId() uint64 {
@@ -16883,7 +16984,7 @@ type HistoryCheck struct {
 
 func (x *HistoryCheck) Reset() {
 	*x = HistoryCheck{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16895,7 +16996,7 @@ func (x *HistoryCheck) String() string {
 func (*HistoryCheck) ProtoMessage() {}
 
 func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16908,7 +17009,7 @@ func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCheck.ProtoReflect.Descriptor instead.
 func (*HistoryCheck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *HistoryCheck) GetEntry() uint64 {
@@ -16951,7 +17052,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16963,7 +17064,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16976,7 +17077,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -17011,7 +17112,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17023,7 +17124,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17036,7 +17137,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -17062,7 +17163,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17074,7 +17175,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17087,7 +17188,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -17108,7 +17209,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17120,7 +17221,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17133,7 +17234,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -17168,7 +17269,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17180,7 +17281,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17193,7 +17294,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -17229,7 +17330,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17241,7 +17342,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17254,7 +17355,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -17294,7 +17395,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17306,7 +17407,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17319,7 +17420,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -17338,7 +17439,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17350,7 +17451,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17363,7 +17464,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -17387,7 +17488,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17399,7 +17500,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17412,7 +17513,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -17468,7 +17569,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17480,7 +17581,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17493,7 +17594,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -17528,7 +17629,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17540,7 +17641,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17553,7 +17654,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -17582,7 +17683,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17594,7 +17695,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17607,7 +17708,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -17650,7 +17751,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17662,7 +17763,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17675,7 +17776,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -17709,7 +17810,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17721,7 +17822,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17734,7 +17835,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -17760,7 +17861,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17772,7 +17873,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17785,7 +17886,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -17814,7 +17915,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17826,7 +17927,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17839,7 +17940,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -17922,7 +18023,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17934,7 +18035,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17947,7 +18048,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -17995,7 +18096,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18007,7 +18108,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18020,7 +18121,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -18181,7 +18282,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18193,7 +18294,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18206,7 +18307,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -18234,7 +18335,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18246,7 +18347,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18259,7 +18360,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -18292,7 +18393,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18304,7 +18405,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18317,7 +18418,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -18336,7 +18437,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18348,7 +18449,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18361,7 +18462,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -18382,7 +18483,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18394,7 +18495,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18407,7 +18508,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -18441,7 +18542,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18453,7 +18554,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18466,7 +18567,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -18492,7 +18593,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18504,7 +18605,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18517,7 +18618,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -18535,7 +18636,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18547,7 +18648,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18560,7 +18661,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 type OutsideReply struct {
@@ -18581,7 +18682,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18593,7 +18694,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18606,7 +18707,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -18695,7 +18796,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18707,7 +18808,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18720,7 +18821,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -18789,7 +18890,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18801,7 +18902,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18814,7 +18915,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -18897,7 +18998,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18909,7 +19010,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18922,7 +19023,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -18996,7 +19097,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19008,7 +19109,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19021,7 +19122,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -19083,7 +19184,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19095,7 +19196,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19108,7 +19209,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -19135,7 +19236,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19147,7 +19248,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19160,7 +19261,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -19186,7 +19287,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19198,7 +19299,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19211,7 +19312,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -19228,7 +19329,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19240,7 +19341,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19253,7 +19354,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -19299,7 +19400,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19311,7 +19412,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19324,7 +19425,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 type ShowNotify struct {
@@ -19335,7 +19436,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19347,7 +19448,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19360,7 +19461,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -19372,7 +19473,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19384,7 +19485,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19397,7 +19498,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 type NotifyState struct {
@@ -19415,7 +19516,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19427,7 +19528,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19440,7 +19541,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -19502,7 +19603,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19514,7 +19615,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19527,7 +19628,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -19556,7 +19657,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19568,7 +19669,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19581,7 +19682,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -19628,7 +19729,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19640,7 +19741,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19653,7 +19754,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -19715,7 +19816,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19727,7 +19828,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19740,7 +19841,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -19768,7 +19869,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19780,7 +19881,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19793,7 +19894,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -19827,7 +19928,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19839,7 +19940,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19852,7 +19953,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -19879,7 +19980,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19891,7 +19992,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19904,7 +20005,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -19931,7 +20032,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19943,7 +20044,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19956,7 +20057,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 type EraseUser struct {
@@ -19969,7 +20070,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19981,7 +20082,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19994,7 +20095,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *EraseUser) GetName() string {
@@ -20022,7 +20123,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20034,7 +20135,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20047,7 +20148,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -20080,7 +20181,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20092,7 +20193,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20105,7 +20206,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -20128,7 +20229,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20140,7 +20241,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20153,7 +20254,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -20201,7 +20302,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20213,7 +20314,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20226,7 +20327,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -20257,7 +20358,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20269,7 +20370,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20282,7 +20383,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -20346,7 +20447,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20358,7 +20459,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20371,7 +20472,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -20460,7 +20561,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20472,7 +20573,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20485,7 +20586,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -20506,7 +20607,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20518,7 +20619,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20531,7 +20632,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -20568,7 +20669,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20580,7 +20681,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20593,7 +20694,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -20641,7 +20742,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20653,7 +20754,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20666,7 +20767,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -20693,7 +20794,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20705,7 +20806,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20718,7 +20819,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -20748,7 +20849,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20760,7 +20861,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20773,7 +20874,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -20833,7 +20934,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20845,7 +20946,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20858,7 +20959,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -20957,7 +21058,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20969,7 +21070,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20982,7 +21083,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -21015,7 +21116,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21027,7 +21128,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21040,7 +21141,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -21059,7 +21160,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21071,7 +21172,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21084,7 +21185,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -21103,7 +21204,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21115,7 +21216,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21128,7 +21229,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -21156,7 +21257,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21168,7 +21269,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21181,7 +21282,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -21266,7 +21367,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21278,7 +21379,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21291,7 +21392,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -21326,7 +21427,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21338,7 +21439,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21351,7 +21452,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -21384,7 +21485,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21396,7 +21497,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21409,7 +21510,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *Offboard) GetName() string {
@@ -21471,7 +21572,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21483,7 +21584,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21496,7 +21597,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -21543,7 +21644,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21555,7 +21656,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21568,7 +21669,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -21729,7 +21830,7 @@ type LeftReminder struct {
 
 func (x *LeftReminder) Reset() {
 	*x = LeftReminder{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21741,7 +21842,7 @@ func (x *LeftReminder) String() string {
 func (*LeftReminder) ProtoMessage() {}
 
 func (x *LeftReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21754,7 +21855,7 @@ func (x *LeftReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
 func (*LeftReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *LeftReminder) GetId() uint64 {
@@ -21782,7 +21883,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21794,7 +21895,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21807,7 +21908,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *CreateBot) GetName() string {
@@ -21834,7 +21935,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21846,7 +21947,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21859,7 +21960,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -21887,7 +21988,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21899,7 +22000,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21912,7 +22013,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -21948,7 +22049,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21960,7 +22061,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21973,7 +22074,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -22018,7 +22119,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22030,7 +22131,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22043,7 +22144,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -22092,7 +22193,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22104,7 +22205,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22117,7 +22218,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -22142,7 +22243,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22154,7 +22255,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22167,7 +22268,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 type ImportSiteReply struct {
@@ -22179,7 +22280,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22191,7 +22292,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22204,7 +22305,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{255}
+	return file_parley_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -22224,7 +22325,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22236,7 +22337,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22249,7 +22350,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{256}
+	return file_parley_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -22275,7 +22376,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22287,7 +22388,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22300,7 +22401,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{257}
+	return file_parley_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -22319,7 +22420,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22331,7 +22432,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22344,7 +22445,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{258}
+	return file_parley_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -22367,7 +22468,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22379,7 +22480,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22392,7 +22493,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{259}
+	return file_parley_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -22434,7 +22535,7 @@ type MailRequest struct {
 
 func (x *MailRequest) Reset() {
 	*x = MailRequest{}
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22446,7 +22547,7 @@ func (x *MailRequest) String() string {
 func (*MailRequest) ProtoMessage() {}
 
 func (x *MailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22459,7 +22560,7 @@ func (x *MailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailRequest.ProtoReflect.Descriptor instead.
 func (*MailRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{260}
+	return file_parley_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *MailRequest) GetTestTo() string {
@@ -22495,7 +22596,7 @@ type MailReply struct {
 
 func (x *MailReply) Reset() {
 	*x = MailReply{}
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22507,7 +22608,7 @@ func (x *MailReply) String() string {
 func (*MailReply) ProtoMessage() {}
 
 func (x *MailReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22520,7 +22621,7 @@ func (x *MailReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailReply.ProtoReflect.Descriptor instead.
 func (*MailReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{261}
+	return file_parley_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *MailReply) GetRelay() []byte {
@@ -22563,7 +22664,7 @@ type MailTrial struct {
 
 func (x *MailTrial) Reset() {
 	*x = MailTrial{}
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22575,7 +22676,7 @@ func (x *MailTrial) String() string {
 func (*MailTrial) ProtoMessage() {}
 
 func (x *MailTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22588,7 +22689,7 @@ func (x *MailTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailTrial.ProtoReflect.Descriptor instead.
 func (*MailTrial) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{262}
+	return file_parley_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *MailTrial) GetServer() uint64 {
@@ -22622,7 +22723,7 @@ type SetEmail struct {
 
 func (x *SetEmail) Reset() {
 	*x = SetEmail{}
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22634,7 +22735,7 @@ func (x *SetEmail) String() string {
 func (*SetEmail) ProtoMessage() {}
 
 func (x *SetEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22647,7 +22748,7 @@ func (x *SetEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmail.ProtoReflect.Descriptor instead.
 func (*SetEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{263}
+	return file_parley_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *SetEmail) GetAddress() string {
@@ -22667,7 +22768,7 @@ type ConfirmEmail struct {
 
 func (x *ConfirmEmail) Reset() {
 	*x = ConfirmEmail{}
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22679,7 +22780,7 @@ func (x *ConfirmEmail) String() string {
 func (*ConfirmEmail) ProtoMessage() {}
 
 func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22692,7 +22793,7 @@ func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmEmail.ProtoReflect.Descriptor instead.
 func (*ConfirmEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{264}
+	return file_parley_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *ConfirmEmail) GetHash() []byte {
@@ -22712,7 +22813,7 @@ type RemoveEmail struct {
 
 func (x *RemoveEmail) Reset() {
 	*x = RemoveEmail{}
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22724,7 +22825,7 @@ func (x *RemoveEmail) String() string {
 func (*RemoveEmail) ProtoMessage() {}
 
 func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22737,7 +22838,7 @@ func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmail.ProtoReflect.Descriptor instead.
 func (*RemoveEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{265}
+	return file_parley_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *RemoveEmail) GetName() string {
@@ -22757,7 +22858,7 @@ type SetEmailNotify struct {
 
 func (x *SetEmailNotify) Reset() {
 	*x = SetEmailNotify{}
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[267]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22769,7 +22870,7 @@ func (x *SetEmailNotify) String() string {
 func (*SetEmailNotify) ProtoMessage() {}
 
 func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[267]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22782,7 +22883,7 @@ func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmailNotify.ProtoReflect.Descriptor instead.
 func (*SetEmailNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{266}
+	return file_parley_proto_rawDescGZIP(), []int{267}
 }
 
 func (x *SetEmailNotify) GetOn() bool {
@@ -22807,7 +22908,7 @@ type MailInvite struct {
 
 func (x *MailInvite) Reset() {
 	*x = MailInvite{}
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[268]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22819,7 +22920,7 @@ func (x *MailInvite) String() string {
 func (*MailInvite) ProtoMessage() {}
 
 func (x *MailInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[268]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22832,7 +22933,7 @@ func (x *MailInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailInvite.ProtoReflect.Descriptor instead.
 func (*MailInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{267}
+	return file_parley_proto_rawDescGZIP(), []int{268}
 }
 
 func (x *MailInvite) GetAddress() string {
@@ -22886,7 +22987,7 @@ type ShowEmail struct {
 
 func (x *ShowEmail) Reset() {
 	*x = ShowEmail{}
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[269]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22898,7 +22999,7 @@ func (x *ShowEmail) String() string {
 func (*ShowEmail) ProtoMessage() {}
 
 func (x *ShowEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[269]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22911,7 +23012,7 @@ func (x *ShowEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowEmail.ProtoReflect.Descriptor instead.
 func (*ShowEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{268}
+	return file_parley_proto_rawDescGZIP(), []int{269}
 }
 
 // EmailState is an account's address and its status. Push.notify_changed says when to ask again.
@@ -22930,7 +23031,7 @@ type EmailState struct {
 
 func (x *EmailState) Reset() {
 	*x = EmailState{}
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[270]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22942,7 +23043,7 @@ func (x *EmailState) String() string {
 func (*EmailState) ProtoMessage() {}
 
 func (x *EmailState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[270]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22955,7 +23056,7 @@ func (x *EmailState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmailState.ProtoReflect.Descriptor instead.
 func (*EmailState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{269}
+	return file_parley_proto_rawDescGZIP(), []int{270}
 }
 
 func (x *EmailState) GetAddress() string {
@@ -23023,7 +23124,7 @@ type MailStatus struct {
 
 func (x *MailStatus) Reset() {
 	*x = MailStatus{}
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[271]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23035,7 +23136,7 @@ func (x *MailStatus) String() string {
 func (*MailStatus) ProtoMessage() {}
 
 func (x *MailStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[271]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23048,7 +23149,7 @@ func (x *MailStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailStatus.ProtoReflect.Descriptor instead.
 func (*MailStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{270}
+	return file_parley_proto_rawDescGZIP(), []int{271}
 }
 
 func (x *MailStatus) GetUnconfirmed() bool {
@@ -23585,7 +23686,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Whoami\"/\n" +
 	"\x03Set\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xe3\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xfe\x02\n" +
 	"\x06Search\x12\x14\n" +
 	"\x05words\x18\x01 \x01(\tR\x05words\x12\x0e\n" +
 	"\x02in\x18\x02 \x01(\tR\x02in\x12\x16\n" +
@@ -23600,11 +23701,19 @@ const file_parley_proto_rawDesc = "" +
 	"\bnot_from\x18\x84\a \x01(\tR\anotFrom\x12\x16\n" +
 	"\x06not_in\x18\x85\a \x01(\tR\x05notIn\x12\x19\n" +
 	"\aaliases\x18\x86\a \x01(\tR\aaliases\x12$\n" +
-	"\rexclude_forms\x18\xca\a \x01(\bR\fexcludeForms\"Y\n" +
+	"\rexclude_forms\x18\xca\a \x01(\bR\fexcludeForms\x12\x19\n" +
+	"\apartial\x18\xcb\a \x01(\bR\apartial\"\x8f\x01\n" +
 	"\x05Found\x12\"\n" +
 	"\x04hits\x18\x01 \x03(\v2\x0e.parley.v1.HitR\x04hits\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x18\n" +
-	"\aindexed\x18\x03 \x01(\x04R\aindexed\"[\n" +
+	"\aindexed\x18\x03 \x01(\x04R\aindexed\x12\x18\n" +
+	"\astopped\x18\x04 \x01(\bR\astopped\x12\x1a\n" +
+	"\bbuilding\x18\x05 \x01(\bR\bbuilding\"O\n" +
+	"\n" +
+	"IndexBuild\x12\x12\n" +
+	"\x04done\x18\x01 \x01(\x04R\x04done\x12\x14\n" +
+	"\x05total\x18\x02 \x01(\x04R\x05total\x12\x17\n" +
+	"\aleft_ms\x18\x03 \x01(\x03R\x06leftMs\"[\n" +
 	"\x03Hit\x12,\n" +
 	"\amessage\x18\x01 \x01(\v2\x12.parley.v1.MessageR\amessage\x12\x0e\n" +
 	"\x02in\x18\x02 \x01(\tR\x02in\x12\x16\n" +
@@ -23853,12 +23962,13 @@ const file_parley_proto_rawDesc = "" +
 	"\asection\x18\x02 \x01(\x04R\asection\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06before\x18\x04 \x01(\x04R\x06before\x12\"\n" +
-	"\fconversation\x18\x05 \x01(\x04R\fconversation\"\x87\x01\n" +
+	"\fconversation\x18\x05 \x01(\x04R\fconversation\"\x9f\x01\n" +
 	"\fListMessages\x12'\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x13.parley.v1.ListKindR\x04kind\x12 \n" +
 	"\x02in\x18\x02 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x16\n" +
 	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x14\n" +
-	"\x05limit\x18\x04 \x01(\rR\x05limit\"L\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06unread\x18\x05 \x01(\bR\x06unread\"L\n" +
 	"\n" +
 	"ListPeople\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x12\n" +
@@ -24154,7 +24264,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\x85\x13\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xbe\x13\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -24219,7 +24329,9 @@ const file_parley_proto_rawDesc = "" +
 	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x12*\n" +
 	"\x04mail\x18\xe2\t \x01(\v2\x15.parley.v1.MailStatusR\x04mail\x129\n" +
 	"\tscheduled\x18\x8e\a \x01(\v2\x1a.parley.v1.ScheduledStatusR\tscheduled\x123\n" +
-	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
+	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x127\n" +
+	"\vindex_build\x18\xce\t \x01(\v2\x15.parley.v1.IndexBuildR\n" +
+	"indexBuild\x12,\n" +
 	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12\x1c\n" +
 	"\tno_legacy\x18\xca\a \x01(\tR\bnoLegacy\x12!\n" +
 	"\fnewest_level\x18h \x01(\rR\vnewestLevel\x12(\n" +
@@ -25097,7 +25209,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 271)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 272)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -25185,211 +25297,212 @@ var file_parley_proto_goTypes = []any{
 	(*Set)(nil),                  // 83: parley.v1.Set
 	(*Search)(nil),               // 84: parley.v1.Search
 	(*Found)(nil),                // 85: parley.v1.Found
-	(*Hit)(nil),                  // 86: parley.v1.Hit
-	(*Block)(nil),                // 87: parley.v1.Block
-	(*Unblock)(nil),              // 88: parley.v1.Unblock
-	(*ListBlocked)(nil),          // 89: parley.v1.ListBlocked
-	(*CreateInvite)(nil),         // 90: parley.v1.CreateInvite
-	(*SetRole)(nil),              // 91: parley.v1.SetRole
-	(*Suspend)(nil),              // 92: parley.v1.Suspend
-	(*Resume)(nil),               // 93: parley.v1.Resume
-	(*ResetPassword)(nil),        // 94: parley.v1.ResetPassword
-	(*CleanRooms)(nil),           // 95: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),           // 96: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),         // 97: parley.v1.RevokeInvite
-	(*ListInvites)(nil),          // 98: parley.v1.ListInvites
-	(*InviteList)(nil),           // 99: parley.v1.InviteList
-	(*OpenInvite)(nil),           // 100: parley.v1.OpenInvite
-	(*ListDevices)(nil),          // 101: parley.v1.ListDevices
-	(*DeviceList)(nil),           // 102: parley.v1.DeviceList
-	(*Device)(nil),               // 103: parley.v1.Device
-	(*EndDevices)(nil),           // 104: parley.v1.EndDevices
-	(*CreateReset)(nil),          // 105: parley.v1.CreateReset
-	(*UseReset)(nil),             // 106: parley.v1.UseReset
-	(*ListAllRooms)(nil),         // 107: parley.v1.ListAllRooms
-	(*RoomList)(nil),             // 108: parley.v1.RoomList
-	(*RoomOverview)(nil),         // 109: parley.v1.RoomOverview
-	(*Where)(nil),                // 110: parley.v1.Where
-	(*ChangeRoom)(nil),           // 111: parley.v1.ChangeRoom
-	(*Edit)(nil),                 // 112: parley.v1.Edit
-	(*Unsend)(nil),               // 113: parley.v1.Unsend
-	(*MarkRead)(nil),             // 114: parley.v1.MarkRead
-	(*ListConversations)(nil),    // 115: parley.v1.ListConversations
-	(*ListRooms)(nil),            // 116: parley.v1.ListRooms
-	(*ListMembers)(nil),          // 117: parley.v1.ListMembers
-	(*Summary)(nil),              // 118: parley.v1.Summary
-	(*RoomMember)(nil),           // 119: parley.v1.RoomMember
-	(*Listing)(nil),              // 120: parley.v1.Listing
-	(*React)(nil),                // 121: parley.v1.React
-	(*Pin)(nil),                  // 122: parley.v1.Pin
-	(*Follow)(nil),               // 123: parley.v1.Follow
-	(*MarkThread)(nil),           // 124: parley.v1.MarkThread
-	(*SetProfile)(nil),           // 125: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),        // 126: parley.v1.ConfigureRoom
-	(*ChangeUserGroup)(nil),      // 127: parley.v1.ChangeUserGroup
-	(*ListUserGroups)(nil),       // 128: parley.v1.ListUserGroups
-	(*UserGroupList)(nil),        // 129: parley.v1.UserGroupList
-	(*UserGroup)(nil),            // 130: parley.v1.UserGroup
-	(*UserGroupMember)(nil),      // 131: parley.v1.UserGroupMember
-	(*SetRoomOption)(nil),        // 132: parley.v1.SetRoomOption
-	(*SetChoice)(nil),            // 133: parley.v1.SetChoice
-	(*ListChoices)(nil),          // 134: parley.v1.ListChoices
-	(*ChoiceList)(nil),           // 135: parley.v1.ChoiceList
-	(*Choice)(nil),               // 136: parley.v1.Choice
-	(*Section)(nil),              // 137: parley.v1.Section
-	(*ChangeSidebar)(nil),        // 138: parley.v1.ChangeSidebar
-	(*ListMessages)(nil),         // 139: parley.v1.ListMessages
-	(*ListPeople)(nil),           // 140: parley.v1.ListPeople
-	(*People)(nil),               // 141: parley.v1.People
-	(*Person)(nil),               // 142: parley.v1.Person
-	(*Typing)(nil),               // 143: parley.v1.Typing
-	(*Typist)(nil),               // 144: parley.v1.Typist
-	(*Activity)(nil),             // 145: parley.v1.Activity
-	(*Reaction)(nil),             // 146: parley.v1.Reaction
-	(*ActivityChange)(nil),       // 147: parley.v1.ActivityChange
-	(*Attach)(nil),               // 148: parley.v1.Attach
-	(*Ack)(nil),                  // 149: parley.v1.Ack
-	(*Detach)(nil),               // 150: parley.v1.Detach
-	(*ServerFrame)(nil),          // 151: parley.v1.ServerFrame
-	(*ServerHello)(nil),          // 152: parley.v1.ServerHello
-	(*Ancestor)(nil),             // 153: parley.v1.Ancestor
-	(*Member)(nil),               // 154: parley.v1.Member
-	(*Policy)(nil),               // 155: parley.v1.Policy
-	(*Reply)(nil),                // 156: parley.v1.Reply
-	(*Result)(nil),               // 157: parley.v1.Result
-	(*Page)(nil),                 // 158: parley.v1.Page
-	(*Thread)(nil),               // 159: parley.v1.Thread
-	(*Identity)(nil),             // 160: parley.v1.Identity
-	(*Message)(nil),              // 161: parley.v1.Message
-	(*Event)(nil),                // 162: parley.v1.Event
-	(*Attached)(nil),             // 163: parley.v1.Attached
-	(*Push)(nil),                 // 164: parley.v1.Push
-	(*Closing)(nil),              // 165: parley.v1.Closing
-	(*StatusRequest)(nil),        // 166: parley.v1.StatusRequest
-	(*StatusReply)(nil),          // 167: parley.v1.StatusReply
-	(*DomainStatus)(nil),         // 168: parley.v1.DomainStatus
-	(*OldName)(nil),              // 169: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),  // 170: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),    // 171: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),            // 172: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),    // 173: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),       // 174: parley.v1.RollbackReport
-	(*MemberStatus)(nil),         // 175: parley.v1.MemberStatus
-	(*BackupStatus)(nil),         // 176: parley.v1.BackupStatus
-	(*BackupRequest)(nil),        // 177: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 178: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 179: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 180: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 181: parley.v1.BackupHead
-	(*File)(nil),                 // 182: parley.v1.File
-	(*Repeat)(nil),               // 183: parley.v1.Repeat
-	(*Schedule)(nil),             // 184: parley.v1.Schedule
-	(*ChangeScheduled)(nil),      // 185: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),      // 186: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),        // 187: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),        // 188: parley.v1.ListScheduled
-	(*ManageReminder)(nil),       // 189: parley.v1.ManageReminder
-	(*ListRoomReminders)(nil),    // 190: parley.v1.ListRoomReminders
-	(*ScheduledList)(nil),        // 191: parley.v1.ScheduledList
-	(*Scheduled)(nil),            // 192: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),      // 193: parley.v1.ScheduledStatus
-	(*LogSurvey)(nil),            // 194: parley.v1.LogSurvey
-	(*HistoryCheck)(nil),         // 195: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),         // 196: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 197: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 198: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 199: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 200: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 201: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 202: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 203: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 204: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 205: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 206: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 207: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 208: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 209: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 210: parley.v1.FilePart
-	(*FileReport)(nil),           // 211: parley.v1.FileReport
-	(*FileCount)(nil),            // 212: parley.v1.FileCount
-	(*FileStatus)(nil),           // 213: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 214: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 215: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 216: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 217: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 218: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 219: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 220: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 221: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 222: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 223: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 224: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 225: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 226: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 227: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 228: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 229: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 230: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 231: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 232: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 233: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 234: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 235: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 236: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 237: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 238: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 239: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 240: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 241: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 242: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 243: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 244: parley.v1.SetRetention
-	(*ListErased)(nil),           // 245: parley.v1.ListErased
-	(*ErasedList)(nil),           // 246: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 247: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 248: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 249: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 250: parley.v1.ListReports
-	(*ReportList)(nil),           // 251: parley.v1.ReportList
-	(*Report)(nil),               // 252: parley.v1.Report
-	(*ListActions)(nil),          // 253: parley.v1.ListActions
-	(*ActionList)(nil),           // 254: parley.v1.ActionList
-	(*Action)(nil),               // 255: parley.v1.Action
-	(*ErasureStatus)(nil),        // 256: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 257: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 258: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 259: parley.v1.ListHooks
-	(*HookList)(nil),             // 260: parley.v1.HookList
-	(*Hook)(nil),                 // 261: parley.v1.Hook
-	(*SetHookOption)(nil),        // 262: parley.v1.SetHookOption
-	(*TakeHook)(nil),             // 263: parley.v1.TakeHook
-	(*Offboard)(nil),             // 264: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 265: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 266: parley.v1.Belongings
-	(*LeftReminder)(nil),         // 267: parley.v1.LeftReminder
-	(*CreateBot)(nil),            // 268: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 269: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 270: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 271: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 272: parley.v1.GivenUp
-	(*Relay)(nil),                // 273: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 274: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 275: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 276: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 277: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 278: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 279: parley.v1.PostCounts
-	(*MailRequest)(nil),          // 280: parley.v1.MailRequest
-	(*MailReply)(nil),            // 281: parley.v1.MailReply
-	(*MailTrial)(nil),            // 282: parley.v1.MailTrial
-	(*SetEmail)(nil),             // 283: parley.v1.SetEmail
-	(*ConfirmEmail)(nil),         // 284: parley.v1.ConfirmEmail
-	(*RemoveEmail)(nil),          // 285: parley.v1.RemoveEmail
-	(*SetEmailNotify)(nil),       // 286: parley.v1.SetEmailNotify
-	(*MailInvite)(nil),           // 287: parley.v1.MailInvite
-	(*ShowEmail)(nil),            // 288: parley.v1.ShowEmail
-	(*EmailState)(nil),           // 289: parley.v1.EmailState
-	(*MailStatus)(nil),           // 290: parley.v1.MailStatus
+	(*IndexBuild)(nil),           // 86: parley.v1.IndexBuild
+	(*Hit)(nil),                  // 87: parley.v1.Hit
+	(*Block)(nil),                // 88: parley.v1.Block
+	(*Unblock)(nil),              // 89: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 90: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 91: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 92: parley.v1.SetRole
+	(*Suspend)(nil),              // 93: parley.v1.Suspend
+	(*Resume)(nil),               // 94: parley.v1.Resume
+	(*ResetPassword)(nil),        // 95: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 96: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 97: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 98: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 99: parley.v1.ListInvites
+	(*InviteList)(nil),           // 100: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 101: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 102: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 103: parley.v1.DeviceList
+	(*Device)(nil),               // 104: parley.v1.Device
+	(*EndDevices)(nil),           // 105: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 106: parley.v1.CreateReset
+	(*UseReset)(nil),             // 107: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 108: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 109: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 110: parley.v1.RoomOverview
+	(*Where)(nil),                // 111: parley.v1.Where
+	(*ChangeRoom)(nil),           // 112: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 113: parley.v1.Edit
+	(*Unsend)(nil),               // 114: parley.v1.Unsend
+	(*MarkRead)(nil),             // 115: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 116: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 117: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 118: parley.v1.ListMembers
+	(*Summary)(nil),              // 119: parley.v1.Summary
+	(*RoomMember)(nil),           // 120: parley.v1.RoomMember
+	(*Listing)(nil),              // 121: parley.v1.Listing
+	(*React)(nil),                // 122: parley.v1.React
+	(*Pin)(nil),                  // 123: parley.v1.Pin
+	(*Follow)(nil),               // 124: parley.v1.Follow
+	(*MarkThread)(nil),           // 125: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 126: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 127: parley.v1.ConfigureRoom
+	(*ChangeUserGroup)(nil),      // 128: parley.v1.ChangeUserGroup
+	(*ListUserGroups)(nil),       // 129: parley.v1.ListUserGroups
+	(*UserGroupList)(nil),        // 130: parley.v1.UserGroupList
+	(*UserGroup)(nil),            // 131: parley.v1.UserGroup
+	(*UserGroupMember)(nil),      // 132: parley.v1.UserGroupMember
+	(*SetRoomOption)(nil),        // 133: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 134: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 135: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 136: parley.v1.ChoiceList
+	(*Choice)(nil),               // 137: parley.v1.Choice
+	(*Section)(nil),              // 138: parley.v1.Section
+	(*ChangeSidebar)(nil),        // 139: parley.v1.ChangeSidebar
+	(*ListMessages)(nil),         // 140: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 141: parley.v1.ListPeople
+	(*People)(nil),               // 142: parley.v1.People
+	(*Person)(nil),               // 143: parley.v1.Person
+	(*Typing)(nil),               // 144: parley.v1.Typing
+	(*Typist)(nil),               // 145: parley.v1.Typist
+	(*Activity)(nil),             // 146: parley.v1.Activity
+	(*Reaction)(nil),             // 147: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 148: parley.v1.ActivityChange
+	(*Attach)(nil),               // 149: parley.v1.Attach
+	(*Ack)(nil),                  // 150: parley.v1.Ack
+	(*Detach)(nil),               // 151: parley.v1.Detach
+	(*ServerFrame)(nil),          // 152: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 153: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 154: parley.v1.Ancestor
+	(*Member)(nil),               // 155: parley.v1.Member
+	(*Policy)(nil),               // 156: parley.v1.Policy
+	(*Reply)(nil),                // 157: parley.v1.Reply
+	(*Result)(nil),               // 158: parley.v1.Result
+	(*Page)(nil),                 // 159: parley.v1.Page
+	(*Thread)(nil),               // 160: parley.v1.Thread
+	(*Identity)(nil),             // 161: parley.v1.Identity
+	(*Message)(nil),              // 162: parley.v1.Message
+	(*Event)(nil),                // 163: parley.v1.Event
+	(*Attached)(nil),             // 164: parley.v1.Attached
+	(*Push)(nil),                 // 165: parley.v1.Push
+	(*Closing)(nil),              // 166: parley.v1.Closing
+	(*StatusRequest)(nil),        // 167: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 168: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 169: parley.v1.DomainStatus
+	(*OldName)(nil),              // 170: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 171: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 172: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 173: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 174: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 175: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 176: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 177: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 178: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 179: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 180: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 181: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 182: parley.v1.BackupHead
+	(*File)(nil),                 // 183: parley.v1.File
+	(*Repeat)(nil),               // 184: parley.v1.Repeat
+	(*Schedule)(nil),             // 185: parley.v1.Schedule
+	(*ChangeScheduled)(nil),      // 186: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),      // 187: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),        // 188: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),        // 189: parley.v1.ListScheduled
+	(*ManageReminder)(nil),       // 190: parley.v1.ManageReminder
+	(*ListRoomReminders)(nil),    // 191: parley.v1.ListRoomReminders
+	(*ScheduledList)(nil),        // 192: parley.v1.ScheduledList
+	(*Scheduled)(nil),            // 193: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),      // 194: parley.v1.ScheduledStatus
+	(*LogSurvey)(nil),            // 195: parley.v1.LogSurvey
+	(*HistoryCheck)(nil),         // 196: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),         // 197: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 198: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 199: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 200: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 201: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 202: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 203: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 204: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 205: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 206: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 207: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 208: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 209: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 210: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 211: parley.v1.FilePart
+	(*FileReport)(nil),           // 212: parley.v1.FileReport
+	(*FileCount)(nil),            // 213: parley.v1.FileCount
+	(*FileStatus)(nil),           // 214: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 215: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 216: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 217: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 218: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 219: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 220: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 221: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 222: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 223: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 224: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 225: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 226: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 227: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 228: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 229: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 230: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 231: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 232: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 233: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 234: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 235: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 236: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 237: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 238: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 239: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 240: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 241: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 242: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 243: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 244: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 245: parley.v1.SetRetention
+	(*ListErased)(nil),           // 246: parley.v1.ListErased
+	(*ErasedList)(nil),           // 247: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 248: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 249: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 250: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 251: parley.v1.ListReports
+	(*ReportList)(nil),           // 252: parley.v1.ReportList
+	(*Report)(nil),               // 253: parley.v1.Report
+	(*ListActions)(nil),          // 254: parley.v1.ListActions
+	(*ActionList)(nil),           // 255: parley.v1.ActionList
+	(*Action)(nil),               // 256: parley.v1.Action
+	(*ErasureStatus)(nil),        // 257: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 258: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 259: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 260: parley.v1.ListHooks
+	(*HookList)(nil),             // 261: parley.v1.HookList
+	(*Hook)(nil),                 // 262: parley.v1.Hook
+	(*SetHookOption)(nil),        // 263: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 264: parley.v1.TakeHook
+	(*Offboard)(nil),             // 265: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 266: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 267: parley.v1.Belongings
+	(*LeftReminder)(nil),         // 268: parley.v1.LeftReminder
+	(*CreateBot)(nil),            // 269: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 270: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 271: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 272: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 273: parley.v1.GivenUp
+	(*Relay)(nil),                // 274: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 275: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 276: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 277: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 278: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 279: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 280: parley.v1.PostCounts
+	(*MailRequest)(nil),          // 281: parley.v1.MailRequest
+	(*MailReply)(nil),            // 282: parley.v1.MailReply
+	(*MailTrial)(nil),            // 283: parley.v1.MailTrial
+	(*SetEmail)(nil),             // 284: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),         // 285: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),          // 286: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),       // 287: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),           // 288: parley.v1.MailInvite
+	(*ShowEmail)(nil),            // 289: parley.v1.ShowEmail
+	(*EmailState)(nil),           // 290: parley.v1.EmailState
+	(*MailStatus)(nil),           // 291: parley.v1.MailStatus
 }
 var file_parley_proto_depIdxs = []int32{
 	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -25416,16 +25529,16 @@ var file_parley_proto_depIdxs = []int32{
 	36,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
 	30,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	144, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	211, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	273, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	196, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	194, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	195, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	145, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	212, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	274, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	197, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	195, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	196, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
 	39,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	42,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	271, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	272, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	272, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	273, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	46,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	51,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -25434,9 +25547,9 @@ var file_parley_proto_depIdxs = []int32{
 	49,  // 39: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
 	59,  // 40: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
 	60,  // 41: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	148, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	149, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	150, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	149, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	150, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	151, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
 	58,  // 45: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
 	56,  // 46: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
 	1,   // 47: parley.v1.Call.way:type_name -> parley.v1.Way
@@ -25447,34 +25560,34 @@ var file_parley_proto_depIdxs = []int32{
 	77,  // 52: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
 	78,  // 53: parley.v1.Call.send:type_name -> parley.v1.Send
 	79,  // 54: parley.v1.Call.void:type_name -> parley.v1.Void
-	87,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
-	88,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	90,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	91,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	92,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	93,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	94,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	111, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	112, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	113, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	114, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	115, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	116, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	117, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	95,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	96,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	88,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
+	89,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	91,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	92,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	93,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	94,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	95,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	112, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	113, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	114, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	115, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	116, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	117, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	118, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	96,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	97,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
 	80,  // 71: parley.v1.Call.list:type_name -> parley.v1.List
 	81,  // 72: parley.v1.Call.history:type_name -> parley.v1.History
 	82,  // 73: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	89,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	90,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
 	83,  // 75: parley.v1.Call.set:type_name -> parley.v1.Set
 	84,  // 76: parley.v1.Call.search:type_name -> parley.v1.Search
-	97,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	98,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	101, // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	104, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	105, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	106, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	98,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	99,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	102, // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	105, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	106, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	107, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
 	61,  // 83: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
 	62,  // 84: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
 	63,  // 85: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
@@ -25486,302 +25599,303 @@ var file_parley_proto_depIdxs = []int32{
 	69,  // 91: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
 	70,  // 92: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
 	40,  // 93: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	107, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	108, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
 	37,  // 95: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	121, // 96: parley.v1.Call.react:type_name -> parley.v1.React
-	122, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	123, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	124, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	125, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	126, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	139, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	140, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	143, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	132, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	133, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	134, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	138, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
-	202, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	203, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	197, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	198, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	199, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	227, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	228, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	229, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	230, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	231, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	232, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	233, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	238, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	239, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	240, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	241, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	243, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	244, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	245, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	248, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	250, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	253, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	242, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	257, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	258, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	259, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	268, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	269, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	270, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	262, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	264, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	263, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	265, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	184, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	185, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	186, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	188, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	189, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
-	190, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
-	187, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	127, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	128, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	283, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
-	284, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
-	285, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
-	286, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
-	287, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
-	288, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	122, // 96: parley.v1.Call.react:type_name -> parley.v1.React
+	123, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	124, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	125, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	126, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	127, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	140, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	141, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	144, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	133, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	134, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	135, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	139, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
+	203, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	204, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	198, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	199, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	200, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	228, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	229, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	230, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	231, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	232, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	233, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	234, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	239, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	240, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	241, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	242, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	244, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	245, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	246, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	249, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	251, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	254, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	243, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	258, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	259, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	260, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	269, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	270, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	271, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	263, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	265, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	264, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	266, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	185, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	186, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	187, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	189, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	190, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
+	191, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
+	188, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	128, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	129, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	284, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	285, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	286, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	287, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	288, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	289, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
 	72,  // 157: parley.v1.FactorList.list:type_name -> parley.v1.Factor
 	2,   // 158: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	86,  // 159: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	161, // 160: parley.v1.Hit.message:type_name -> parley.v1.Message
-	100, // 161: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	103, // 162: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	109, // 163: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	87,  // 159: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	162, // 160: parley.v1.Hit.message:type_name -> parley.v1.Message
+	101, // 161: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	104, // 162: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	110, // 163: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
 	3,   // 164: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	110, // 165: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	110, // 166: parley.v1.Edit.in:type_name -> parley.v1.Where
-	110, // 167: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	110, // 168: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	110, // 169: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	110, // 170: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	118, // 171: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	119, // 172: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	110, // 173: parley.v1.React.in:type_name -> parley.v1.Where
-	110, // 174: parley.v1.Pin.in:type_name -> parley.v1.Where
-	110, // 175: parley.v1.Follow.in:type_name -> parley.v1.Where
-	110, // 176: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	111, // 165: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	111, // 166: parley.v1.Edit.in:type_name -> parley.v1.Where
+	111, // 167: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	111, // 168: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	111, // 169: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	111, // 170: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	119, // 171: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	120, // 172: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	111, // 173: parley.v1.React.in:type_name -> parley.v1.Where
+	111, // 174: parley.v1.Pin.in:type_name -> parley.v1.Where
+	111, // 175: parley.v1.Follow.in:type_name -> parley.v1.Where
+	111, // 176: parley.v1.MarkThread.in:type_name -> parley.v1.Where
 	4,   // 177: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	110, // 178: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	111, // 178: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
 	6,   // 179: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	130, // 180: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	131, // 181: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	131, // 182: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	110, // 183: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	131, // 180: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	132, // 181: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	132, // 182: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	111, // 183: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
 	5,   // 184: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	136, // 185: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	137, // 186: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
+	137, // 185: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	138, // 186: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
 	7,   // 187: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
 	8,   // 188: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	110, // 189: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	142, // 190: parley.v1.People.list:type_name -> parley.v1.Person
-	110, // 191: parley.v1.Typing.in:type_name -> parley.v1.Where
-	146, // 192: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	145, // 193: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	111, // 189: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	143, // 190: parley.v1.People.list:type_name -> parley.v1.Person
+	111, // 191: parley.v1.Typing.in:type_name -> parley.v1.Where
+	147, // 192: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	146, // 193: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
 	52,  // 194: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	152, // 195: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	163, // 196: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	164, // 197: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	156, // 198: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	165, // 199: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	153, // 195: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	164, // 196: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	165, // 197: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	157, // 198: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	166, // 199: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
 	57,  // 200: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	154, // 201: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	155, // 202: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	153, // 203: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	155, // 201: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	156, // 202: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	154, // 203: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
 	9,   // 204: parley.v1.Reply.class:type_name -> parley.v1.Class
-	157, // 205: parley.v1.Reply.result:type_name -> parley.v1.Result
-	158, // 206: parley.v1.Reply.page:type_name -> parley.v1.Page
-	159, // 207: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	160, // 208: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	158, // 205: parley.v1.Reply.result:type_name -> parley.v1.Result
+	159, // 206: parley.v1.Reply.page:type_name -> parley.v1.Page
+	160, // 207: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	161, // 208: parley.v1.Reply.identity:type_name -> parley.v1.Identity
 	85,  // 209: parley.v1.Reply.found:type_name -> parley.v1.Found
-	120, // 210: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	99,  // 211: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	102, // 212: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	121, // 210: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	100, // 211: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	103, // 212: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
 	41,  // 213: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	108, // 214: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	109, // 214: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
 	38,  // 215: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	135, // 216: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	136, // 216: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
 	71,  // 217: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	141, // 218: parley.v1.Reply.people:type_name -> parley.v1.People
-	234, // 219: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	246, // 220: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	249, // 221: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	251, // 222: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	254, // 223: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	260, // 224: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	266, // 225: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	191, // 226: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	129, // 227: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	200, // 228: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	289, // 229: parley.v1.Reply.email:type_name -> parley.v1.EmailState
-	161, // 230: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	142, // 218: parley.v1.Reply.people:type_name -> parley.v1.People
+	235, // 219: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	247, // 220: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	250, // 221: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	252, // 222: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	255, // 223: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	261, // 224: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	267, // 225: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	192, // 226: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	130, // 227: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	201, // 228: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	290, // 229: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	162, // 230: parley.v1.Thread.messages:type_name -> parley.v1.Message
 	2,   // 231: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	145, // 232: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	182, // 233: parley.v1.Message.files:type_name -> parley.v1.File
+	146, // 232: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	183, // 233: parley.v1.Message.files:type_name -> parley.v1.File
 	10,  // 234: parley.v1.Message.mention:type_name -> parley.v1.Mention
 	11,  // 235: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	162, // 236: parley.v1.Push.event:type_name -> parley.v1.Event
-	161, // 237: parley.v1.Push.message:type_name -> parley.v1.Message
-	118, // 238: parley.v1.Push.read:type_name -> parley.v1.Summary
-	147, // 239: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	144, // 240: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	163, // 236: parley.v1.Push.event:type_name -> parley.v1.Event
+	162, // 237: parley.v1.Push.message:type_name -> parley.v1.Message
+	119, // 238: parley.v1.Push.read:type_name -> parley.v1.Summary
+	148, // 239: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	145, // 240: parley.v1.Push.typist:type_name -> parley.v1.Typist
 	12,  // 241: parley.v1.Closing.why:type_name -> parley.v1.Why
 	13,  // 242: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	175, // 243: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	155, // 244: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	176, // 245: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	174, // 246: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	168, // 247: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	173, // 248: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	213, // 249: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	236, // 250: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	290, // 251: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
-	193, // 252: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	256, // 253: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	279, // 254: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	172, // 255: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	169, // 256: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	181, // 257: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	49,  // 258: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 259: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	183, // 260: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 261: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	110, // 262: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	183, // 263: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 264: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 265: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	110, // 266: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	192, // 267: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 268: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 269: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	183, // 270: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 271: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	182, // 272: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	110, // 273: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	49,  // 274: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	49,  // 275: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	201, // 276: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	182, // 277: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	204, // 278: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	156, // 279: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	182, // 280: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	156, // 281: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	182, // 282: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	212, // 283: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	212, // 284: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	212, // 285: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	212, // 286: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	212, // 287: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	212, // 288: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	212, // 289: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	215, // 290: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	182, // 291: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	225, // 292: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	225, // 293: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	226, // 294: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	110, // 295: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 296: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	226, // 297: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	235, // 298: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 299: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	237, // 300: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	110, // 301: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	110, // 302: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	110, // 303: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	247, // 304: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 305: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	212, // 306: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	252, // 307: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	86,  // 308: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	255, // 309: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	110, // 310: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	110, // 311: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	261, // 312: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	109, // 313: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	261, // 314: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	100, // 315: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	103, // 316: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	267, // 317: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	282, // 318: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
-	23,  // 319: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 320: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	209, // 321: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 322: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	280, // 323: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
-	21,  // 324: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	55,  // 325: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	166, // 326: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	205, // 327: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	207, // 328: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	177, // 329: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	37,  // 330: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	40,  // 331: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	98,  // 332: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	101, // 333: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	265, // 334: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	107, // 335: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	178, // 336: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	36,  // 337: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 338: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	216, // 339: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	217, // 340: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	219, // 341: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	221, // 342: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	170, // 343: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	223, // 344: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	280, // 345: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
-	248, // 346: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	274, // 347: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	278, // 348: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	276, // 349: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	205, // 350: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	207, // 351: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 352: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 353: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	210, // 354: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 355: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	282, // 356: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
-	22,  // 357: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	151, // 358: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	167, // 359: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	206, // 360: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	208, // 361: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	180, // 362: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	38,  // 363: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	41,  // 364: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	99,  // 365: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	156, // 366: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	156, // 367: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	108, // 368: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	179, // 369: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	156, // 370: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 371: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	214, // 372: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	218, // 373: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	220, // 374: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	222, // 375: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	171, // 376: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	224, // 377: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	281, // 378: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
-	156, // 379: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	275, // 380: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	156, // 381: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	277, // 382: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	206, // 383: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	208, // 384: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	352, // [352:385] is the sub-list for method output_type
-	319, // [319:352] is the sub-list for method input_type
-	319, // [319:319] is the sub-list for extension type_name
-	319, // [319:319] is the sub-list for extension extendee
-	0,   // [0:319] is the sub-list for field type_name
+	176, // 243: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	156, // 244: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	177, // 245: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	175, // 246: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	169, // 247: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	174, // 248: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	214, // 249: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	237, // 250: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	291, // 251: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	194, // 252: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	257, // 253: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	86,  // 254: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
+	280, // 255: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	173, // 256: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	170, // 257: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	182, // 258: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	49,  // 259: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 260: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	184, // 261: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 262: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	111, // 263: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	184, // 264: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 265: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 266: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	111, // 267: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	193, // 268: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 269: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 270: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	184, // 271: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 272: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	183, // 273: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	111, // 274: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	49,  // 275: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	49,  // 276: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	202, // 277: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	183, // 278: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	205, // 279: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	157, // 280: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	183, // 281: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	157, // 282: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	183, // 283: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	213, // 284: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	213, // 285: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	213, // 286: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	213, // 287: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	213, // 288: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	213, // 289: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	213, // 290: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	216, // 291: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	183, // 292: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	226, // 293: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	226, // 294: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	227, // 295: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	111, // 296: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 297: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	227, // 298: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	236, // 299: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 300: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	238, // 301: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	111, // 302: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	111, // 303: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	111, // 304: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	248, // 305: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 306: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	213, // 307: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	253, // 308: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	87,  // 309: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	256, // 310: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	111, // 311: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	111, // 312: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	262, // 313: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	110, // 314: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	262, // 315: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	101, // 316: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	104, // 317: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	268, // 318: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	283, // 319: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	23,  // 320: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 321: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	210, // 322: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 323: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	281, // 324: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	21,  // 325: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	55,  // 326: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	167, // 327: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	206, // 328: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	208, // 329: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	178, // 330: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	37,  // 331: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	40,  // 332: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	99,  // 333: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	102, // 334: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	266, // 335: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	108, // 336: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	179, // 337: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	36,  // 338: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 339: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	217, // 340: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	218, // 341: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	220, // 342: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	222, // 343: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	171, // 344: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	224, // 345: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	281, // 346: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	249, // 347: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	275, // 348: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	279, // 349: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	277, // 350: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	206, // 351: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	208, // 352: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 353: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 354: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	211, // 355: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 356: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	283, // 357: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	22,  // 358: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	152, // 359: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	168, // 360: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	207, // 361: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	209, // 362: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	181, // 363: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	38,  // 364: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	41,  // 365: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	100, // 366: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	157, // 367: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	157, // 368: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	109, // 369: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	180, // 370: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	157, // 371: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 372: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	215, // 373: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	219, // 374: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	221, // 375: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	223, // 376: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	172, // 377: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	225, // 378: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	282, // 379: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	157, // 380: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	276, // 381: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	157, // 382: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	278, // 383: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	207, // 384: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	209, // 385: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	353, // [353:386] is the sub-list for method output_type
+	320, // [320:353] is the sub-list for method input_type
+	320, // [320:320] is the sub-list for extension type_name
+	320, // [320:320] is the sub-list for extension extendee
+	0,   // [0:320] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -25926,7 +26040,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      20,
-			NumMessages:   271,
+			NumMessages:   272,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -117,6 +117,8 @@ type MemberView struct {
 	LeftoverBackups []string     `json:"leftover_backups,omitempty"` // in folders that it no longer uses
 	Files           *memberFiles `json:"files,omitempty"`
 
+	IndexBuild *indexBuild `json:"index_build,omitempty"`
+
 	Erasure *memberErasure `json:"erasure,omitempty"`
 
 	Warnings []string `json:"warnings,omitempty"` // the server's own sentences; each is also among the problems
@@ -237,6 +239,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.LeftoverBackups = r.GetLeftoverBackups()
 	d.Files = memberFilesOf(r)
 	d.push = pushViewOf(d.ID, r)
+	d.IndexBuild = indexBuildOf(r)
 	d.scheduled = scheduledViewOf(r)
 	d.mail = mailViewOf(r)
 	d.Erasure = memberErasureOf(r)
@@ -474,6 +477,7 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	}
 	v.printFiles(w)
 	v.WebPush.print(w)
+	v.printIndexBuilds(w)
 	v.Scheduled.print(w)
 	v.Mail.print(w)
 	v.Erasure.print(w, "all servers")
