@@ -134,6 +134,9 @@ func (c SetMailRelay) apply(s *State, x execution) {
 		m.cancelResets()
 	}
 	if !config.IsOn() {
+		for i := range s.mail.queue {
+			m.forgetInvitation(&s.mail.queue[i])
+		}
 		m.dropLetters(func(*queuedLetter) bool { return true })
 		for _, e := range s.mail.accounts {
 			m.dropMissed(e, everyAlert)

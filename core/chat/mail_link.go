@@ -181,6 +181,14 @@ func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 	return s.HasReset(a.name, c.Link.Hash, now) || (c.KeepOpen && wasEmailed)
 }
 
+// forgetInvitation follows a letter that was never delivered, so that KeepOpen does not skip its account.
+func (m Mail) forgetInvitation(l *queuedLetter) {
+	if e := m.find(l.account); l.kind == InviteMail && e != nil && e.reset.hash == l.link.Hash {
+		e.reset = emailedLink{}
+		m.touch(e)
+	}
+}
+
 func (c MailInvite) audit(out *Outcome) string {
 	switch {
 	case !out.Result.Sent:

@@ -155,7 +155,7 @@ type Mailed struct {
 // MailedItem is an email that was accepted, was permanently rejected or has become obsolete.
 type MailedItem struct {
 	Letter  LetterID
-	Bounced bool // the relay rejected the recipient's address
+	Bounced bool // the relay rejected the recipient's address, or an invitation was undeliverable
 }
 
 func (Mailed) info() Info {
@@ -186,6 +186,9 @@ func (c Mailed) apply(s *State, x execution) {
 	done := map[uint64]bool{}
 	for _, item := range c.Done {
 		done[item.Letter.Entry] = true
+		if l, found := s.mail.queue.find(rowKey{item.Letter.Entry}); found && item.Bounced {
+			m.forgetInvitation(&l)
+		}
 		if e := m.batchOwner(item.Letter); e != nil {
 			m.closeBatch(x, e, item.Bounced)
 		}

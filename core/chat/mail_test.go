@@ -134,7 +134,7 @@ func TestResetRequestsDoNoHarm(t *testing.T) {
 	equal(t, "requested an hour later", w.requestReset(emailedCode), true)
 }
 
-// An SSO address receives notifications but never a reset link, even once the account has a password.
+// An SSO address receives notifications but never a reset link.
 func TestSSOAddressOnlyNotifies(t *testing.T) {
 	w := withEmail(t)
 	w.linkOwn("bob")
@@ -143,6 +143,7 @@ func TestSSOAddressOnlyNotifies(t *testing.T) {
 	w.at.Time += hourNs
 	equal(t, "emails", w.deliver(), "missed bob@example.org [ada]")
 	w.operateAll(SetProvider{}, CreateReset{"bob", resetCode, dayNs})
+	equal(t, "resets for the SSO address", len(w.s.Mail().ResetRequests("bob")), 0)
 	w.shows("phone", UseReset{Name: "bob"}, Evidence{Hash: "chosen", Invite: resetCode}, OK)
 	equal(t, "resets for bob", len(w.s.Mail().ResetRequests("bob")), 0)
 	equal(t, "a reset for an account without a password", w.requestReset(emailedCode), false)
@@ -162,6 +163,34 @@ func TestMailInviteForImportedAccount(t *testing.T) {
 	w.shows("cy", UseReset{Name: "cy"}, Evidence{Hash: "chosen", Invite: emailedCode}, OK)
 	equal(t, "address", w.s.Mail().Email(uid), Email{})
 	w.operated(invite, NotAllowed)
+}
+
+// A repeated import emails those who received nothing.
+func TestUndeliveredMailInviteIsRepeated(t *testing.T) {
+	for name, happens := range map[string]func(*world){
+		"mail off": operating(SetMailRelay{Epoch: 1}, SetMailRelay{testRelay, 1}),
+		"a bounce": func(w *world) { w.internal(Mailed{Done: []MailedItem{{w.s.Mail().Queued()[0], true}}}) },
+	} {
+		w := withEmail(t)
+		w.imported("cy", "")
+		invite := MailInvite{Address: "cy@example.org", Name: "cy", LifeNs: dayNs, KeepOpen: true, Link: w.newLink()}
+		w.operated(invite, OK)
+		happens(w)
+		invite.Link = w.newLink()
+		equal(t, "queued after "+name, w.operated(invite, OK).Sent, true)
+	}
+}
+
+// An administrator's link removes the address, which a thief may have added.
+func TestOnlyEmailedResetKeepsAddress(t *testing.T) {
+	for code, want := range map[InviteHash]string{emailedCode: adasAddress, resetCode: ""} {
+		w := withEmail(t)
+		w.requestReset(emailedCode)
+		w.must(dev("root"), CreateReset{"ada", resetCode, dayNs})
+		w.shows("phone", UseReset{Name: "ada"}, Evidence{Hash: "chosen", Invite: code}, OK)
+		equal(t, "address", w.s.Mail().Email(w.uid("ada")).Address, want)
+		equal(t, "notified", w.deliver() == "changed "+adasAddress, want == "")
+	}
 }
 
 // Mentions and direct messages are reported after 15 minutes, at most once an hour, and a batch never grows.

@@ -124,6 +124,9 @@ func (c UseReset) apply(s *State, x execution) {
 	if x.out.Result = a.refusal(x.at, s.refuseEntry(x, a)); x.out.Result.Code != OK {
 		return
 	}
+	if !s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time) {
+		s.Mail().revokeAddress(x, a) // whoever stole the old password may have added it
+	}
 	s.setPassword(x.at, a, x.evidence.Hash)
 	s.endAllDevices(x.at, a, "a password reset", x.out)
 	s.enter(x, a, c.Label)

@@ -29,6 +29,7 @@ const (
 	MailDropped  = mailer.Dropped  // this email can never be sent
 	MailDeferred = mailer.Deferred // the relay temporarily rejected this email
 	MailFailed   = mailer.Failed   // any other error. The relay may still have accepted the email
+	MailRejected = mailer.Rejected // the relay permanently rejected this email, but not because of its address
 )
 
 // MailStatus reports whether email is On, how many emails are Waiting, and how many of this replica's attempts were

@@ -29,6 +29,7 @@ var routeHandlers = map[string]string{
 	"forgetDevice": "", "func": "", // the list of servers
 	"finishSignOut":   "",
 	"providerAddress": "", "signOutAddress": "", "providerLogout": "", "passkeyChallenge": "", "authenticatorSeed": "",
+	"requestReset": "", "offerUnsubscribe": "", "unsubscribe": "",
 	"session": "", "redeemTicket": "", "socket": "", // these answer everybody, so the test looks at what they give
 
 	"signIn":       "POST /api/session",

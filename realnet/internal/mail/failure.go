@@ -53,7 +53,7 @@ var (
 )
 
 // classify decides whom a negative response concerns. Many relays report problems with the client or sender only after
-// RCPT. Mistaking those for a bad address would permanently stop every user's email. They are deferred instead of
+// RCPT. Mistaking those for a bad address would permanently stop every user's email. They are rejected instead of
 // failed, because a policy may also reject just one recipient, who must not delay the others.
 func classify(at step, response *textproto.Error) (_ replica.MailOutcome, hint string) {
 	const credentials = "check --user and this server's password. Many providers require an app password"
@@ -70,7 +70,7 @@ func classify(at step, response *textproto.Error) (_ replica.MailOutcome, hint s
 	case at == namingRecipient && isBadMailbox(response):
 		return replica.MailBounced, "check the recipient's address"
 	case isAboutEmail:
-		return replica.MailDeferred, policy
+		return replica.MailRejected, policy
 	}
 	return replica.MailFailed, policy
 }

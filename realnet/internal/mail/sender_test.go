@@ -106,14 +106,16 @@ func TestRejectionsAreClassified(t *testing.T) {
 	}{
 		{"RCPT", 550, "5.1.1 <ADA@example.test>: User unknown in relay recipient table", replica.MailBounced},
 		{"RCPT", 550, "Invalid recipient: <sender@example.test>", replica.MailBounced},
-		{"RCPT", 550, "5.7.1 Not permitted", replica.MailDeferred},
-		{"RCPT", 550, "relay not permitted", replica.MailDeferred},
-		{"RCPT", 550, "5.1.0 Sender address rejected", replica.MailDeferred},
+		{"RCPT", 550, "5.7.1 Not permitted", replica.MailRejected},
+		{"RCPT", 550, "relay not permitted", replica.MailRejected},
+		{"RCPT", 550, "5.1.0 Sender address rejected", replica.MailRejected},
+		{"RCPT", 552, "5.2.2 Mailbox full", replica.MailRejected},
+		{"RCPT", 554, "Refused", replica.MailRejected},
 		{"RCPT", 451, "4.7.1 Greylisted \x1b[2J", replica.MailDeferred},
 		{"RCPT", 421, "4.3.2 Shutting down", replica.MailFailed},
 		{"RCPT", 550, strings.Repeat("x", 1<<20), replica.MailFailed},
 		{"MAIL", 550, "5.1.1 Unknown", replica.MailFailed},
-		{"DATA", 550, "Blocked URL " + publicURL + "/reset#SECRET", replica.MailDeferred},
+		{"DATA", 550, "Blocked URL " + publicURL + "/reset#SECRET", replica.MailRejected},
 	} {
 		_, relay, sender := start(t, mailtest.Options{Respond: func(command, _ string) (int, string) {
 			if command != c.command {

@@ -197,10 +197,13 @@ func (m *Model) mayResetByEmail(a *Account) bool {
 	return m.offersResets(Now) && isConfirmed && !usesSSO && !a.Suspended
 }
 
+func (m *Model) hasEmailedReset(a *Account, code chat.InviteHash) bool {
+	return m.mayResetByEmail(a) && a.mail.reset.accepts(code, m.at.Time)
+}
+
 // hasReset reports whether a code is that of an open reset link of either kind.
 func (m *Model) hasReset(a *Account, code chat.InviteHash) bool {
-	isEmailed := m.mayResetByEmail(a) && a.mail.reset.accepts(code, m.at.Time)
-	return isEmailed || (a.reset.now().hash == code && m.at.Time < a.reset.now().expires)
+	return m.hasEmailedReset(a, code) || (a.reset.now().hash == code && m.at.Time < a.reset.now().expires)
 }
 
 func (m *Model) requestReset(a *Account, c chat.RequestReset) bool {

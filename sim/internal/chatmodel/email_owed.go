@@ -35,6 +35,15 @@ func (l *Letter) cancel() {
 	}
 }
 
+// finish takes the letter out of the queue. An undelivered invitation no longer counts for KeepOpen.
+func (l *Letter) finish(isUndelivered bool) {
+	isInvitation := l.Kind == chat.InviteMail && l.Account != nil && l.Account.mail.invitation == l.Link.Hash
+	if isInvitation && isUndelivered && !l.finished {
+		l.Account.mail.invitation = chat.InviteHash{}
+	}
+	l.finished = true
+}
+
 func (l *Letter) accepts(code chat.InviteHash, now int64) bool {
 	return l != nil && !l.cancelled && l.Link.Hash == code && now < l.Expires
 }
@@ -96,7 +105,9 @@ func (m *Model) followEmails(cmd chat.Command) {
 		return
 	}
 	for _, l := range m.mail.letters {
-		l.finished = l.finished || !m.hasRelay(Now)
+		if !m.hasRelay(Now) {
+			l.finish(true)
+		}
 		l.wanted.set(m.at.Index, !l.finished && m.linkWorks(l))
 	}
 	if msg := m.want.message; msg != nil && !msg.Notice && !m.want.unheard {
@@ -187,7 +198,7 @@ func (a *Account) LastBatch(pos uint64) (opened, closed uint64) {
 func (m *Model) mailed(item chat.MailedItem) {
 	entry := item.Letter.Entry
 	if l := m.Letter(entry); l != nil {
-		l.finished = true
+		l.finish(item.Bounced)
 		return
 	}
 	a := m.Account(item.Letter.Account)

@@ -65,6 +65,10 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 	}
 	m.observer.Met(coverage.ResetLinkUsed)
 	m.metIf(m.Unclaimed(a, Now), coverage.AccountClaimed)
+	if !m.hasEmailedReset(a, e.Evidence.Invite) {
+		m.tellOldAddress(a)
+		m.removeEmail(a)
+	}
 	m.newPassword(a)
 	m.endAllDevices(a, "a password reset")
 	return m.enter(e, nil, a, chat.Login{Label: c.Label})

@@ -54,6 +54,8 @@ func (w *World) relayResponse(to string) (replica.MailOutcome, time.Duration) {
 	case w.healed:
 	case fault == 0:
 		return replica.MailFailed, r.Between(after, time.Second)
+	case fault == 1 && w.mail.attempts%2 == 0:
+		return replica.MailRejected, after
 	case fault == 1:
 		return replica.MailDeferred, after
 	case fault == 2:

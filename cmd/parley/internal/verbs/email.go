@@ -206,12 +206,16 @@ func reviewEmail(ctx context.Context, s *cluster.Session, wasStolen bool, change
 		return nil
 	}
 	email, err := s.Email(ctx)
-	if problem.HasCode(err, "E_OLDER_SERVER") || (err == nil && email.Address == "") {
+	if problem.HasCode(err, "E_OLDER_SERVER") {
 		return nil
 	}
+	// The read may be stale, so it only decides what to print.
 	if _, err := removeEmail("")(ctx, s); err != nil {
 		s.Note(advice)
 		return err
+	}
+	if err == nil && email.Address == "" {
+		return nil
 	}
 	s.Note("%s was removed from your account. If it is yours, add it again with parley email set ADDRESS",
 		cmp.Or(safe.Text(email.Address), "any email address"))

@@ -97,6 +97,9 @@ func (f *mailSetFlags) run(ctx context.Context) error {
 			return err
 		}
 	}
+	if old.IsOn() && next.Server != old.Server && mailconfig.OptionsOf(next).User != "" {
+		fmt.Fprintf(f.io.Err, "Until you update them, other servers send their old password to %s.\n", next.Server)
+	}
 	if password != "" { // last, because a failed command must keep the old password
 		if err := setup.ReplaceFile(filepath.Join(f.data, mailconfig.PasswordFile), []byte(password+"\n")); err != nil {
 			return fmt.Errorf("the relay is set, but this server has not stored the password: %w", err)

@@ -67,7 +67,7 @@ reports it and exits with 1.`,
 	}
 	cli.DataFlag(cmd.Flags(), &e.data, cli.RunningServer)
 	cmd.Flags().BoolVar(&e.private, "private", false, "include private rooms, groups and direct messages")
-	cmd.Flags().BoolVar(&e.emails, "emails", false, "include users' confirmed email addresses")
+	cmd.Flags().BoolVar(&e.emails, "emails", false, "include users' email addresses")
 	cli.JSONFlag(cmd.Flags(), &e.asJSON).Usage = "print the summary as a JSON object"
 	storage.ScratchFlag(cmd, &e.scratch, "next to FILE")
 	return cmd

@@ -13,7 +13,8 @@
 // to attempt. Between scans, the leader works through that list with at most MaxOpen requests at a time.
 //
 // When the relay defers one email, only that email backs off. When the relay itself fails, all emails back off, and
-// are then attempted one at a time until the relay responds again.
+// are then attempted one at a time until the relay responds again. A permanent rejection that is not about the
+// address may be a misconfiguration, so the leader retries it for two hours before it treats the response as final.
 //
 // # Safety
 //

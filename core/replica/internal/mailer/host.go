@@ -54,6 +54,7 @@ const (
 	Dropped
 	Deferred
 	Failed
+	Rejected
 )
 
 // Status describes the queue, and the attempts that this replica has made since it started.
@@ -65,7 +66,7 @@ type Status struct {
 	Accepted, Bounced, Failed uint64
 
 	// FailingFor is the time from the first to the last failure since the relay last accepted an email, and Failure is
-	// the last reason.
+	// the last reason. FailingFor is zero while the relay objects to only one email that is still being retried.
 	FailingFor time.Duration
 	Failure    string
 }

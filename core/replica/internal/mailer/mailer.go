@@ -32,19 +32,19 @@ type leading struct {
 	relay  chat.MailRelay // the configuration to which the backoffs apply
 	outage backoff
 
-	// The failures since the last success. There are none if failure is empty.
-	failure                 string
-	firstFailed, lastFailed time.Duration
+	streak streak
 }
 
 type request struct {
 	id     uint64
 	letter chat.LetterID
+	kind   chat.MailKind
 }
 
 // attempt is what this leader knows about a queued email.
 type attempt struct {
-	final Outcome // 0: it still has to be sent
+	final    Outcome       // 0: it still has to be sent
+	giveUpAt time.Duration // 0: it was never Rejected
 	backoff
 }
 
@@ -67,6 +67,7 @@ const (
 
 	longestOutageWait = time.Minute
 	longestLetterWait = 10 * time.Minute
+	retryRejectedFor  = 2 * time.Hour
 
 	// maxChecked limits the emails that one step examines, because the chat waits for the step.
 	maxChecked = 256
@@ -126,6 +127,9 @@ func (m *Mailer) scan(h Host) (progress chat.Mailed) {
 			retries = append(retries, id)
 		}
 	}
+	if len(m.ready) == 0 && len(progress.Done) == len(m.attempts) && !m.streak.gaveUp {
+		m.streak = streak{} // nothing is waiting
+	}
 	slices.SortStableFunc(retries, func(a, b chat.LetterID) int {
 		return cmp.Compare(previous[a].retryAt, previous[b].retryAt)
 	})
@@ -171,7 +175,7 @@ func (m *Mailer) start(h Host, id chat.LetterID) {
 		m.ready = nil
 	default:
 		m.lastID++
-		m.open = append(m.open, request{m.lastID, id})
+		m.open = append(m.open, request{m.lastID, id, letter.Kind})
 		h.Send(Mail{ID: m.lastID, Relay: h.Chat().Mail().Relay(), Team: h.Chat().TeamName(), Letter: letter})
 	}
 }
@@ -183,8 +187,9 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 		panic(fmt.Sprintf("replica: email %d is not open", in.ID))
 	}
 	id := m.open[i].letter
+	kind := m.open[i].kind
 	m.open = slices.Delete(m.open, i, i+1)
-	m.count(now, in)
+	m.count(now, id, in)
 	if m.attempts == nil { // deposed in the meantime
 		return
 	}
@@ -193,6 +198,13 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 	case Accepted, Bounced, Dropped:
 		a.final = in.Outcome
 		m.outage = backoff{}
+	case Rejected:
+		a.giveUpAt = cmp.Or(a.giveUpAt, now+retryRejectedFor)
+		if now >= a.giveUpAt {
+			a.final = Dropped
+			m.streak.gaveUp = true
+		}
+		fallthrough
 	case Deferred:
 		a.fail(now, longestLetterWait)
 		m.outage = backoff{}
@@ -202,30 +214,24 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 			m.outage.fail(now, longestOutageWait)
 		}
 	}
+	if a.final == Dropped && kind == chat.InviteMail {
+		a.final = Bounced // so that the next import invites the account again
+	}
 	m.attempts[id] = a
 	m.sendAt = now
 }
 
-func (m *Mailer) count(now time.Duration, in MailDone) {
+func (m *Mailer) count(now time.Duration, id chat.LetterID, in MailDone) {
 	switch in.Outcome {
 	case Accepted:
 		m.accepted++
-		m.failure = ""
+		m.streak = streak{}
 	case Bounced:
 		m.bounced++
-	case Deferred, Failed:
-		if !m.isFailing(now) {
-			m.firstFailed = now
-		}
+	case Deferred, Rejected, Failed:
 		m.failed++
-		m.lastFailed = now
-		m.failure = cmp.Or(in.Why, "unknown error")
+		m.streak.add(now, id, in)
 	}
-}
-
-// isFailing becomes false when the emails that failed are no longer being retried.
-func (m *Mailer) isFailing(now time.Duration) bool {
-	return m.failure != "" && now-m.lastFailed < 2*longestLetterWait
 }
 
 // Status describes the queue and the relay.
@@ -235,9 +241,9 @@ func (m *Mailer) Status(h Host) Status {
 		On: mail.Relay().IsOn(), Unconfirmed: mail.IsUnconfirmed(h.Epoch()), Waiting: len(mail.Queued()),
 		Accepted: m.accepted, Bounced: m.bounced, Failed: m.failed,
 	}
-	if m.isFailing(h.Now()) {
-		status.FailingFor = m.lastFailed - m.firstFailed
-		status.Failure = m.failure
+	if m.streak.isRecent(h.Now()) && (status.Waiting > 0 || m.streak.gaveUp) {
+		status.FailingFor = m.streak.failingFor()
+		status.Failure = m.streak.reason
 	}
 	return status
 }

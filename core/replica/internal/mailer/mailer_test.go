@@ -16,6 +16,7 @@ type fakeLeader struct {
 	now     time.Duration
 	applied uint64
 	sent    []Mail
+	done    []chat.MailedItem
 
 	restores uint64
 	isCutOff bool
@@ -33,6 +34,9 @@ func (l *fakeLeader) EndLocalTimes()         {}
 func (l *fakeLeader) Send(mail Mail)         { l.sent = append(l.sent, mail) }
 
 func (l *fakeLeader) Propose(cmd chat.Command) raft.Placed {
+	if mailed, ok := cmd.(chat.Mailed); ok {
+		l.done = append(l.done, mailed.Done...)
+	}
 	l.applied++
 	at := chat.Stamp{Index: l.applied, Time: l.ClusterNow(), Level: chat.NewestLevel}
 	l.state.ApplyInternal(at, cmd, new(chat.Outcome))
@@ -93,7 +97,7 @@ func TestOutageBacksOff(t *testing.T) {
 
 // An email that always fails does not hold up the others, and is given up when its link expires.
 func TestFailingEmailBlocksNoOther(t *testing.T) {
-	for _, outcome := range []Outcome{Deferred, Failed} {
+	for _, outcome := range []Outcome{Deferred, Rejected, Failed} {
 		l := withInvitations(100)
 		l.run(time.Minute, func(Mail) Outcome { return Failed })
 		failsFirst := func(mail Mail) Outcome {
@@ -128,4 +132,42 @@ func TestEmailsWaitForConfirmations(t *testing.T) {
 	wantAttempts("cut off", 0)
 	l.isCutOff = false
 	wantAttempts("confirmed", 1)
+}
+
+// A rejected email is dropped after two hours, and the warning outlasts it.
+func TestRejectedEmailIsDropped(t *testing.T) {
+	l := withInvitations(1)
+	rejects := func(Mail) Outcome { return Rejected }
+	l.run(119*time.Minute, rejects)
+	if s := l.mailer.Status(l); s.Waiting != 1 {
+		t.Errorf("within two hours: %+v", s)
+	}
+	l.run(12*time.Minute, rejects)
+	if s := l.mailer.Status(l); s.Waiting != 0 || s.FailingFor < 2*time.Hour {
+		t.Errorf("after two hours: %+v", s)
+	}
+}
+
+// The chat learns of an invitation that the shell cannot send, for example after a restore.
+func TestDroppedInvitationIsReported(t *testing.T) {
+	l := withInvitations(1)
+	l.run(time.Minute, func(Mail) Outcome { return Dropped })
+	if len(l.done) != 1 || !l.done[0].Bounced {
+		t.Errorf("committed %+v", l.done)
+	}
+}
+
+// Deferrals count against the relay only if they affect two emails, and only while emails are waiting.
+func TestWhenDeferralsWarn(t *testing.T) {
+	for _, n := range []byte{1, 2} {
+		l := withInvitations(n)
+		l.run(time.Hour, func(Mail) Outcome { return Deferred })
+		if s := l.mailer.Status(l); (s.FailingFor > 0) != (n == 2) {
+			t.Errorf("%d deferred: %+v", n, s)
+		}
+		l.run(11*time.Minute, func(Mail) Outcome { return Bounced })
+		if s := l.mailer.Status(l); s.FailingFor != 0 || s.Failure != "" {
+			t.Errorf("%d bounced: %+v", n, s)
+		}
+	}
 }

@@ -13,9 +13,9 @@ export async function reviewEmail(wasStolen) {
   if (!wasStolen && !state.hello.policy.mailResets) return '';
   try {
     const { address } = (await askNow({ showEmail: {} })).email;
+    if (wasStolen) await runNow({ removeEmail: {} }); // even without an address, because the read may be stale
     if (!address) return '';
     if (!wasStolen) return `Reset links go to ${address}.`;
-    await runNow({ removeEmail: {} });
     return `${address} was removed from your account. If it is yours, add it again in Settings > Email.`;
   } catch {
     return 'Your email address could not be checked. Make sure that it is yours in Settings > Email.';
