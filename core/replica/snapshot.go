@@ -75,7 +75,8 @@ type SnapshotWriter struct {
 	body   []byte    // of the piece being filled
 	pieces uint64    // put already
 	size   uint64    // … and their bytes
-	sum    hash.Hash // of all bodies
+	sum    hash.Hash // of the bodies that were put
+	named  []byte    // reused for the digest
 	counts []uint64
 	digest row.Digest
 	last   row.Row // the row before; nil Table: none of this table yet
@@ -92,7 +93,6 @@ func NewSnapshotWriter(mark raft.Mark, put func(piece []byte) error) *SnapshotWr
 }
 
 func (w *SnapshotWriter) write(b []byte) {
-	w.sum.Write(b)
 	for len(b) > 0 {
 		if len(w.body) == pieceBody {
 			w.flush()
@@ -104,6 +104,7 @@ func (w *SnapshotWriter) write(b []byte) {
 }
 
 func (w *SnapshotWriter) flush() {
+	w.sum.Write(w.body)
 	piece := binary.BigEndian.AppendUint32(w.body, sumOfPiece(w.pieces, w.body))
 	if w.err == nil {
 		w.err = w.put(piece)
@@ -137,8 +138,8 @@ func (w *SnapshotWriter) Row(r row.Row) error {
 	}
 	w.last = r
 	w.counts[len(w.counts)-1]++
-	w.digest.Add(r)
 	w.row = r.Append(w.row[:0])
+	w.named = w.digest.AddEncoded(r.Table, w.row, w.named)
 	var head [1 + binary.MaxVarintLen64]byte
 	head[0] = snapshotRow
 	w.write(binary.AppendUvarint(head[:1], uint64(len(w.row))))
@@ -150,6 +151,7 @@ func (w *SnapshotWriter) Row(r row.Row) error {
 func (w *SnapshotWriter) Finish() (Snapshot, error) {
 	w.write(appendSnapshotEnd(nil, w.counts, w.mark, w.digest))
 	s := Snapshot{Mark: w.mark, Digest: w.digest}
+	w.sum.Write(w.body)
 	w.sum.Sum(s.Whole[:0])
 	w.write(s.Whole[:])
 	w.flush()
@@ -172,7 +174,19 @@ type Pieces func(offset uint64, n int) ([]byte, error)
 // wanted, and calls fn for every row in order. Any bytes may come in. fn sees rows before the last of
 // the checks is done, so what it did must be undone if ReadSnapshot returns an error.
 func ReadSnapshot(s Snapshot, from Pieces, tables []*row.Table, fn func(row.Row) error) error {
-	r := snapshotReader{Snapshot: s, from: from, sum: sha256.New()}
+	return ScanSnapshot(s, from, tables, func(b []byte) string { return string(b) }, func(r row.Row) error {
+		return fn(row.Row{Table: r.Table, Values: slices.Clone(r.Values)})
+	})
+}
+
+// ScanSnapshot makes the same checks as ReadSnapshot without allocating for each row, so fn must not change or keep a
+// row's Values. Outside keys and hot tables, texts and blobs are whatever text returns for bytes that are valid until
+// fn returns. If text is nil, they are empty.
+func ScanSnapshot(s Snapshot, from Pieces, tables []*row.Table, text func([]byte) string, fn func(row.Row) error) error {
+	if text == nil {
+		text = func([]byte) string { return "" }
+	}
+	r := snapshotReader{Snapshot: s, from: from, text: text, sum: sha256.New()}
 	if err := r.read(tables, fn); err != nil {
 		return fmt.Errorf("read snapshot at %d: %w", s.Mark.Index, err)
 	}
@@ -186,7 +200,9 @@ type snapshotReader struct {
 	offset uint64
 	rest   []byte // in buf
 	buf    []byte
-	sum    hash.Hash // of all that was used
+	sum    hash.Hash // of all that was used before buf
+	text   func([]byte) string
+	named  []byte // reused for the digest
 	counts []uint64
 	digest row.Digest
 }
@@ -252,17 +268,20 @@ func (r *snapshotReader) peek(n int) ([]byte, error) {
 			return nil, err
 		}
 		r.offset += size
+		r.sumUsed()
 		r.buf = append(append(r.buf[:0], r.rest...), piece[:size-pieceSum]...)
 		r.rest = r.buf
 	}
 	return r.rest[:n:n], nil
 }
 
+// sumUsed hashes the used part of buf in one call, which is much faster than hashing each row.
+func (r *snapshotReader) sumUsed() { r.sum.Write(r.buf[:len(r.buf)-len(r.rest)]) }
+
 // take uses the next n bytes.
 func (r *snapshotReader) take(n int) ([]byte, error) {
 	b, err := r.peek(n)
 	if err == nil {
-		r.sum.Write(b)
 		r.rest = r.rest[n:]
 	}
 	return b, err
@@ -282,10 +301,11 @@ func (r *snapshotReader) readTable(t *row.Table, fn func(row.Row) error) error {
 	if !bytes.Equal(got, want) {
 		return fmt.Errorf("table %s is not next, or has other columns", t.Name)
 	}
+	values := [2][]row.Value{make([]row.Value, len(t.Columns)), make([]row.Value, len(t.Columns))} // last and next
 	var n uint64
 	var last row.Row
 	for ; ; n++ {
-		next, more, err := r.readRow(t)
+		next, more, err := r.readRow(t, values[n%2])
 		if err != nil {
 			return err
 		}
@@ -298,7 +318,6 @@ func (r *snapshotReader) readTable(t *row.Table, fn func(row.Row) error) error {
 		if err := fn(next); err != nil {
 			return err
 		}
-		r.digest.Add(next)
 		last = next
 	}
 	if t.Later && n == 0 {
@@ -308,8 +327,8 @@ func (r *snapshotReader) readTable(t *row.Table, fn func(row.Row) error) error {
 	return nil
 }
 
-// readRow reads a row of t, if one is next.
-func (r *snapshotReader) readRow(t *row.Table) (next row.Row, more bool, err error) {
+// readRow reads a row of t, if one is next, and adds it to the digest. It may overwrite values.
+func (r *snapshotReader) readRow(t *row.Table, values []row.Value) (next row.Row, more bool, err error) {
 	kind, err := r.peek(1)
 	if err != nil || kind[0] != snapshotRow {
 		return row.Row{}, false, err
@@ -322,7 +341,14 @@ func (r *snapshotReader) readRow(t *row.Table) (next row.Row, more bool, err err
 	if err != nil {
 		return row.Row{}, false, err
 	}
-	next, rest, err := row.Decode(t, b)
+	r.named = r.digest.AddEncoded(t, b, r.named)
+	if !t.Hot {
+		next = row.Row{Table: t, Values: values}
+		if rest, ok := next.Scan(b, r.text); ok && len(rest) == 0 {
+			return next, true, nil
+		}
+	}
+	next, rest, err := row.Decode(t, b) // also explains why Scan failed
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("row of %s: %d bytes too many", t.Name, len(rest))
 	}
@@ -340,7 +366,7 @@ func (r *snapshotReader) rowSize() (int, error) {
 			continue
 		}
 		size, n := binary.Uvarint(b[1:])
-		if n != i-1 || size > maxRow || len(binary.AppendUvarint(nil, size)) != n {
+		if n != i-1 || size > maxRow || (n > 1 && b[n] == 0) { // a final zero is padding
 			return 0, fmt.Errorf("a row of impossible length")
 		}
 		_, err = r.take(i)
@@ -362,6 +388,7 @@ func (r *snapshotReader) readEnd() error {
 		return fmt.Errorf("digest %v, want %v", r.digest, r.Digest)
 	}
 	var sum [sha256.Size]byte
+	r.sumUsed()
 	r.sum.Sum(sum[:0])
 	whole, err := r.take(sha256.Size)
 	switch {
