@@ -44,7 +44,7 @@ func TestHungDiskWithAPeer(t *testing.T) {
 		if i == 0 {
 			cfg.Tuning.StallAfter = stallSoon
 			cfg.OpenStore = func(dir string, home *Home) (s replica.Store, err error) {
-				h.Store, err = storeOpener(disk.System{})(dir, home)
+				h.Store, err = storeOpener(disk.System{}, nil)(dir, home)
 				return h, err
 			}
 		}

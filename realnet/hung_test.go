@@ -140,7 +140,7 @@ func openHanging(t *testing.T, log io.Writer) (*Server, *hanging) {
 	h := &hanging{asked: make(chan struct{}, 99), well: make(chan struct{}), closed: make(chan error, 1)}
 	server, err := OpenServer(ServerConfig{Dir: dir, Logger: slog.New(slog.NewTextHandler(log, nil)), Tuning: replica.Config{StallAfter: stallSoon},
 		OpenStore: func(dir string, home *Home) (s replica.Store, err error) {
-			h.Store, err = storeOpener(disk.System{})(dir, home)
+			h.Store, err = storeOpener(disk.System{}, nil)(dir, home)
 			return h, err
 		}})
 	if err != nil {

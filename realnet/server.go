@@ -24,6 +24,7 @@ import (
 	"parley/internal/disk"
 	"parley/internal/host"
 	"parley/internal/latency"
+	"parley/internal/longtask"
 	"parley/realnet/client"
 	"parley/realnet/internal/buildinfo"
 	"parley/realnet/internal/certs"
@@ -134,6 +135,7 @@ type Server struct {
 	keys     *serverKeys
 	index    *search.Index
 	space    *space
+	tasks    *longtask.Board
 	files    *files
 	refusals logfilter.News
 	warnings warnings
@@ -255,9 +257,6 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 	if cfg.Argon == (Argon{}) {
 		cfg.Argon = DefaultArgon
 	}
-	if cfg.OpenStore == nil {
-		cfg.OpenStore = storeOpener(cfg.disk())
-	}
 	if cfg.Latencies == nil {
 		cfg.Latencies = new(latency.Set)
 	}
@@ -269,6 +268,10 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 		inbox: make(chan happening, inboxSize), clients: make(chan happening, clientsSize),
 		taken: takenList{wake: make(chan struct{}, 1)}, fatal: make(chan *FatalError, 1),
 		over: make(chan struct{}), ending: make(chan struct{}),
+	}
+	s.tasks = longtask.NewBoard(s.log)
+	if cfg.OpenStore == nil {
+		s.cfg.OpenStore = storeOpener(cfg.disk(), s.tasks)
 	}
 	s.aborted, s.abort = context.WithCancel(context.Background())
 	s.pages, s.certs = openPages(s), newCerts(s)
@@ -381,6 +384,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.askForMembers(dialing) })
 	helpers.Go(func() { _ = s.grpc.Serve(guestListener{s.listener, s.guests}) }) // ends with Stop
 	helpers.Go(func() { s.watchLinks(dialing) })
+	helpers.Go(func() { s.logWaitForSnapshot(dialing) })
 	helpers.Go(func() { s.watchSpace(dialing) })
 	helpers.Go(func() { s.watchLeftovers(dialing) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })

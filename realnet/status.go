@@ -75,6 +75,7 @@ func (l *loop) status() *wire.StatusReply {
 	l.certs.Describe(reply)
 	l.describeProvider(reply)
 	l.describePasskeys(reply)
+	l.describeTasks(reply)
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)
 	for _, m := range c.Servers {

@@ -7,6 +7,7 @@ import (
 
 	"parley/core/replica"
 	"parley/internal/disk"
+	"parley/internal/longtask"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )
@@ -29,13 +30,10 @@ func createStore(dir string, h *Home) error {
 }
 
 // storeOpener returns the default of ServerConfig.OpenStore.
-func storeOpener(d disk.Disk) func(dir string, h *Home) (replica.Store, error) {
+func storeOpener(d disk.Disk, tasks *longtask.Board) func(dir string, h *Home) (replica.Store, error) {
 	return func(dir string, h *Home) (replica.Store, error) {
-		open := sqlite.MendOn
-		if h.Alone() { // nobody has what is missing
-			open = sqlite.OpenOn
-		}
-		s, err := open(d, dir, h.identity(), replica.Catalogue())
+		mend := !h.Alone() // else nobody has what is missing
+		s, err := sqlite.OpenTracked(d, dir, h.identity(), replica.Catalogue(), mend, tasks)
 		if err != nil {
 			return nil, err
 		}

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -115,7 +116,7 @@ func write(w io.Writer, h fileHead, list []byte, from io.Reader) (string, error)
 	if _, err := both.Write(append(start, list...)); err != nil {
 		return "", err
 	}
-	switch n, err := io.Copy(both, from); {
+	switch n, err := io.CopyBuffer(both, from, make([]byte, replica.SnapshotPiece)); {
 	case err != nil:
 		return "", err
 	case uint64(n) != h.Size:
@@ -214,9 +215,12 @@ func (b *Backup) read(size int64) error {
 
 // take reads n bytes at offset, which must be there.
 func (b *Backup) take(offset int64, n int) ([]byte, error) {
-	buf := make([]byte, n)
+	return b.readInto(make([]byte, n), offset)
+}
+
+func (b *Backup) readInto(buf []byte, offset int64) ([]byte, error) {
 	got, err := b.file.ReadAt(buf, offset)
-	if got == n {
+	if got == len(buf) {
 		return buf, nil
 	}
 	if errors.Is(err, io.EOF) {
@@ -270,7 +274,7 @@ func (b *Backup) check() error {
 	b.Rows = make([]int, len(tables))
 	at := 0
 	var settings chat.Settings
-	err := replica.ReadSnapshot(*s, b.Load, tables, func(r row.Row) error {
+	err := replica.ScanSnapshot(*s, b.pieces(), tables, nil, func(r row.Row) error {
 		for tables[at] != r.Table {
 			at++
 		}
@@ -281,6 +285,15 @@ func (b *Backup) check() error {
 	})
 	h.Settings = cmp.Or(settings, h.Settings)
 	return err
+}
+
+// pieces is Load with one reused buffer.
+func (b *Backup) pieces() replica.Pieces {
+	var buf []byte
+	return func(offset uint64, n int) ([]byte, error) {
+		buf = slices.Grow(buf[:0], n)
+		return b.readInto(buf[:n], b.start+int64(offset))
+	}
 }
 
 // Load reads bytes of the snapshot.

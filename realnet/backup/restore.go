@@ -44,7 +44,7 @@ func (b *Backup) RestoreWith(dir string, h realnet.Home, putFiles func(realnet.F
 		return fmt.Errorf("restore into %s: cluster %s begins with backup %.12s, this is %.12s", dir, h.Name, h.Backup, b.Sum)
 	}
 	err := realnet.CreateHome(dir, h, func(store string, h *realnet.Home) error {
-		if err := realnet.RestoreStore(store, h, b.Snapshot, b.Load); err != nil {
+		if err := realnet.RestoreStore(store, h, b.Snapshot, b.pieces()); err != nil {
 			return err
 		}
 		return putFiles(realnet.FilesIn(filepath.Dir(store)))
@@ -71,7 +71,12 @@ func (b *Backup) putFiles(to realnet.FileFolder) error {
 
 // Verify restores the rows into a directory that is removed again, opens what was made as a server
 // would, and compares.
-func (b *Backup) Verify(scratch string) (err error) {
+func (b *Backup) Verify(scratch string) error {
+	return b.VerifyWithProgress(context.Background(), scratch)
+}
+
+// VerifyWithProgress is Verify, and shows the check of the restored store on the context's progress line.
+func (b *Backup) VerifyWithProgress(ctx context.Context, scratch string) (err error) {
 	dir, err := os.MkdirTemp(scratch, "parley-verify-")
 	if err != nil {
 		return fmt.Errorf("verify backup: %w", err)
@@ -85,7 +90,7 @@ func (b *Backup) Verify(scratch string) (err error) {
 	if err := b.RestoreWith(home, realnet.Home{Birth: birth, ID: 1, Listen: "127.0.0.1:1"}, noFiles); err != nil {
 		return fmt.Errorf("verify backup: %w", err)
 	}
-	_, rec, err := realnet.Recover(home)
+	_, rec, err := realnet.RecoverWithProgress(ctx, home)
 	if err != nil {
 		return fmt.Errorf("verify backup: %w", err)
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"parley/internal/longtask"
 )
 
 // Line shows one step of work at a time. A nil Line shows nothing, so callers need not ask where their output goes.
@@ -43,6 +45,20 @@ func New(w io.Writer) *Line {
 		}
 		return 80
 	}}
+}
+
+// Hidden returns a Line that only tracks progress for Report.
+func Hidden() *Line { return &Line{terminal: io.Discard, columns: func() int { return 80 }} }
+
+// Report describes the current step, for Parley's own server. Between steps, its name is empty.
+func (l *Line) Report() longtask.Report {
+	s := l.step()
+	if s == nil {
+		return longtask.Report{}
+	}
+	done := max(s.done.Load(), 0)
+	left := longtask.Estimate(done, s.total, time.Since(s.started))
+	return longtask.Report{Name: s.what, Done: min(done, s.total), Total: s.total, Left: left}
 }
 
 type contextKey struct{}
@@ -208,9 +224,9 @@ func (s *step) text(spent time.Duration) string {
 	default:
 		text += fmt.Sprintf("%d%% (%s of %s), ", 100*done/s.total, s.unit.format(done), s.unit.format(s.total))
 	}
-	left := spent.Seconds() * float64(s.total-done) / float64(done)
-	if done == 0 || left <= 0 || left > 1e9 { // more would overflow a Duration
+	left := longtask.Estimate(done, s.total, spent)
+	if left == 0 {
 		return fmt.Sprintf("%s%v so far", text, spent.Round(time.Second))
 	}
-	return fmt.Sprintf("%sabout %v left", text, time.Duration(max(left+0.5, 1))*time.Second)
+	return fmt.Sprintf("%sabout %v left", text, left)
 }

@@ -22,7 +22,10 @@ type walBuffer struct {
 }
 
 // commit commits the open transaction through a walBuffer.
-func (c *conn) commit() error {
+func (c *conn) commit() error { return c.joiningWrites(func() error { return c.run("COMMIT") }) }
+
+// joiningWrites runs a part of the open transaction through a walBuffer.
+func (c *conn) joiningWrites(work func() error) error {
 	if c.walBuffer == 0 {
 		if c.walBuffer = libc.Xcalloc(c.tls, 1, libc.Tsize_t(unsafe.Sizeof(walBuffer{}))); c.walBuffer == 0 {
 			return errNoMemory
@@ -42,10 +45,10 @@ func (c *conn) commit() error {
 	*typed[syncMethod](&b.methods.FxSync) = syncFlushed
 	file.FpMethods = c.walBuffer
 	defer func() { file.FpMethods = b.plain }()
-	if err := c.run("COMMIT"); err != nil {
+	if err := work(); err != nil {
 		return err
 	}
-	return c.fault(flushWAL(c.tls, address)) // with synchronous=FULL nothing is left
+	return c.fault(flushWAL(c.tls, address)) // nothing is left after a commit with synchronous=FULL
 }
 
 type syncMethod = func(tls *libc.TLS, file uintptr, flags int32) int32

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"bytes"
 	"encoding/binary"
+	"sync/atomic"
 	"unsafe"
 
 	"modernc.org/libc"
@@ -27,6 +28,7 @@ type gapWiper struct {
 	methods lib.Tsqlite3_io_methods // first, so that the file's pointer to it leads to the rest
 	write   uintptr                 // the xWrite that it replaces
 	off     bool                    // the database has mostPages or more
+	written atomic.Int64            // bytes, for showing progress
 }
 
 type writeMethod = func(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32
@@ -55,6 +57,7 @@ func writeWiped(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 
 		mapPageOf(page) != page {
 		clear(gapOf(page, bytesAt(from, n)))
 	}
+	w.written.Add(int64(n))
 	return (*(*writeMethod)(unsafe.Pointer(&w.write)))(tls, file, from, n, offset)
 }
 

@@ -27,7 +27,11 @@ func Restore(dir string, id Identity, s replica.Snapshot, from replica.Pieces, t
 	return made(dir, create(disk.System{}, dir, id, tables, func(c *conn) (head, error) {
 		log := replica.Restored(s, id.Chain)
 		h := head{compact: log.Compact, last: log.Compact, applied: log.Applied, digest: s.Digest, hard: log.Hard}
-		return h, c.fill(tables, s, from)
+		fill := func() error { return c.fill(tables, s, from) }
+		if s.Size > largestWithoutWAL {
+			return h, fill()
+		}
+		return h, c.withoutWAL(fill)
 	}))
 }
 

@@ -19,11 +19,7 @@ func Mend(dir string, want Identity, tables []*row.Table) (*Store, error) {
 
 // MendOn is Mend for a store on the disk d. Like OpenOn, it is for Parley's own server.
 func MendOn(d disk.Disk, dir string, want Identity, tables []*row.Table) (*Store, error) {
-	s, err := open(d, dir, want, tables, true)
-	if err != nil {
-		return nil, fmt.Errorf("open store %q: %w", dir, err)
-	}
-	return s, nil
+	return OpenTracked(d, dir, want, tables, true, nil)
 }
 
 // mendedName is the new database while it is made.

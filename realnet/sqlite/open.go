@@ -10,6 +10,7 @@ import (
 
 	"parley/core/row"
 	"parley/internal/disk"
+	"parley/internal/longtask"
 )
 
 // Open opens the store in dir, which Init made with the same tables. Fields of want that are not
@@ -22,14 +23,19 @@ func Open(dir string, want Identity, tables []*row.Table) (*Store, error) {
 // OpenOn is Open for a store on the disk d. It is for Parley's own server, whose tests replace the disk. Other programs cannot
 // make a disk.Disk, and call Open.
 func OpenOn(d disk.Disk, dir string, want Identity, tables []*row.Table) (*Store, error) {
-	s, err := open(d, dir, want, tables, false)
+	return OpenTracked(d, dir, want, tables, false, nil)
+}
+
+// OpenTracked is OpenOn or MendOn for a store that shows its long operations in tasks. It is for Parley's own server.
+func OpenTracked(d disk.Disk, dir string, want Identity, tables []*row.Table, mend bool, tasks *longtask.Board) (*Store, error) {
+	s, err := open(d, dir, want, tables, mend, tasks)
 	if err != nil {
 		return nil, fmt.Errorf("open store %q: %w", dir, err)
 	}
 	return s, nil
 }
 
-func open(d disk.Disk, dir string, want Identity, tables []*row.Table, mend bool) (s *Store, err error) {
+func open(d disk.Disk, dir string, want Identity, tables []*row.Table, mend bool, tasks *longtask.Board) (s *Store, err error) {
 	defer func() { err = ending(err) }()
 	if dir, err = filepath.Abs(dir); err != nil {
 		return nil, err
@@ -41,7 +47,7 @@ func open(d disk.Disk, dir string, want Identity, tables []*row.Table, mend bool
 	if err != nil {
 		return nil, err
 	}
-	s = &Store{disk: d, dir: dir, path: filepath.Join(dir, databaseName), tables: tables, lock: lock,
+	s = &Store{disk: d, dir: dir, path: filepath.Join(dir, databaseName), tables: tables, lock: lock, tasks: tasks,
 		stage: stage{dir: filepath.Join(dir, StageName), out: map[string]*spool{}}, walLimit: walLimit, readers: make(chan *conn, readers)}
 	s.room.Store(&unknownRoom)
 	for range readers {

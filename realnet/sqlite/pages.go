@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"sync/atomic"
+
+	"parley/internal/longtask"
 )
 
 // At a start every row is read. By way of SQLite one costs 1.5 to 3 µs, most of it for handing it over column by
@@ -36,6 +38,8 @@ type pageFile struct {
 	usable int // … and its part that is not reserved
 	count  uint32
 	used   []atomic.Uint32 // a bit for each page
+	task   *longtask.Task  // counts the pages that are used; may be nil
+	singly bool            // f cannot read ahead
 
 	pointers map[uint32][]byte // the pages of the pointer map; nil: there is none
 	lastRoot uint32            // the largest root page, as the head has it if there is a map
@@ -76,6 +80,7 @@ func (p *pageFile) use(page uint32) bool {
 	if page == 0 || page > p.count {
 		return false
 	}
+	p.task.Add(int64(p.size))
 	bit := uint32(1) << (page % 32)
 	return p.used[page/32].Or(bit)&bit == 0
 }

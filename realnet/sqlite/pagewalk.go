@@ -16,6 +16,8 @@ type pageWalk struct {
 	rows  row.Digest
 	hot   []row.Row
 
+	emit func(row.Row) error // if set, gets each row instead of rows and hot; the texts point into the page
+
 	first, last []row.Value // keys; nil: there was none
 	row, spare  []row.Value // of the row at hand, and of the one before
 	id, firstID int64       // the last row or separator of a table with row ids, and the first
@@ -37,7 +39,7 @@ func (w *pageWalk) read(page uint32) ([]byte, error) {
 	have := uint32(len(w.ahead) / w.size)
 	if page < w.from || page >= w.from+have {
 		n := uint32(1)
-		if have > 0 && page == w.from+have {
+		if have > 0 && page == w.from+have && !w.singly {
 			n = min(uint32(max(1, readAhead/w.size)), w.count-page+1)
 		}
 		w.ahead = slices.Grow(w.ahead[:0], int(n)*w.size)[:int(n)*w.size]
@@ -172,13 +174,20 @@ func (w *pageWalk) take(payload []byte) error {
 	r := row.Row{Table: t, Values: w.row}
 	var got uint32
 	var hash [2]uint64
-	got, hash, w.buf = r.Marks(w.buf)
+	if w.emit == nil {
+		got, hash, w.buf = r.Marks(w.buf)
+	} else {
+		got, w.buf = r.SumIn(w.buf)
+	}
 	if sum != int64(got) || w.last != nil && row.CompareKeys(t, w.last, r.Key()) >= 0 {
 		return errUnsound
 	}
 	w.rows.AddHash(hash)
 	if w.last = r.Key(); w.first == nil {
 		w.first = cloned(t, w.last)
+	}
+	if w.emit != nil {
+		return w.emit(r)
 	}
 	if t.Hot {
 		w.hot = append(w.hot, row.Row{Table: t, Values: cloned(t, r.Values)})

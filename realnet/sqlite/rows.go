@@ -3,7 +3,6 @@ package sqlite
 import (
 	"fmt"
 
-	"parley/core/replica"
 	"parley/core/row"
 )
 
@@ -153,32 +152,6 @@ func (c *conn) replace(t *row.Table, n int, at func(int) summed) error {
 
 func (c *conn) insertOne(r row.Row) error {
 	return c.insert(r.Table, 1, func(int) summed { return c.summed(r) })
-}
-
-// fill inserts all rows of a snapshot, as many at a time as one statement takes.
-func (c *conn) fill(tables []*row.Table, s replica.Snapshot, from replica.Pieces) error {
-	var rows []summed
-	flush := func() error {
-		if len(rows) == 0 {
-			return nil
-		}
-		err := c.insert(rows[0].row.Table, len(rows), func(i int) summed { return rows[i] })
-		rows = rows[:0]
-		return err
-	}
-	err := replica.ReadSnapshot(s, from, tables, func(r row.Row) error {
-		if len(rows) == portions[0] || len(rows) > 0 && rows[0].row.Table != r.Table {
-			if err := flush(); err != nil {
-				return err
-			}
-		}
-		rows = append(rows, c.summed(r))
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	return flush()
 }
 
 func (c *conn) write(t *row.Table, replace bool, n int, at func(int) summed) error {

@@ -32,11 +32,16 @@ func (s *Store) Save(v replica.Save) (replica.Saved, error) {
 	}
 	s.saves.Add(1)
 	s.checkpointIfDue(v)
+	if v.Install != nil {
+		return saved, s.settleInstall()
+	}
 	return saved, nil
 }
 
 // saveSteadily is for a save that may write the whole database to the WAL.
 func (s *Store) saveSteadily(v replica.Save) (saved replica.Saved, err error) {
+	s.installing = s.tasks.Start("installing the snapshot", 0, int64(v.Install.Size))
+	defer s.installing.End()
 	syncWAL := func() error { return s.disk.Sync(s.path + walSuffix) }
 	err = steadily(syncWAL, func() (err error) {
 		saved, err = s.save(v)
@@ -152,7 +157,7 @@ func (c *conn) install(tables []*row.Table, h *head, s *replica.Snapshot, from r
 	}
 	h.compact, h.applied, h.digest, h.copied = s.Mark, at, s.Digest, true
 	c.known.clear()
-	return c.fill(tables, *s, from)
+	return c.joiningWrites(func() error { return c.fill(tables, *s, from) })
 }
 
 // hot gives all rows of hot tables, table by table, by key.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/internal/disk"
+	"parley/internal/longtask"
 )
 
 // The stage is a directory for snapshots: those that this store makes, to be given out piece by piece,
@@ -43,6 +45,8 @@ type stage struct {
 	f     disk.File // nil: nothing is staged
 	next  uint64    // so much is there without a gap
 	whole bool      // all of it, and it was read
+
+	receiving *longtask.Task // until all of it is there
 }
 
 func badStage(err error) error {
@@ -144,7 +148,7 @@ func (p *spool) Snapshot() replica.Snapshot { return p.snap }
 
 func (p *spool) Load(offset uint64, n int) ([]byte, error) {
 	p.touch()
-	return load(p.f, offset, n)
+	return load(p.f, offset, make([]byte, n))
 }
 
 func (p *spool) Close() error {
@@ -163,9 +167,8 @@ func (p *spool) discard() error {
 	return errors.Join(p.f.Close(), p.store.disk.Remove(p.path))
 }
 
-func load(f disk.File, offset uint64, n int) ([]byte, error) {
-	b := make([]byte, n)
-	if got, err := f.ReadAt(b, int64(offset)); got < n {
+func load(f disk.File, offset uint64, b []byte) ([]byte, error) {
+	if got, err := f.ReadAt(b, int64(offset)); got < len(b) {
 		if err == io.EOF {
 			err = fmt.Errorf("it ends at %d", offset+uint64(got))
 		}
@@ -185,7 +188,7 @@ func (s *Store) Export() (replica.Spool, error) {
 		return nil, fmt.Errorf("export: %w", err)
 	}
 	err = s.view(true, func(c *conn, h head) error {
-		if p.snap = (replica.Snapshot{}); h.digest == condemned {
+		if h.digest == condemned {
 			return badStage(errors.New("the rows are condemned"))
 		}
 		mark, err := c.mark(&h, h.applied)
@@ -193,23 +196,10 @@ func (s *Store) Export() (replica.Spool, error) {
 			return err
 		}
 		p.index.Store(uint64(h.applied))
-		pace := s.pace()
-		w := replica.NewSnapshotWriter(mark, func(piece []byte) error {
-			if err := pace.rest(); err != nil {
-				return err
-			}
-			if err := s.spend(int64(len(piece)), 0); err != nil {
-				return err
-			}
-			return p.put(piece)
-		})
-		for _, t := range s.tables {
-			w.Table(t)
-			if err := c.rows(t, allSQL(t), w.Row); err != nil {
-				return err
-			}
+		if err = p.write(c, mark, s.exportPages); errors.Is(err, errUnsound) {
+			err = p.write(c, mark, s.exportRows)
 		}
-		if p.snap, err = w.Finish(); err == nil && p.snap.Digest != h.digest {
+		if err == nil && p.snap.Digest != h.digest {
 			return damaged("the rows have digest %v, %v was saved", p.snap.Digest, h.digest)
 		}
 		return err
@@ -219,6 +209,26 @@ func (s *Store) Export() (replica.Spool, error) {
 		return nil, fmt.Errorf("export: %w", err)
 	}
 	return p, nil
+}
+
+// write fills the spool from its beginning with the rows that export reads from c.
+func (p *spool) write(c *conn, mark raft.Mark, export func(*conn, *replica.SnapshotWriter) error) (err error) {
+	p.snap = replica.Snapshot{}
+	pace := p.store.pace()
+	w := replica.NewSnapshotWriter(mark, func(piece []byte) error {
+		if err := pace.rest(); err != nil {
+			return err
+		}
+		if err := p.store.spend(int64(len(piece)), 0); err != nil {
+			return err
+		}
+		return p.put(piece)
+	})
+	if err := export(c, w); err != nil {
+		return err
+	}
+	p.snap, err = w.Finish()
+	return err
 }
 
 // Stage implements replica.Store.
@@ -236,10 +246,14 @@ func (s *Store) Stage(snap replica.Snapshot, offset uint64, piece []byte) (next 
 		if err = s.spend(int64(end-g.next), s.toInstall(&snap, end)); err == nil {
 			_, err = g.f.WriteAt(piece[g.next-offset:], int64(g.next))
 		}
+		g.receiving.Add(int64(end - g.next))
 		g.next = end // or all is forgotten
 	}
 	if err == nil && g.next == snap.Size && !g.whole {
-		err = replica.ReadSnapshot(snap, g.load, s.tables, func(row.Row) error { return nil })
+		g.receiving.End()
+		task := s.tasks.Start("verifying the snapshot", 0, int64(snap.Size))
+		defer task.End()
+		err = replica.ScanSnapshot(snap, g.pieces(task), s.tables, nil, func(row.Row) error { return nil })
 		g.whole = err == nil
 	}
 	if err != nil {
@@ -248,7 +262,15 @@ func (s *Store) Stage(snap replica.Snapshot, offset uint64, piece []byte) (next 
 	return g.next, nil
 }
 
-func (g *stage) load(offset uint64, n int) ([]byte, error) { return load(g.f, offset, n) }
+// pieces reads what is staged into one reused buffer, and counts it as the progress of task.
+func (g *stage) pieces(task *longtask.Task) replica.Pieces {
+	var buf []byte
+	return func(offset uint64, n int) ([]byte, error) {
+		task.Add(int64(n))
+		buf = slices.Grow(buf[:0], n)
+		return load(g.f, offset, buf[:n])
+	}
+}
 
 // toInstall is the room that it takes to stage snap from an offset on, and to install it: as much again in the WAL, and
 // in the database what that has to grow, or in the WAL the zeros for what it shrinks. Damaged rows are set aside before.
@@ -292,20 +314,23 @@ func (s *Store) begin(snap replica.Snapshot) error {
 		return err
 	}
 	g.snap, g.path, g.f = snap, path, f
+	from := g.pieces(nil)
 	for g.next < snap.Size {
 		size := min(snap.Size-g.next, replica.SnapshotPiece)
-		piece, err := g.load(g.next, int(size))
+		piece, err := from(g.next, int(size))
 		if err != nil || replica.CheckPiece(g.next/replica.SnapshotPiece, piece) != nil {
 			break // it comes again
 		}
 		g.next += size
 	}
+	g.receiving = s.tasks.Start("receiving a snapshot", int64(g.next), int64(snap.Size))
 	return nil
 }
 
 // unstage removes what is staged. The caller holds the lock.
 func (s *Store) unstage() error {
 	g := &s.stage
+	g.receiving.End()
 	f, path := g.f, g.path
 	g.snap, g.path, g.f, g.next, g.whole = replica.Snapshot{}, "", nil, 0, false
 	if f == nil {
@@ -322,7 +347,7 @@ func (s *Store) staged(snap *replica.Snapshot, do func(replica.Pieces) error) er
 	if !g.whole || g.snap != *snap {
 		return fmt.Errorf("the snapshot at %d is not staged", snap.Mark.Index)
 	}
-	return do(g.load)
+	return do(g.pieces(s.installing))
 }
 
 // outdated removes a staged snapshot that is behind what was applied, unless the stage is at work:
@@ -385,6 +410,7 @@ func (s *Store) leaveStage() error {
 	if g.f == nil {
 		return nil
 	}
+	g.receiving.End()
 	f := g.f
 	g.f = nil
 	return f.Close()

@@ -9,6 +9,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/internal/disk"
+	"parley/internal/longtask"
 )
 
 // Store is an open directory. It implements replica.Store.
@@ -20,6 +21,7 @@ type Store struct {
 	lock   io.Closer
 	id     Identity
 	boot   uint64
+	tasks  *longtask.Board // may be nil
 
 	purging disk.Mutex // held by Purge; taken before writing
 
@@ -43,6 +45,8 @@ type Store struct {
 	checkpoint chan error    // not nil: a checkpoint ends, and says here how it went
 	wiped      bool          // the database has a pointer map, and no old bytes in what is free
 	changes    *changes      // not nil: a rewrite is under way
+
+	installing *longtask.Task // the writer's, during a Save that installs a snapshot
 
 	stage     stage
 	saves     atomic.Uint64          // in this life

@@ -43,6 +43,8 @@ func (s *Store) readPages(roots map[string]uint32) (hot []row.Row, err error) {
 	if err != nil {
 		return nil, err
 	}
+	p.task = s.tasks.Start("checking the database", 0, size)
+	defer p.task.End()
 	hot, digest, err := p.rows(s.tables, roots)
 	if err == nil && digest != s.head.digest {
 		err = errUnsound

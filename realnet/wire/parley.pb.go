@@ -14105,6 +14105,7 @@ type StatusReply struct {
 	ClearClients     []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`              // other machines that have a session in clear text; 20 at most
 	MembersIndex     uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`             // of the configuration that members are taken from
 	Backups          *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                            // none: it makes none by itself
+	Tasks            []*Task                `protobuf:"bytes,1240,rep,name=tasks,proto3" json:"tasks,omitempty"`                                              // long operations in progress
 	LeftoverBackups  []string               `protobuf:"bytes,120,rep,name=leftover_backups,json=leftoverBackups,proto3" json:"leftover_backups,omitempty"`    // about those in folders that it no longer uses, also if it makes none
 	Warnings         []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                          // what else is wrong with it, as sentences for operators
 	DateMs           int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                               // its wall clock, in Unix milliseconds; 0: it does not say
@@ -14451,6 +14452,13 @@ func (x *StatusReply) GetMembersIndex() uint64 {
 func (x *StatusReply) GetBackups() *BackupStatus {
 	if x != nil {
 		return x.Backups
+	}
+	return nil
+}
+
+func (x *StatusReply) GetTasks() []*Task {
+	if x != nil {
+		return x.Tasks
 	}
 	return nil
 }
@@ -15440,6 +15448,111 @@ func (*BackupRequest) Descriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
+// Task is the progress of a long operation.
+type Task struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // for people, such as "receiving a snapshot"
+	Done          int64                  `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`
+	Total         int64                  `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`                 // 0: unknown
+	LeftMs        int64                  `protobuf:"varint,4,opt,name=left_ms,json=leftMs,proto3" json:"left_ms,omitempty"` // an estimate; 0: unknown
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Task) Reset() {
+	*x = Task{}
+	mi := &file_parley_proto_msgTypes[158]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Task) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Task) ProtoMessage() {}
+
+func (x *Task) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[158]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Task.ProtoReflect.Descriptor instead.
+func (*Task) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{158}
+}
+
+func (x *Task) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Task) GetDone() int64 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *Task) GetTotal() int64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *Task) GetLeftMs() int64 {
+	if x != nil {
+		return x.LeftMs
+	}
+	return 0
+}
+
+type ReportTaskReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportTaskReply) Reset() {
+	*x = ReportTaskReply{}
+	mi := &file_parley_proto_msgTypes[159]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportTaskReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportTaskReply) ProtoMessage() {}
+
+func (x *ReportTaskReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[159]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportTaskReply.ProtoReflect.Descriptor instead.
+func (*ReportTaskReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{159}
+}
+
 type UpgradeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -15448,7 +15561,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15460,7 +15573,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15473,7 +15586,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 type UpgradeReply struct {
@@ -15485,7 +15598,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15497,7 +15610,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15510,7 +15623,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -15531,7 +15644,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15543,7 +15656,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15556,7 +15669,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -15586,7 +15699,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15598,7 +15711,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15611,7 +15724,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -15657,7 +15770,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15669,7 +15782,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15682,7 +15795,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *File) GetKey() string {
@@ -15748,7 +15861,7 @@ type Repeat struct {
 
 func (x *Repeat) Reset() {
 	*x = Repeat{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15760,7 +15873,7 @@ func (x *Repeat) String() string {
 func (*Repeat) ProtoMessage() {}
 
 func (x *Repeat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15773,7 +15886,7 @@ func (x *Repeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repeat.ProtoReflect.Descriptor instead.
 func (*Repeat) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *Repeat) GetZone() string {
@@ -15838,7 +15951,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15850,7 +15963,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15863,7 +15976,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *Schedule) GetKind() ScheduledKind {
@@ -15957,7 +16070,7 @@ type ChangeScheduled struct {
 
 func (x *ChangeScheduled) Reset() {
 	*x = ChangeScheduled{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15969,7 +16082,7 @@ func (x *ChangeScheduled) String() string {
 func (*ChangeScheduled) ProtoMessage() {}
 
 func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15982,7 +16095,7 @@ func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeScheduled.ProtoReflect.Descriptor instead.
 func (*ChangeScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *ChangeScheduled) GetId() uint64 {
@@ -16038,7 +16151,7 @@ type ManageScheduled struct {
 
 func (x *ManageScheduled) Reset() {
 	*x = ManageScheduled{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16050,7 +16163,7 @@ func (x *ManageScheduled) String() string {
 func (*ManageScheduled) ProtoMessage() {}
 
 func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16063,7 +16176,7 @@ func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageScheduled.ProtoReflect.Descriptor instead.
 func (*ManageScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *ManageScheduled) GetId() uint64 {
@@ -16097,7 +16210,7 @@ type HoldScheduled struct {
 
 func (x *HoldScheduled) Reset() {
 	*x = HoldScheduled{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16109,7 +16222,7 @@ func (x *HoldScheduled) String() string {
 func (*HoldScheduled) ProtoMessage() {}
 
 func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16122,7 +16235,7 @@ func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldScheduled.ProtoReflect.Descriptor instead.
 func (*HoldScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *HoldScheduled) GetName() string {
@@ -16142,7 +16255,7 @@ type ListScheduled struct {
 
 func (x *ListScheduled) Reset() {
 	*x = ListScheduled{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16154,7 +16267,7 @@ func (x *ListScheduled) String() string {
 func (*ListScheduled) ProtoMessage() {}
 
 func (x *ListScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16167,7 +16280,7 @@ func (x *ListScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduled.ProtoReflect.Descriptor instead.
 func (*ListScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ListScheduled) GetAfter() uint64 {
@@ -16199,7 +16312,7 @@ type ManageReminder struct {
 
 func (x *ManageReminder) Reset() {
 	*x = ManageReminder{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16211,7 +16324,7 @@ func (x *ManageReminder) String() string {
 func (*ManageReminder) ProtoMessage() {}
 
 func (x *ManageReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16224,7 +16337,7 @@ func (x *ManageReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageReminder.ProtoReflect.Descriptor instead.
 func (*ManageReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ManageReminder) GetId() uint64 {
@@ -16275,7 +16388,7 @@ type ListRoomReminders struct {
 
 func (x *ListRoomReminders) Reset() {
 	*x = ListRoomReminders{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16287,7 +16400,7 @@ func (x *ListRoomReminders) String() string {
 func (*ListRoomReminders) ProtoMessage() {}
 
 func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16300,7 +16413,7 @@ func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomReminders.ProtoReflect.Descriptor instead.
 func (*ListRoomReminders) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ListRoomReminders) GetRoom() *Where {
@@ -16334,7 +16447,7 @@ type ScheduledList struct {
 
 func (x *ScheduledList) Reset() {
 	*x = ScheduledList{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16346,7 +16459,7 @@ func (x *ScheduledList) String() string {
 func (*ScheduledList) ProtoMessage() {}
 
 func (x *ScheduledList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16359,7 +16472,7 @@ func (x *ScheduledList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
 func (*ScheduledList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ScheduledList) GetList() []*Scheduled {
@@ -16404,7 +16517,7 @@ type Scheduled struct {
 
 func (x *Scheduled) Reset() {
 	*x = Scheduled{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16416,7 +16529,7 @@ func (x *Scheduled) String() string {
 func (*Scheduled) ProtoMessage() {}
 
 func (x *Scheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16429,7 +16542,7 @@ func (x *Scheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
 func (*Scheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *Scheduled) GetId() uint64 {
@@ -16586,7 +16699,7 @@ type ScheduledStatus struct {
 
 func (x *ScheduledStatus) Reset() {
 	*x = ScheduledStatus{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16598,7 +16711,7 @@ func (x *ScheduledStatus) String() string {
 func (*ScheduledStatus) ProtoMessage() {}
 
 func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16611,7 +16724,7 @@ func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
 func (*ScheduledStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ScheduledStatus) GetWaiting() int64 {
@@ -16664,7 +16777,7 @@ type LogSurvey struct {
 
 func (x *LogSurvey) Reset() {
 	*x = LogSurvey{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16676,7 +16789,7 @@ func (x *LogSurvey) String() string {
 func (*LogSurvey) ProtoMessage() {}
 
 func (x *LogSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16689,7 +16802,7 @@ func (x *LogSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogSurvey.ProtoReflect.Descriptor instead.
 func (*LogSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *LogSurvey) GetId() uint64 {
@@ -16747,7 +16860,7 @@ type HistoryCheck struct {
 
 func (x *HistoryCheck) Reset() {
 	*x = HistoryCheck{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16759,7 +16872,7 @@ func (x *HistoryCheck) String() string {
 func (*HistoryCheck) ProtoMessage() {}
 
 func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16772,7 +16885,7 @@ func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCheck.ProtoReflect.Descriptor instead.
 func (*HistoryCheck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *HistoryCheck) GetEntry() uint64 {
@@ -16815,7 +16928,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16827,7 +16940,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16840,7 +16953,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -16875,7 +16988,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16887,7 +17000,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16900,7 +17013,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -16926,7 +17039,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16938,7 +17051,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16951,7 +17064,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -16972,7 +17085,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16984,7 +17097,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16997,7 +17110,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -17032,7 +17145,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17044,7 +17157,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17057,7 +17170,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -17093,7 +17206,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17105,7 +17218,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17118,7 +17231,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -17158,7 +17271,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17170,7 +17283,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17183,7 +17296,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -17202,7 +17315,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17214,7 +17327,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17227,7 +17340,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -17251,7 +17364,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17263,7 +17376,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17276,7 +17389,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -17332,7 +17445,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17344,7 +17457,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17357,7 +17470,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -17392,7 +17505,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17404,7 +17517,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17417,7 +17530,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -17446,7 +17559,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17458,7 +17571,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17471,7 +17584,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -17514,7 +17627,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17526,7 +17639,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17539,7 +17652,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -17573,7 +17686,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17585,7 +17698,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17598,7 +17711,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -17624,7 +17737,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17636,7 +17749,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17649,7 +17762,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -17678,7 +17791,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17690,7 +17803,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17703,7 +17816,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -17786,7 +17899,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17798,7 +17911,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17811,7 +17924,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -17859,7 +17972,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17871,7 +17984,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17884,7 +17997,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -18045,7 +18158,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18057,7 +18170,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18070,7 +18183,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -18098,7 +18211,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18110,7 +18223,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18123,7 +18236,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -18156,7 +18269,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18168,7 +18281,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18181,7 +18294,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -18200,7 +18313,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18212,7 +18325,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18225,7 +18338,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -18246,7 +18359,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18258,7 +18371,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18271,7 +18384,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -18305,7 +18418,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18317,7 +18430,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18330,7 +18443,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -18356,7 +18469,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18368,7 +18481,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18381,7 +18494,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -18399,7 +18512,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18411,7 +18524,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18424,7 +18537,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 type OutsideReply struct {
@@ -18444,7 +18557,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18456,7 +18569,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18469,7 +18582,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -18551,7 +18664,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18563,7 +18676,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18576,7 +18689,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -18645,7 +18758,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18657,7 +18770,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18670,7 +18783,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -18753,7 +18866,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18765,7 +18878,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18778,7 +18891,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -18852,7 +18965,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18864,7 +18977,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18877,7 +18990,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -18939,7 +19052,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18951,7 +19064,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18964,7 +19077,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -18991,7 +19104,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19003,7 +19116,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19016,7 +19129,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -19042,7 +19155,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19054,7 +19167,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19067,7 +19180,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -19084,7 +19197,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19096,7 +19209,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19109,7 +19222,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -19155,7 +19268,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19167,7 +19280,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19180,7 +19293,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 type ShowNotify struct {
@@ -19191,7 +19304,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19203,7 +19316,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19216,7 +19329,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -19228,7 +19341,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19240,7 +19353,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19253,7 +19366,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 type NotifyState struct {
@@ -19271,7 +19384,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19283,7 +19396,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19296,7 +19409,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -19358,7 +19471,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19370,7 +19483,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19383,7 +19496,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -19412,7 +19525,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19424,7 +19537,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19437,7 +19550,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -19484,7 +19597,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19496,7 +19609,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19509,7 +19622,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -19571,7 +19684,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19583,7 +19696,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19596,7 +19709,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -19624,7 +19737,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19636,7 +19749,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19649,7 +19762,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -19683,7 +19796,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19695,7 +19808,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19708,7 +19821,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -19735,7 +19848,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19747,7 +19860,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19760,7 +19873,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -19787,7 +19900,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19799,7 +19912,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19812,7 +19925,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 type EraseUser struct {
@@ -19825,7 +19938,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19837,7 +19950,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19850,7 +19963,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *EraseUser) GetName() string {
@@ -19878,7 +19991,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19890,7 +20003,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19903,7 +20016,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -19936,7 +20049,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19948,7 +20061,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19961,7 +20074,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -19984,7 +20097,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19996,7 +20109,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20009,7 +20122,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -20057,7 +20170,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20069,7 +20182,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20082,7 +20195,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -20113,7 +20226,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20125,7 +20238,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20138,7 +20251,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -20202,7 +20315,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20214,7 +20327,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20227,7 +20340,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -20316,7 +20429,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20328,7 +20441,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20341,7 +20454,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -20362,7 +20475,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20374,7 +20487,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20387,7 +20500,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -20424,7 +20537,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20436,7 +20549,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20449,7 +20562,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -20497,7 +20610,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20509,7 +20622,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20522,7 +20635,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -20549,7 +20662,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20561,7 +20674,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20574,7 +20687,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -20604,7 +20717,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20616,7 +20729,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20629,7 +20742,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -20689,7 +20802,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20701,7 +20814,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20714,7 +20827,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -20813,7 +20926,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20825,7 +20938,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20838,7 +20951,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -20871,7 +20984,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20883,7 +20996,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20896,7 +21009,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -20915,7 +21028,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20927,7 +21040,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20940,7 +21053,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -20959,7 +21072,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20971,7 +21084,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20984,7 +21097,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -21012,7 +21125,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21024,7 +21137,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21037,7 +21150,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -21122,7 +21235,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21134,7 +21247,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21147,7 +21260,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -21182,7 +21295,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21194,7 +21307,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21207,7 +21320,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -21240,7 +21353,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21252,7 +21365,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21265,7 +21378,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *Offboard) GetName() string {
@@ -21327,7 +21440,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21339,7 +21452,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21352,7 +21465,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -21399,7 +21512,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21411,7 +21524,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21424,7 +21537,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -21585,7 +21698,7 @@ type LeftReminder struct {
 
 func (x *LeftReminder) Reset() {
 	*x = LeftReminder{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21597,7 +21710,7 @@ func (x *LeftReminder) String() string {
 func (*LeftReminder) ProtoMessage() {}
 
 func (x *LeftReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21610,7 +21723,7 @@ func (x *LeftReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
 func (*LeftReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *LeftReminder) GetId() uint64 {
@@ -21638,7 +21751,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21650,7 +21763,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21663,7 +21776,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *CreateBot) GetName() string {
@@ -21690,7 +21803,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21702,7 +21815,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21715,7 +21828,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -21743,7 +21856,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21755,7 +21868,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21768,7 +21881,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -21804,7 +21917,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21816,7 +21929,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21829,7 +21942,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -21874,7 +21987,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21886,7 +21999,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21899,7 +22012,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -21948,7 +22061,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21960,7 +22073,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21973,7 +22086,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -21998,7 +22111,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22010,7 +22123,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22023,7 +22136,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{256}
 }
 
 type ImportSiteReply struct {
@@ -22035,7 +22148,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22047,7 +22160,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22060,7 +22173,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{255}
+	return file_parley_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -22080,7 +22193,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22092,7 +22205,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22105,7 +22218,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{256}
+	return file_parley_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -22131,7 +22244,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22143,7 +22256,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22156,7 +22269,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{257}
+	return file_parley_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -22175,7 +22288,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22187,7 +22300,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22200,7 +22313,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{258}
+	return file_parley_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -22223,7 +22336,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22235,7 +22348,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22248,7 +22361,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{259}
+	return file_parley_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -23320,7 +23433,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xd9\x12\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\x81\x13\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -23367,7 +23480,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05aside\x18# \x01(\bR\x05aside\x12#\n" +
 	"\rclear_clients\x18$ \x03(\tR\fclearClients\x12#\n" +
 	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\x121\n" +
-	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12)\n" +
+	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12&\n" +
+	"\x05tasks\x18\xd8\t \x03(\v2\x0f.parley.v1.TaskR\x05tasks\x12)\n" +
 	"\x10leftover_backups\x18x \x03(\tR\x0fleftoverBackups\x12\x1a\n" +
 	"\bwarnings\x18R \x03(\tR\bwarnings\x12\x17\n" +
 	"\adate_ms\x18S \x01(\x03R\x06dateMs\x12D\n" +
@@ -23469,7 +23583,13 @@ const file_parley_proto_rawDesc = "" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x14\n" +
 	"\x05notes\x18\x04 \x03(\tR\x05notes\"\x0f\n" +
-	"\rBackupRequest\"\x10\n" +
+	"\rBackupRequest\"]\n" +
+	"\x04Task\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04done\x18\x02 \x01(\x03R\x04done\x12\x14\n" +
+	"\x05total\x18\x03 \x01(\x03R\x05total\x12\x17\n" +
+	"\aleft_ms\x18\x04 \x01(\x03R\x06leftMs\"\x11\n" +
+	"\x0fReportTaskReply\"\x10\n" +
 	"\x0eUpgradeRequest\"$\n" +
 	"\fUpgradeReply\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\"K\n" +
@@ -24169,9 +24289,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\x89\v\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xc4\v\n" +
 	"\x05Admin\x12;\n" +
-	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
+	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x129\n" +
+	"\n" +
+	"ReportTask\x12\x0f.parley.v1.Task\x1a\x1a.parley.v1.ReportTaskReply\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
 	"\bAccounts\x12\x1a.parley.v1.AccountsRequest\x1a\x18.parley.v1.AccountsReply\x128\n" +
 	"\aInvites\x12\x16.parley.v1.ListInvites\x1a\x15.parley.v1.InviteList\x123\n" +
@@ -24211,7 +24333,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 260)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 262)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -24391,108 +24513,110 @@ var file_parley_proto_goTypes = []any{
 	(*MemberStatus)(nil),         // 175: parley.v1.MemberStatus
 	(*BackupStatus)(nil),         // 176: parley.v1.BackupStatus
 	(*BackupRequest)(nil),        // 177: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 178: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 179: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 180: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 181: parley.v1.BackupHead
-	(*File)(nil),                 // 182: parley.v1.File
-	(*Repeat)(nil),               // 183: parley.v1.Repeat
-	(*Schedule)(nil),             // 184: parley.v1.Schedule
-	(*ChangeScheduled)(nil),      // 185: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),      // 186: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),        // 187: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),        // 188: parley.v1.ListScheduled
-	(*ManageReminder)(nil),       // 189: parley.v1.ManageReminder
-	(*ListRoomReminders)(nil),    // 190: parley.v1.ListRoomReminders
-	(*ScheduledList)(nil),        // 191: parley.v1.ScheduledList
-	(*Scheduled)(nil),            // 192: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),      // 193: parley.v1.ScheduledStatus
-	(*LogSurvey)(nil),            // 194: parley.v1.LogSurvey
-	(*HistoryCheck)(nil),         // 195: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),         // 196: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 197: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 198: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 199: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 200: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 201: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 202: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 203: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 204: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 205: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 206: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 207: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 208: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 209: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 210: parley.v1.FilePart
-	(*FileReport)(nil),           // 211: parley.v1.FileReport
-	(*FileCount)(nil),            // 212: parley.v1.FileCount
-	(*FileStatus)(nil),           // 213: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 214: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 215: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 216: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 217: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 218: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 219: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 220: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 221: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 222: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 223: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 224: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 225: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 226: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 227: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 228: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 229: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 230: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 231: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 232: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 233: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 234: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 235: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 236: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 237: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 238: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 239: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 240: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 241: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 242: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 243: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 244: parley.v1.SetRetention
-	(*ListErased)(nil),           // 245: parley.v1.ListErased
-	(*ErasedList)(nil),           // 246: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 247: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 248: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 249: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 250: parley.v1.ListReports
-	(*ReportList)(nil),           // 251: parley.v1.ReportList
-	(*Report)(nil),               // 252: parley.v1.Report
-	(*ListActions)(nil),          // 253: parley.v1.ListActions
-	(*ActionList)(nil),           // 254: parley.v1.ActionList
-	(*Action)(nil),               // 255: parley.v1.Action
-	(*ErasureStatus)(nil),        // 256: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 257: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 258: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 259: parley.v1.ListHooks
-	(*HookList)(nil),             // 260: parley.v1.HookList
-	(*Hook)(nil),                 // 261: parley.v1.Hook
-	(*SetHookOption)(nil),        // 262: parley.v1.SetHookOption
-	(*TakeHook)(nil),             // 263: parley.v1.TakeHook
-	(*Offboard)(nil),             // 264: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 265: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 266: parley.v1.Belongings
-	(*LeftReminder)(nil),         // 267: parley.v1.LeftReminder
-	(*CreateBot)(nil),            // 268: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 269: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 270: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 271: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 272: parley.v1.GivenUp
-	(*Relay)(nil),                // 273: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 274: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 275: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 276: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 277: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 278: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 279: parley.v1.PostCounts
+	(*Task)(nil),                 // 178: parley.v1.Task
+	(*ReportTaskReply)(nil),      // 179: parley.v1.ReportTaskReply
+	(*UpgradeRequest)(nil),       // 180: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 181: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 182: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 183: parley.v1.BackupHead
+	(*File)(nil),                 // 184: parley.v1.File
+	(*Repeat)(nil),               // 185: parley.v1.Repeat
+	(*Schedule)(nil),             // 186: parley.v1.Schedule
+	(*ChangeScheduled)(nil),      // 187: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),      // 188: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),        // 189: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),        // 190: parley.v1.ListScheduled
+	(*ManageReminder)(nil),       // 191: parley.v1.ManageReminder
+	(*ListRoomReminders)(nil),    // 192: parley.v1.ListRoomReminders
+	(*ScheduledList)(nil),        // 193: parley.v1.ScheduledList
+	(*Scheduled)(nil),            // 194: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),      // 195: parley.v1.ScheduledStatus
+	(*LogSurvey)(nil),            // 196: parley.v1.LogSurvey
+	(*HistoryCheck)(nil),         // 197: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),         // 198: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 199: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 200: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 201: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 202: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 203: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 204: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 205: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 206: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 207: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 208: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 209: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 210: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 211: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 212: parley.v1.FilePart
+	(*FileReport)(nil),           // 213: parley.v1.FileReport
+	(*FileCount)(nil),            // 214: parley.v1.FileCount
+	(*FileStatus)(nil),           // 215: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 216: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 217: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 218: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 219: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 220: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 221: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 222: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 223: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 224: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 225: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 226: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 227: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 228: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 229: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 230: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 231: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 232: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 233: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 234: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 235: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 236: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 237: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 238: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 239: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 240: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 241: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 242: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 243: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 244: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 245: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 246: parley.v1.SetRetention
+	(*ListErased)(nil),           // 247: parley.v1.ListErased
+	(*ErasedList)(nil),           // 248: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 249: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 250: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 251: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 252: parley.v1.ListReports
+	(*ReportList)(nil),           // 253: parley.v1.ReportList
+	(*Report)(nil),               // 254: parley.v1.Report
+	(*ListActions)(nil),          // 255: parley.v1.ListActions
+	(*ActionList)(nil),           // 256: parley.v1.ActionList
+	(*Action)(nil),               // 257: parley.v1.Action
+	(*ErasureStatus)(nil),        // 258: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 259: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 260: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 261: parley.v1.ListHooks
+	(*HookList)(nil),             // 262: parley.v1.HookList
+	(*Hook)(nil),                 // 263: parley.v1.Hook
+	(*SetHookOption)(nil),        // 264: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 265: parley.v1.TakeHook
+	(*Offboard)(nil),             // 266: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 267: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 268: parley.v1.Belongings
+	(*LeftReminder)(nil),         // 269: parley.v1.LeftReminder
+	(*CreateBot)(nil),            // 270: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 271: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 272: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 273: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 274: parley.v1.GivenUp
+	(*Relay)(nil),                // 275: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 276: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 277: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 278: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 279: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 280: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 281: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -24520,15 +24644,15 @@ var file_parley_proto_depIdxs = []int32{
 	30,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	144, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	211, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	273, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	196, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	194, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	195, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	213, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	275, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	198, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	196, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	197, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
 	39,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	42,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	271, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	272, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	273, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	274, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	46,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	51,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -24604,46 +24728,46 @@ var file_parley_proto_depIdxs = []int32{
 	133, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
 	134, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
 	138, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
-	202, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	203, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	197, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	198, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	199, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	227, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	228, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	229, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	230, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	231, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	232, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	233, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	238, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	239, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	240, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	241, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	243, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	244, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	245, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	248, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	250, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	253, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	242, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	257, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	258, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	259, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	268, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	269, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	270, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	262, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	264, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	263, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	265, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	184, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	185, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	186, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	188, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	189, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
-	190, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
-	187, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	204, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	205, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	199, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	200, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	201, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	229, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	230, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	231, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	232, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	233, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	234, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	235, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	240, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	241, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	242, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	243, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	245, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	246, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	247, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	250, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	252, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	255, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	244, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	259, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	260, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	261, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	270, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	271, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	272, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	264, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	266, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	265, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	267, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	186, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	187, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	188, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	190, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	191, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
+	192, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
+	189, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
 	127, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
 	128, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
 	72,  // 151: parley.v1.FactorList.list:type_name -> parley.v1.Factor
@@ -24708,20 +24832,20 @@ var file_parley_proto_depIdxs = []int32{
 	135, // 210: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
 	71,  // 211: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
 	141, // 212: parley.v1.Reply.people:type_name -> parley.v1.People
-	234, // 213: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	246, // 214: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	249, // 215: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	251, // 216: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	254, // 217: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	260, // 218: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	266, // 219: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	191, // 220: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	236, // 213: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	248, // 214: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	251, // 215: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	253, // 216: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	256, // 217: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	262, // 218: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	268, // 219: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	193, // 220: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
 	129, // 221: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	200, // 222: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	202, // 222: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
 	161, // 223: parley.v1.Thread.messages:type_name -> parley.v1.Message
 	2,   // 224: parley.v1.Message.placement:type_name -> parley.v1.Placement
 	145, // 225: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	182, // 226: parley.v1.Message.files:type_name -> parley.v1.File
+	184, // 226: parley.v1.Message.files:type_name -> parley.v1.File
 	10,  // 227: parley.v1.Message.mention:type_name -> parley.v1.Mention
 	11,  // 228: parley.v1.Event.kind:type_name -> parley.v1.EventKind
 	162, // 229: parley.v1.Push.event:type_name -> parley.v1.Event
@@ -24734,144 +24858,147 @@ var file_parley_proto_depIdxs = []int32{
 	175, // 236: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	155, // 237: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
 	176, // 238: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	174, // 239: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	168, // 240: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	173, // 241: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	213, // 242: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	236, // 243: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	193, // 244: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	256, // 245: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	279, // 246: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	172, // 247: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	169, // 248: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	181, // 249: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	49,  // 250: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 251: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	183, // 252: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 253: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	110, // 254: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	183, // 255: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 256: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 257: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	110, // 258: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	192, // 259: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 260: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 261: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	183, // 262: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 263: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	182, // 264: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	110, // 265: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	49,  // 266: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	49,  // 267: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	201, // 268: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	182, // 269: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	204, // 270: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	156, // 271: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	182, // 272: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	156, // 273: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	182, // 274: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	212, // 275: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	212, // 276: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	212, // 277: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	212, // 278: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	212, // 279: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	212, // 280: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	212, // 281: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	215, // 282: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	182, // 283: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	225, // 284: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	225, // 285: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	226, // 286: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	110, // 287: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 288: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	226, // 289: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	235, // 290: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 291: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	237, // 292: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	110, // 293: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	110, // 294: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	110, // 295: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	247, // 296: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 297: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	212, // 298: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	252, // 299: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	86,  // 300: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	255, // 301: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	110, // 302: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	110, // 303: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	261, // 304: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	109, // 305: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	261, // 306: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	100, // 307: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	103, // 308: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	267, // 309: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	23,  // 310: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 311: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	209, // 312: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 313: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	21,  // 314: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	55,  // 315: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	166, // 316: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	205, // 317: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	207, // 318: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	177, // 319: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	37,  // 320: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	40,  // 321: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	98,  // 322: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	101, // 323: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	265, // 324: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	107, // 325: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	178, // 326: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	36,  // 327: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 328: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	216, // 329: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	217, // 330: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	219, // 331: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	221, // 332: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	170, // 333: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	223, // 334: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	248, // 335: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	274, // 336: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	278, // 337: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	276, // 338: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	205, // 339: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	207, // 340: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 341: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 342: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	210, // 343: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 344: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	22,  // 345: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	151, // 346: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	167, // 347: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	206, // 348: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	208, // 349: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	180, // 350: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	38,  // 351: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	41,  // 352: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	99,  // 353: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	156, // 354: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	156, // 355: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	108, // 356: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	179, // 357: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	156, // 358: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 359: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	214, // 360: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	218, // 361: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	220, // 362: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	222, // 363: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	171, // 364: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	224, // 365: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	156, // 366: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	275, // 367: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	156, // 368: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	277, // 369: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	206, // 370: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	208, // 371: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	341, // [341:372] is the sub-list for method output_type
-	310, // [310:341] is the sub-list for method input_type
-	310, // [310:310] is the sub-list for extension type_name
-	310, // [310:310] is the sub-list for extension extendee
-	0,   // [0:310] is the sub-list for field type_name
+	178, // 239: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
+	174, // 240: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	168, // 241: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	173, // 242: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	215, // 243: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	238, // 244: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	195, // 245: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	258, // 246: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	281, // 247: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	172, // 248: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	169, // 249: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	183, // 250: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	49,  // 251: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 252: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	185, // 253: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 254: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	110, // 255: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	185, // 256: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 257: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 258: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	110, // 259: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	194, // 260: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 261: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 262: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	185, // 263: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 264: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	184, // 265: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	110, // 266: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	49,  // 267: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	49,  // 268: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	203, // 269: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	184, // 270: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	206, // 271: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	156, // 272: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	184, // 273: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	156, // 274: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	184, // 275: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	214, // 276: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	214, // 277: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	214, // 278: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	214, // 279: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	214, // 280: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	214, // 281: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	214, // 282: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	217, // 283: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	184, // 284: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	227, // 285: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	227, // 286: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	228, // 287: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	110, // 288: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 289: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	228, // 290: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	237, // 291: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 292: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	239, // 293: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	110, // 294: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	110, // 295: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	110, // 296: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	249, // 297: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 298: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	214, // 299: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	254, // 300: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	86,  // 301: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	257, // 302: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	110, // 303: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	110, // 304: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	263, // 305: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	109, // 306: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	263, // 307: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	100, // 308: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	103, // 309: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	269, // 310: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	23,  // 311: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 312: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	211, // 313: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 314: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	21,  // 315: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	55,  // 316: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	166, // 317: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	207, // 318: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	209, // 319: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	177, // 320: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	178, // 321: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
+	37,  // 322: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	40,  // 323: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	98,  // 324: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	101, // 325: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	267, // 326: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	107, // 327: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	180, // 328: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	36,  // 329: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 330: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	218, // 331: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	219, // 332: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	221, // 333: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	223, // 334: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	170, // 335: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	225, // 336: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	250, // 337: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	276, // 338: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	280, // 339: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	278, // 340: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	207, // 341: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	209, // 342: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 343: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 344: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	212, // 345: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 346: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	22,  // 347: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	151, // 348: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	167, // 349: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	208, // 350: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	210, // 351: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	182, // 352: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	179, // 353: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
+	38,  // 354: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	41,  // 355: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	99,  // 356: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	156, // 357: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	156, // 358: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	108, // 359: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	181, // 360: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	156, // 361: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 362: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	216, // 363: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	220, // 364: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	222, // 365: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	224, // 366: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	171, // 367: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	226, // 368: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	156, // 369: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	277, // 370: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	156, // 371: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	279, // 372: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	208, // 373: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	210, // 374: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	343, // [343:375] is the sub-list for method output_type
+	311, // [311:343] is the sub-list for method input_type
+	311, // [311:311] is the sub-list for extension type_name
+	311, // [311:311] is the sub-list for extension extendee
+	0,   // [0:311] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -25010,7 +25137,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      20,
-			NumMessages:   260,
+			NumMessages:   262,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -664,6 +664,7 @@ var Files_ServiceDesc = grpc.ServiceDesc{
 
 const (
 	Admin_Backup_FullMethodName         = "/parley.v1.Admin/Backup"
+	Admin_ReportTask_FullMethodName     = "/parley.v1.Admin/ReportTask"
 	Admin_Settings_FullMethodName       = "/parley.v1.Admin/Settings"
 	Admin_Accounts_FullMethodName       = "/parley.v1.Admin/Accounts"
 	Admin_Invites_FullMethodName        = "/parley.v1.Admin/Invites"
@@ -696,6 +697,8 @@ type AdminClient interface {
 	// Backup sends a snapshot of the rows, taken at or after everything acknowledged before the call:
 	// first its head, then its bytes in pieces.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupPart], error)
+	// ReportTask shows a command's progress in the server's log and status for six seconds. An empty name clears it.
+	ReportTask(ctx context.Context, in *Task, opts ...grpc.CallOption) (*ReportTaskReply, error)
 	// Settings, Accounts, Invites, Devices and Rooms read at or after everything acknowledged before the call.
 	Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsReply, error)
 	Accounts(ctx context.Context, in *AccountsRequest, opts ...grpc.CallOption) (*AccountsReply, error)
@@ -760,6 +763,16 @@ func (c *adminClient) Backup(ctx context.Context, in *BackupRequest, opts ...grp
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Admin_BackupClient = grpc.ServerStreamingClient[BackupPart]
+
+func (c *adminClient) ReportTask(ctx context.Context, in *Task, opts ...grpc.CallOption) (*ReportTaskReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportTaskReply)
+	err := c.cc.Invoke(ctx, Admin_ReportTask_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
 
 func (c *adminClient) Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -1001,6 +1014,8 @@ type AdminServer interface {
 	// Backup sends a snapshot of the rows, taken at or after everything acknowledged before the call:
 	// first its head, then its bytes in pieces.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupPart]) error
+	// ReportTask shows a command's progress in the server's log and status for six seconds. An empty name clears it.
+	ReportTask(context.Context, *Task) (*ReportTaskReply, error)
 	// Settings, Accounts, Invites, Devices and Rooms read at or after everything acknowledged before the call.
 	Settings(context.Context, *SettingsRequest) (*SettingsReply, error)
 	Accounts(context.Context, *AccountsRequest) (*AccountsReply, error)
@@ -1049,6 +1064,9 @@ type UnimplementedAdminServer struct{}
 
 func (UnimplementedAdminServer) Backup(*BackupRequest, grpc.ServerStreamingServer[BackupPart]) error {
 	return status.Error(codes.Unimplemented, "method Backup not implemented")
+}
+func (UnimplementedAdminServer) ReportTask(context.Context, *Task) (*ReportTaskReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReportTask not implemented")
 }
 func (UnimplementedAdminServer) Settings(context.Context, *SettingsRequest) (*SettingsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Settings not implemented")
@@ -1144,6 +1162,24 @@ func _Admin_Backup_Handler(srv interface{}, stream grpc.ServerStream) error {
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Admin_BackupServer = grpc.ServerStreamingServer[BackupPart]
+
+func _Admin_ReportTask_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(Task)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).ReportTask(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_ReportTask_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).ReportTask(ctx, req.(*Task))
+	}
+	return interceptor(ctx, in, info, handler)
+}
 
 func _Admin_Settings_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SettingsRequest)
@@ -1505,6 +1541,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "parley.v1.Admin",
 	HandlerType: (*AdminServer)(nil),
 	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "ReportTask",
+			Handler:    _Admin_ReportTask_Handler,
+		},
 		{
 			MethodName: "Settings",
 			Handler:    _Admin_Settings_Handler,

@@ -13,7 +13,8 @@ import (
 
 // showJoin follows a new member until it has the cluster's data. It also tells status, for a server without a terminal.
 func showJoin(
-	ctx context.Context, line *progress.Line, ask func(context.Context) realnet.JoinProgress, status func(string),
+	ctx context.Context, line *progress.Line, ask func(context.Context) realnet.JoinProgress,
+	tasks func() []*wire.Task, status func(string),
 ) {
 	end := func() {}
 	shown := ""
@@ -28,6 +29,11 @@ func showJoin(
 			what = "storing the data"
 			p.Received = 0
 			total = 0
+			if running := tasks(); len(running) > 0 {
+				what = running[0].GetName()
+				p.Received = running[0].GetDone()
+				total = running[0].GetTotal()
+			}
 		}
 		if step := fmt.Sprint(what, total); step != shown {
 			end()

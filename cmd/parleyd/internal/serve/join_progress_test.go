@@ -32,12 +32,13 @@ func TestJoinShowsTheFiles(t *testing.T) {
 func TestSystemdStatusWhileJoining(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		states := []realnet.JoinProgress{{Joining: true}, {Joining: true, Received: 2, Size: 8},
-			{Joining: true, Received: 8, Size: 8}, {}}
+			{Joining: true, Received: 8, Size: 8}, {Joining: true, Received: 8, Size: 8}, {}}
+		tasks := [][]*wire.Task{3: {{Name: "installing the snapshot", Done: 4, Total: 8}}}
 		var got []string
 		showJoin(t.Context(), nil, func(context.Context) realnet.JoinProgress { return states[len(got)] },
-			func(s string) { got = append(got, s) })
+			func() []*wire.Task { return tasks[len(got)] }, func(s string) { got = append(got, s) })
 		if want := []string{"waiting for a snapshot", "fetching the data: 25%",
-			"storing the data"}; !slices.Equal(got, want) {
+			"storing the data", "installing the snapshot: 50%"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

@@ -26,7 +26,10 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 		serving, cancel := context.WithCancel(ctx)
 		context.AfterFunc(open, cancel)
 		if server.JoinProgress(serving).Joining {
-			showJoin(serving, line, server.JoinProgress, status)
+			showJoin(serving, line, server.JoinProgress, func() []*wire.Task {
+				r, _ := server.Status(serving, nil) // fails only if the server is stopping
+				return r.GetTasks()
+			}, status)
 			showFetchedFiles(serving, line, func(ctx context.Context) (*wire.StatusReply, error) {
 				return server.Status(ctx, nil)
 			}, status)

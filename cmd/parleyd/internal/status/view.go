@@ -115,6 +115,8 @@ type MemberView struct {
 	LeftoverBackups []string     `json:"leftover_backups,omitempty"` // in folders that it no longer uses
 	Files           *memberFiles `json:"files,omitempty"`
 
+	Tasks []taskView `json:"tasks,omitempty"`
+
 	Erasure *memberErasure `json:"erasure,omitempty"`
 
 	Warnings []string `json:"warnings,omitempty"` // the server's own sentences; each is also among the problems
@@ -231,6 +233,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	if b := r.GetBackups(); b != nil {
 		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError(), b.GetNotes()}
 	}
+	d.Tasks = tasksOf(r)
 	d.LeftoverBackups = r.GetLeftoverBackups()
 	d.Files = memberFilesOf(r)
 	d.push = pushViewOf(d.ID, r)
@@ -465,6 +468,7 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 		return err
 	}
 	v.printMargin(w)
+	v.printTasks(w)
 	if v.onScreen && !v.hasCause(health.SlowDisk) {
 		v.printSlowDisks(w)
 	}

@@ -128,6 +128,8 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 		return cli.ExplainDataError(c.data, err)
 	}
 	cli.OutliveBrokenPipes() // an end here would leave a copy of all data behind
+	ctx, end := realnet.RelayProgress(ctx, c.data, "creating a backup")
+	defer end()
 	if bucket.IsURL(c.file) {
 		return c.toBucket(ctx, io, home)
 	}

@@ -66,7 +66,12 @@ func (c *creation) writeFrom(
 	c.files.wanted = b.Files
 	return c.writeBuffered(w, func(w io.Writer) (err error) {
 		write := func(open func(chat.File) (io.ReadCloser, error)) (err error) {
-			b.Sum, err = b.WriteWithFiles(w, open)
+			end := showRowCopy(ctx, b)
+			defer end()
+			b.Sum, err = b.WriteWithFiles(w, func(f chat.File) (io.ReadCloser, error) {
+				end() // the files follow the rows
+				return open(f)
+			})
 			return err
 		}
 		c.files.missing, err = backupfiles.Stream(ctx, b.Files, from.list, scratch, write)
@@ -82,6 +87,7 @@ func (c *creation) writeBuffered(w io.Writer, write func(io.Writer) error) error
 
 // writeRows writes the backup of rows in draft again, with the list of its files if it has any.
 func writeRows(ctx context.Context, w io.Writer, b *backup.Backup, draft string) error {
+	defer showRowCopy(ctx, b)()
 	if len(b.Files) > 0 {
 		_, err := b.WriteWithFiles(w, nil)
 		return err

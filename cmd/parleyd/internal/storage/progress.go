@@ -25,7 +25,12 @@ func showRestore(ctx context.Context, what string, b *backup.Backup, work func()
 	return work()
 }
 
+// showRowCopy shows the rows of a verified draft being copied into the final backup.
+func showRowCopy(ctx context.Context, b *backup.Backup) (end func()) {
+	return progress.From(ctx).Start("copying the rows", int64(b.Head.Size), progress.Bytes)
+}
+
 // trialRestore verifies a backup.
 func trialRestore(ctx context.Context, b *backup.Backup, scratch string) error {
-	return showRestore(ctx, "trying a restore", b, func() error { return b.Verify(scratch) })
+	return showRestore(ctx, "trying a restore", b, func() error { return b.VerifyWithProgress(ctx, scratch) })
 }
