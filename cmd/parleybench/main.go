@@ -6,6 +6,7 @@
 // fails (people_faults.go), and with --flood one account at its limits (flood.go).
 // With --distance the servers stand in different data centres (distance.go).
 // --sign-ins measures company sign-in (sign_ins.go), and --scheduled scheduled messages (scheduled.go).
+// parleybench aged measures a cluster with years of history (internal/aged).
 //
 // Each connection is an account with a device of its own. So many share a stream and its TCP connection
 // (--share), as clients of a program do that serves many people; with --share 1 all are programs of their
@@ -45,7 +46,7 @@ func main() {
 	}
 	fmt.Fprintln(os.Stderr, "parleybench:", err)
 	if e := (usageError{}); errors.As(err, &e) { // the defaults are valid, so there is an argument
-		for _, name := range suggest.BySpelling(os.Args[1], []string{"figures", "people", "slack"}) {
+		for _, name := range suggest.BySpelling(os.Args[1], []string{"aged", "figures", "people", "slack"}) {
 			if name != strings.TrimLeft(os.Args[1], "-") {
 				fmt.Fprintf(os.Stderr, "hint: did you mean parleybench %s?\n", name)
 			}
@@ -58,6 +59,9 @@ func main() {
 func run(ctx context.Context, args []string, out io.Writer) error {
 	if len(args) > 0 && args[0] == "figures" {
 		return figures(ctx, args[1:], out)
+	}
+	if len(args) > 0 && args[0] == "aged" {
+		return runAged(ctx, args[1:], out)
 	}
 	if len(args) > 0 && args[0] == "slack" {
 		return writeSlackExport(args[1:], out)

@@ -120,6 +120,7 @@ type typed struct {
 const usage = `Measure the throughput, latency and failover time of a Parley cluster.
 
 parleybench [flags]                          run a benchmark
+parleybench aged [flags]                     measure a cluster with years of history (see aged -h)
 parleybench figures FILE [NAME…]             regenerate all or the named tables in a Markdown file
 parleybench people [--people LIST] [flags]   simulate a working day in the web app on three new servers
 parleybench slack FILE [MESSAGES]            write a Slack export with edge cases and MESSAGES normal messages

@@ -63,6 +63,7 @@ var rooms = []room{
 	{name: "internal/adminsocket", ours: "internal/host"},
 	{name: "internal/durable", ours: "internal/disk"},
 	{name: "internal/latency"},
+	{name: "internal/longtask"},
 	{name: "internal/onpanic"},
 	{name: "internal/textfile"},
 	{name: "internal/policy", tests: "internal/refpage"},
@@ -152,12 +153,12 @@ var rooms = []room{
 	{name: "internal/openid", ours: "internal/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
 	{name: "realnet/loopback"},
 	{name: "realnet/photo", ours: inRealnet("media")},
-	{name: "realnet/progress", modules: "golang.org/x/term"},
+	{name: "realnet/progress", ours: "internal/longtask", modules: "golang.org/x/term"},
 	{name: "realnet/wire", ours: machines, modules: "google.golang.org/grpc google.golang.org/protobuf golang.org/x/text",
 		tests: goCmp},
 	// It stands between SQLite and its files, as does internal/disk/platter. That takes SQLite's own interface, and
 	// thus its C types.
-	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/disk realnet/internal/shmguard realnet/progress",
+	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/disk internal/longtask realnet/internal/shmguard realnet/progress",
 		modules: "modernc.org/sqlite modernc.org/libc",
 		tests:   "core/chat core/replica/storagetest internal/disk/platter " + rapid},
 	{name: "realnet/search", ours: "internal/disk " + machines + " internal/markup " + inRealnet("shmguard words"),
@@ -202,7 +203,7 @@ var rooms = []room{
 	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency " +
 		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
-		"realnet/emoji realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure",
+		"realnet/emoji realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure internal/longtask",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
@@ -315,7 +316,7 @@ var rooms = []room{
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "cmd/parleyd/internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli health") + "internal/adminsocket internal/exposure " +
-		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency realnet realnet/wire",
+		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/longtask realnet realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
 		"internal/openid realnet realnet/web realnet/wire",
@@ -360,11 +361,13 @@ var rooms = []room{
 		"realnet/wire sim sim/explore realnet/progress cmd/parleysim/internal/challenge internal/simnames",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf",
 		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},
+	{name: "cmd/parleybench/internal/aged", ours: "cmd/internal/slacktest cmd/parleybench/gauge core/chat core/replica " +
+		"realnet realnet/client realnet/loopback realnet/wire", modules: "golang.org/x/sys"},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
 	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/pagerules internal/oidctest internal/openid internal/textfile cmd/internal/slacktest " +
-		"cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
+		"cmd/parleybench/gauge cmd/parleybench/internal/aged cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},

@@ -1,0 +1,255 @@
+package aged
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"parley/cmd/parleybench/gauge"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/client"
+	"parley/realnet/loopback"
+	"parley/realnet/wire"
+)
+
+const (
+	password       = "an-aged-benchmark"
+	requestTimeout = 2 * time.Minute
+	longestWait    = 2 * time.Hour
+)
+
+// site is a directory in which one build's programs run.
+type site struct {
+	build, dir string
+	hasSearch  bool // for the servers that start from now on
+	cleanups   []func() error
+}
+
+func (s *site) close() (err error) {
+	for _, cleanup := range s.cleanups {
+		err = errors.Join(err, cleanup())
+	}
+	return err
+}
+
+// command omits the user's PARLEY variables, which could point it at a real cluster.
+func (s *site) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(s.build, program), args...)
+	for _, variable := range os.Environ() {
+		if !strings.HasPrefix(variable, "PARLEY") {
+			cmd.Env = append(cmd.Env, variable)
+		}
+	}
+	cmd.Env = append(cmd.Env, "PARLEY_HOME="+filepath.Join(s.dir, "client"), "TERM=xterm")
+	return cmd
+}
+
+// result is the output and cost of a command.
+type result struct {
+	output      string
+	cpu, peakMB float64
+}
+
+// token returns the first invite, link or token in the output that has the given scheme.
+func (r result) token(scheme string) string {
+	for word := range strings.FieldsSeq(r.output) {
+		if word = strings.Trim(word, `'"`); strings.HasPrefix(word, scheme) {
+			return word
+		}
+	}
+	return strings.TrimSpace(r.output)
+}
+
+func (s *site) execute(ctx context.Context, program string, args ...string) (r result, err error) {
+	var stdout, stderr bytes.Buffer
+	cmd := s.command(ctx, program, args...)
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
+	if err := cmd.Start(); err != nil {
+		return r, err
+	}
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+	for len(exited) == 0 { // the peak in the exit status would include this process's memory
+		r.peakMB = max(r.peakMB, gauge.PeakMB(cmd.Process.Pid))
+		time.Sleep(20 * time.Millisecond)
+	}
+	if err := <-exited; err != nil {
+		return r, fmt.Errorf("%s %s: %w\n%s", program, args[0], err, &stderr)
+	}
+	r.output = stdout.String()
+	r.cpu = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+	return r, nil
+}
+
+// server is a parleyd process and its data directory.
+type server struct {
+	site         *site
+	dir, address string
+	cmd          *exec.Cmd  // nil unless it is running
+	exited       chan error // receives the result of cmd
+}
+
+func (s *site) newServer(name string) (*server, error) {
+	addresses, release, err := loopback.Reserve(1)
+	if err != nil {
+		return nil, err
+	}
+	created := &server{site: s, dir: filepath.Join(s.dir, name), address: addresses[0]}
+	s.cleanups = append(s.cleanups, func() error {
+		defer release()
+		return created.stop()
+	})
+	return created, os.MkdirAll(s.dir, 0o700)
+}
+
+// operate runs a parleyd command on the server's data directory.
+func (s *server) operate(ctx context.Context, args ...string) (result, error) {
+	return s.site.execute(ctx, "parleyd", append(args, "--data", s.dir)...)
+}
+
+// start runs parleyd serve or join, and waits until the server responds.
+func (s *server) start(ctx context.Context, args ...string) error {
+	log, err := os.Create(s.dir + ".log")
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	if !s.site.hasSearch {
+		args = append(args, "--no-search")
+	}
+	cmd := s.site.command(ctx, "parleyd", append(args,
+		"--data", s.dir, "--listen", s.address, "--advertise", s.address, "--metrics", "off", "--web", "off")...)
+	cmd.Stderr = log
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	s.cmd = cmd
+	s.exited = make(chan error, 1)
+	go func() { s.exited <- cmd.Wait() }()
+	return s.await(ctx, "the server to start", func() bool { return s.status(ctx) != nil })
+}
+
+func (s *server) stop() error { return s.signal(os.Interrupt) }
+
+// signal waits for the server to exit.
+func (s *server) signal(signal os.Signal) error {
+	if s.cmd == nil {
+		return nil
+	}
+	_ = s.cmd.Process.Signal(signal) // it may have exited already
+	s.cmd = nil
+	if err := <-s.exited; err != nil {
+		log, _ := os.ReadFile(s.dir + ".log")
+		return fmt.Errorf("server %s: %w\n%s", filepath.Base(s.dir), err, log[max(0, len(log)-2000):])
+	}
+	return nil
+}
+
+// await polls a condition, and fails if the server exits.
+func (s *server) await(ctx context.Context, what string, isDone func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, longestWait)
+	defer cancel()
+	for !isDone() {
+		if len(s.exited) > 0 {
+			return fmt.Errorf("wait for %s: the server exited", what)
+		}
+		select {
+		case <-time.After(250 * time.Millisecond):
+		case <-ctx.Done():
+			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
+		}
+	}
+	return nil
+}
+
+// awaitIdle waits until the server uses less than 3% of a core.
+func (s *server) awaitIdle(ctx context.Context) error {
+	return s.await(ctx, "the server to become idle", func() bool {
+		before := s.cpu()
+		time.Sleep(time.Second)
+		return s.cpu()-before < 0.025
+	})
+}
+
+// status is nil if the server does not respond.
+func (s *server) status(ctx context.Context) *wire.StatusReply {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	keys, _ := realnet.ReadKeys(s.dir)
+	status, _ := keys.AskStatus(ctx, s.address)
+	return status
+}
+
+func (s *server) cpu() float64    { return gauge.CPU(s.cmd.Process.Pid) }
+func (s *server) peakMB() float64 { return gauge.PeakMB(s.cmd.Process.Pid) }
+
+// signIn claims an imported account in the CLI profile of the same name, and also signs in a Go client.
+func (s *server) signIn(ctx context.Context, name string) (*client.Client, error) {
+	link, err := s.operate(ctx, "user", "reset", name)
+	if err != nil {
+		return nil, err
+	}
+	reset := s.site.command(ctx, "parley", "reset", link.token("parley://"), "--password-stdin", "--profile", name,
+		"--server", s.address, "--timeout", requestTimeout.String())
+	reset.Stdin = strings.NewReader(password + "\n")
+	if output, err := reset.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("parley reset: %w\n%s", err, output)
+	}
+	cfg := client.Config{Servers: []string{s.address}, Agent: "parleybench", Timeout: requestTimeout}
+	_, _ = rand.Read(cfg.Device[:]) // never fails
+	_, _ = rand.Read(cfg.Secret[:])
+	c, err := client.New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	s.site.cleanups = append(s.site.cleanups, c.Close)
+	_, err = granted(c.Do(ctx, chat.Login{Name: name, Token: sha256.Sum256(cfg.Secret[:])}, password))
+	return c, err
+}
+
+// granted turns a rejection into an error.
+func granted(r replica.Reply, err error) (replica.Reply, error) {
+	if err == nil && r.Code != "" {
+		err = fmt.Errorf("%s %s", r.Code, r.Why)
+	}
+	return r, err
+}
+
+// diskMB returns the size of a file or directory. It ignores files that are deleted in the meantime.
+func diskMB(path string) (mb float64) {
+	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && info.Mode().IsRegular() {
+			mb += float64(info.Size()) / 1e6
+		}
+		return nil
+	})
+	return mb
+}
+
+// watchDisk samples the size of a directory until peakMB is called.
+func watchDisk(dir string) (peakMB func() float64) {
+	result := make(chan float64)
+	go func() {
+		for peak := diskMB(dir); ; {
+			select {
+			case <-time.After(100 * time.Millisecond):
+				peak = max(peak, diskMB(dir))
+			case result <- peak:
+				return
+			}
+		}
+	}()
+	return func() float64 { return <-result }
+}
