@@ -14326,6 +14326,7 @@ type StatusReply struct {
 	ClearClients     []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`              // other machines that have a session in clear text; 20 at most
 	MembersIndex     uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`             // of the configuration that members are taken from
 	Backups          *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                            // none: it makes none by itself
+	Tasks            []*Task                `protobuf:"bytes,1240,rep,name=tasks,proto3" json:"tasks,omitempty"`                                              // long operations in progress
 	LeftoverBackups  []string               `protobuf:"bytes,120,rep,name=leftover_backups,json=leftoverBackups,proto3" json:"leftover_backups,omitempty"`    // about those in folders that it no longer uses, also if it makes none
 	Warnings         []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                          // what else is wrong with it, as sentences for operators
 	DateMs           int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                               // its wall clock, in Unix milliseconds; 0: it does not say
@@ -14674,6 +14675,13 @@ func (x *StatusReply) GetMembersIndex() uint64 {
 func (x *StatusReply) GetBackups() *BackupStatus {
 	if x != nil {
 		return x.Backups
+	}
+	return nil
+}
+
+func (x *StatusReply) GetTasks() []*Task {
+	if x != nil {
+		return x.Tasks
 	}
 	return nil
 }
@@ -15677,6 +15685,111 @@ func (*BackupRequest) Descriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
+// Task is the progress of a long operation.
+type Task struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // for people, such as "receiving a snapshot"
+	Done          int64                  `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`
+	Total         int64                  `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`                 // 0: unknown
+	LeftMs        int64                  `protobuf:"varint,4,opt,name=left_ms,json=leftMs,proto3" json:"left_ms,omitempty"` // an estimate; 0: unknown
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Task) Reset() {
+	*x = Task{}
+	mi := &file_parley_proto_msgTypes[159]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Task) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Task) ProtoMessage() {}
+
+func (x *Task) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[159]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Task.ProtoReflect.Descriptor instead.
+func (*Task) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{159}
+}
+
+func (x *Task) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Task) GetDone() int64 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *Task) GetTotal() int64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *Task) GetLeftMs() int64 {
+	if x != nil {
+		return x.LeftMs
+	}
+	return 0
+}
+
+type ReportTaskReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportTaskReply) Reset() {
+	*x = ReportTaskReply{}
+	mi := &file_parley_proto_msgTypes[160]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportTaskReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportTaskReply) ProtoMessage() {}
+
+func (x *ReportTaskReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[160]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportTaskReply.ProtoReflect.Descriptor instead.
+func (*ReportTaskReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{160}
+}
+
 type UpgradeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -15685,7 +15798,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15697,7 +15810,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15710,7 +15823,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 type UpgradeReply struct {
@@ -15722,7 +15835,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15734,7 +15847,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15747,7 +15860,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -15768,7 +15881,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15780,7 +15893,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15793,7 +15906,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -15823,7 +15936,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15835,7 +15948,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15848,7 +15961,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -15894,7 +16007,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15906,7 +16019,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15919,7 +16032,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *File) GetKey() string {
@@ -15985,7 +16098,7 @@ type Repeat struct {
 
 func (x *Repeat) Reset() {
 	*x = Repeat{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15997,7 +16110,7 @@ func (x *Repeat) String() string {
 func (*Repeat) ProtoMessage() {}
 
 func (x *Repeat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16010,7 +16123,7 @@ func (x *Repeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repeat.ProtoReflect.Descriptor instead.
 func (*Repeat) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *Repeat) GetZone() string {
@@ -16075,7 +16188,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16087,7 +16200,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16100,7 +16213,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *Schedule) GetKind() ScheduledKind {
@@ -16194,7 +16307,7 @@ type ChangeScheduled struct {
 
 func (x *ChangeScheduled) Reset() {
 	*x = ChangeScheduled{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16206,7 +16319,7 @@ func (x *ChangeScheduled) String() string {
 func (*ChangeScheduled) ProtoMessage() {}
 
 func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16219,7 +16332,7 @@ func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeScheduled.ProtoReflect.Descriptor instead.
 func (*ChangeScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *ChangeScheduled) GetId() uint64 {
@@ -16275,7 +16388,7 @@ type ManageScheduled struct {
 
 func (x *ManageScheduled) Reset() {
 	*x = ManageScheduled{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16287,7 +16400,7 @@ func (x *ManageScheduled) String() string {
 func (*ManageScheduled) ProtoMessage() {}
 
 func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16300,7 +16413,7 @@ func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageScheduled.ProtoReflect.Descriptor instead.
 func (*ManageScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ManageScheduled) GetId() uint64 {
@@ -16334,7 +16447,7 @@ type HoldScheduled struct {
 
 func (x *HoldScheduled) Reset() {
 	*x = HoldScheduled{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16346,7 +16459,7 @@ func (x *HoldScheduled) String() string {
 func (*HoldScheduled) ProtoMessage() {}
 
 func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16359,7 +16472,7 @@ func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldScheduled.ProtoReflect.Descriptor instead.
 func (*HoldScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *HoldScheduled) GetName() string {
@@ -16379,7 +16492,7 @@ type ListScheduled struct {
 
 func (x *ListScheduled) Reset() {
 	*x = ListScheduled{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16391,7 +16504,7 @@ func (x *ListScheduled) String() string {
 func (*ListScheduled) ProtoMessage() {}
 
 func (x *ListScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16404,7 +16517,7 @@ func (x *ListScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduled.ProtoReflect.Descriptor instead.
 func (*ListScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ListScheduled) GetAfter() uint64 {
@@ -16436,7 +16549,7 @@ type ManageReminder struct {
 
 func (x *ManageReminder) Reset() {
 	*x = ManageReminder{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16448,7 +16561,7 @@ func (x *ManageReminder) String() string {
 func (*ManageReminder) ProtoMessage() {}
 
 func (x *ManageReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16461,7 +16574,7 @@ func (x *ManageReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageReminder.ProtoReflect.Descriptor instead.
 func (*ManageReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ManageReminder) GetId() uint64 {
@@ -16512,7 +16625,7 @@ type ListRoomReminders struct {
 
 func (x *ListRoomReminders) Reset() {
 	*x = ListRoomReminders{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16524,7 +16637,7 @@ func (x *ListRoomReminders) String() string {
 func (*ListRoomReminders) ProtoMessage() {}
 
 func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16537,7 +16650,7 @@ func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomReminders.ProtoReflect.Descriptor instead.
 func (*ListRoomReminders) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ListRoomReminders) GetRoom() *Where {
@@ -16571,7 +16684,7 @@ type ScheduledList struct {
 
 func (x *ScheduledList) Reset() {
 	*x = ScheduledList{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16583,7 +16696,7 @@ func (x *ScheduledList) String() string {
 func (*ScheduledList) ProtoMessage() {}
 
 func (x *ScheduledList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16596,7 +16709,7 @@ func (x *ScheduledList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
 func (*ScheduledList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ScheduledList) GetList() []*Scheduled {
@@ -16641,7 +16754,7 @@ type Scheduled struct {
 
 func (x *Scheduled) Reset() {
 	*x = Scheduled{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16653,7 +16766,7 @@ func (x *Scheduled) String() string {
 func (*Scheduled) ProtoMessage() {}
 
 func (x *Scheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16666,7 +16779,7 @@ func (x *Scheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
 func (*Scheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *Scheduled) GetId() uint64 {
@@ -16823,7 +16936,7 @@ type ScheduledStatus struct {
 
 func (x *ScheduledStatus) Reset() {
 	*x = ScheduledStatus{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16835,7 +16948,7 @@ func (x *ScheduledStatus) String() string {
 func (*ScheduledStatus) ProtoMessage() {}
 
 func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16848,7 +16961,7 @@ func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
 func (*ScheduledStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *ScheduledStatus) GetWaiting() int64 {
@@ -16901,7 +17014,7 @@ type LogSurvey struct {
 
 func (x *LogSurvey) Reset() {
 	*x = LogSurvey{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16913,7 +17026,7 @@ func (x *LogSurvey) String() string {
 func (*LogSurvey) ProtoMessage() {}
 
 func (x *LogSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16926,7 +17039,7 @@ func (x *LogSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogSurvey.ProtoReflect.Descriptor instead.
 func (*LogSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *LogSurvey) GetId() uint64 {
@@ -16984,7 +17097,7 @@ type HistoryCheck struct {
 
 func (x *HistoryCheck) Reset() {
 	*x = HistoryCheck{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16996,7 +17109,7 @@ func (x *HistoryCheck) String() string {
 func (*HistoryCheck) ProtoMessage() {}
 
 func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17009,7 +17122,7 @@ func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCheck.ProtoReflect.Descriptor instead.
 func (*HistoryCheck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *HistoryCheck) GetEntry() uint64 {
@@ -17052,7 +17165,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17064,7 +17177,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17077,7 +17190,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -17112,7 +17225,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17124,7 +17237,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17137,7 +17250,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -17163,7 +17276,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17175,7 +17288,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17188,7 +17301,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -17209,7 +17322,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17221,7 +17334,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17234,7 +17347,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -17269,7 +17382,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17281,7 +17394,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17294,7 +17407,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -17330,7 +17443,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17342,7 +17455,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17355,7 +17468,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -17395,7 +17508,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17407,7 +17520,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17420,7 +17533,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -17439,7 +17552,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17451,7 +17564,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17464,7 +17577,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -17488,7 +17601,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17500,7 +17613,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17513,7 +17626,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -17569,7 +17682,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17581,7 +17694,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17594,7 +17707,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -17629,7 +17742,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17641,7 +17754,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17654,7 +17767,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -17683,7 +17796,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17695,7 +17808,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17708,7 +17821,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -17751,7 +17864,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17763,7 +17876,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17776,7 +17889,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -17810,7 +17923,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17822,7 +17935,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17835,7 +17948,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -17861,7 +17974,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17873,7 +17986,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17886,7 +17999,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -17915,7 +18028,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17927,7 +18040,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17940,7 +18053,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -18023,7 +18136,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18035,7 +18148,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18048,7 +18161,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -18096,7 +18209,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18108,7 +18221,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18121,7 +18234,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -18282,7 +18395,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18294,7 +18407,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18307,7 +18420,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -18335,7 +18448,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18347,7 +18460,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18360,7 +18473,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -18393,7 +18506,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18405,7 +18518,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18418,7 +18531,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -18437,7 +18550,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18449,7 +18562,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18462,7 +18575,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -18483,7 +18596,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18495,7 +18608,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18508,7 +18621,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -18542,7 +18655,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18554,7 +18667,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18567,7 +18680,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -18593,7 +18706,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18605,7 +18718,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18618,7 +18731,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -18636,7 +18749,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18648,7 +18761,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18661,7 +18774,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 type OutsideReply struct {
@@ -18682,7 +18795,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18694,7 +18807,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18707,7 +18820,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -18796,7 +18909,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18808,7 +18921,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18821,7 +18934,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -18890,7 +19003,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18902,7 +19015,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18915,7 +19028,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -18998,7 +19111,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19010,7 +19123,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19023,7 +19136,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -19097,7 +19210,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19109,7 +19222,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19122,7 +19235,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -19184,7 +19297,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19196,7 +19309,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19209,7 +19322,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -19236,7 +19349,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19248,7 +19361,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19261,7 +19374,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -19287,7 +19400,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19299,7 +19412,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19312,7 +19425,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -19329,7 +19442,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19341,7 +19454,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19354,7 +19467,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -19400,7 +19513,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19412,7 +19525,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19425,7 +19538,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 type ShowNotify struct {
@@ -19436,7 +19549,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19448,7 +19561,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19461,7 +19574,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -19473,7 +19586,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19485,7 +19598,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19498,7 +19611,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 type NotifyState struct {
@@ -19516,7 +19629,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19528,7 +19641,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19541,7 +19654,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -19603,7 +19716,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19615,7 +19728,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19628,7 +19741,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -19657,7 +19770,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19669,7 +19782,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19682,7 +19795,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -19729,7 +19842,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19741,7 +19854,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19754,7 +19867,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -19816,7 +19929,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19828,7 +19941,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19841,7 +19954,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -19869,7 +19982,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19881,7 +19994,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19894,7 +20007,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -19928,7 +20041,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19940,7 +20053,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19953,7 +20066,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -19980,7 +20093,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19992,7 +20105,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20005,7 +20118,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -20032,7 +20145,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20044,7 +20157,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20057,7 +20170,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 type EraseUser struct {
@@ -20070,7 +20183,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20082,7 +20195,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20095,7 +20208,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *EraseUser) GetName() string {
@@ -20123,7 +20236,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20135,7 +20248,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20148,7 +20261,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -20181,7 +20294,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20193,7 +20306,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20206,7 +20319,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -20229,7 +20342,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20241,7 +20354,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20254,7 +20367,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -20302,7 +20415,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20314,7 +20427,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20327,7 +20440,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -20358,7 +20471,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20370,7 +20483,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20383,7 +20496,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -20447,7 +20560,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20459,7 +20572,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20472,7 +20585,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -20561,7 +20674,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20573,7 +20686,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20586,7 +20699,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -20607,7 +20720,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20619,7 +20732,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20632,7 +20745,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -20669,7 +20782,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20681,7 +20794,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20694,7 +20807,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -20742,7 +20855,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20754,7 +20867,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20767,7 +20880,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -20794,7 +20907,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20806,7 +20919,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20819,7 +20932,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -20849,7 +20962,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20861,7 +20974,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20874,7 +20987,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -20934,7 +21047,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20946,7 +21059,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20959,7 +21072,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -21058,7 +21171,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21070,7 +21183,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21083,7 +21196,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -21116,7 +21229,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21128,7 +21241,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21141,7 +21254,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -21160,7 +21273,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21172,7 +21285,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21185,7 +21298,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -21204,7 +21317,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21216,7 +21329,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21229,7 +21342,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -21257,7 +21370,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21269,7 +21382,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21282,7 +21395,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -21367,7 +21480,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21379,7 +21492,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21392,7 +21505,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -21427,7 +21540,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21439,7 +21552,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21452,7 +21565,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -21485,7 +21598,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21497,7 +21610,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21510,7 +21623,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *Offboard) GetName() string {
@@ -21572,7 +21685,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21584,7 +21697,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21597,7 +21710,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -21644,7 +21757,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21656,7 +21769,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21669,7 +21782,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -21830,7 +21943,7 @@ type LeftReminder struct {
 
 func (x *LeftReminder) Reset() {
 	*x = LeftReminder{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21842,7 +21955,7 @@ func (x *LeftReminder) String() string {
 func (*LeftReminder) ProtoMessage() {}
 
 func (x *LeftReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21855,7 +21968,7 @@ func (x *LeftReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
 func (*LeftReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *LeftReminder) GetId() uint64 {
@@ -21883,7 +21996,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21895,7 +22008,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21908,7 +22021,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *CreateBot) GetName() string {
@@ -21935,7 +22048,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21947,7 +22060,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21960,7 +22073,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -21988,7 +22101,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22000,7 +22113,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22013,7 +22126,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -22049,7 +22162,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22061,7 +22174,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22074,7 +22187,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -22119,7 +22232,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22131,7 +22244,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22144,7 +22257,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -22193,7 +22306,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22205,7 +22318,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22218,7 +22331,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -22243,7 +22356,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22255,7 +22368,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22268,7 +22381,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{255}
+	return file_parley_proto_rawDescGZIP(), []int{257}
 }
 
 type ImportSiteReply struct {
@@ -22280,7 +22393,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22292,7 +22405,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22305,7 +22418,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{256}
+	return file_parley_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -22325,7 +22438,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22337,7 +22450,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22350,7 +22463,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{257}
+	return file_parley_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -22376,7 +22489,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22388,7 +22501,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22401,7 +22514,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{258}
+	return file_parley_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -22420,7 +22533,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22432,7 +22545,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22445,7 +22558,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{259}
+	return file_parley_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -22468,7 +22581,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22480,7 +22593,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22493,7 +22606,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{260}
+	return file_parley_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -22535,7 +22648,7 @@ type MailRequest struct {
 
 func (x *MailRequest) Reset() {
 	*x = MailRequest{}
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22547,7 +22660,7 @@ func (x *MailRequest) String() string {
 func (*MailRequest) ProtoMessage() {}
 
 func (x *MailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22560,7 +22673,7 @@ func (x *MailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailRequest.ProtoReflect.Descriptor instead.
 func (*MailRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{261}
+	return file_parley_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *MailRequest) GetTestTo() string {
@@ -22596,7 +22709,7 @@ type MailReply struct {
 
 func (x *MailReply) Reset() {
 	*x = MailReply{}
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22608,7 +22721,7 @@ func (x *MailReply) String() string {
 func (*MailReply) ProtoMessage() {}
 
 func (x *MailReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22621,7 +22734,7 @@ func (x *MailReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailReply.ProtoReflect.Descriptor instead.
 func (*MailReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{262}
+	return file_parley_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *MailReply) GetRelay() []byte {
@@ -22664,7 +22777,7 @@ type MailTrial struct {
 
 func (x *MailTrial) Reset() {
 	*x = MailTrial{}
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22676,7 +22789,7 @@ func (x *MailTrial) String() string {
 func (*MailTrial) ProtoMessage() {}
 
 func (x *MailTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22689,7 +22802,7 @@ func (x *MailTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailTrial.ProtoReflect.Descriptor instead.
 func (*MailTrial) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{263}
+	return file_parley_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *MailTrial) GetServer() uint64 {
@@ -22723,7 +22836,7 @@ type SetEmail struct {
 
 func (x *SetEmail) Reset() {
 	*x = SetEmail{}
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22735,7 +22848,7 @@ func (x *SetEmail) String() string {
 func (*SetEmail) ProtoMessage() {}
 
 func (x *SetEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22748,7 +22861,7 @@ func (x *SetEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmail.ProtoReflect.Descriptor instead.
 func (*SetEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{264}
+	return file_parley_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *SetEmail) GetAddress() string {
@@ -22768,7 +22881,7 @@ type ConfirmEmail struct {
 
 func (x *ConfirmEmail) Reset() {
 	*x = ConfirmEmail{}
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[267]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22780,7 +22893,7 @@ func (x *ConfirmEmail) String() string {
 func (*ConfirmEmail) ProtoMessage() {}
 
 func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[267]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22793,7 +22906,7 @@ func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmEmail.ProtoReflect.Descriptor instead.
 func (*ConfirmEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{265}
+	return file_parley_proto_rawDescGZIP(), []int{267}
 }
 
 func (x *ConfirmEmail) GetHash() []byte {
@@ -22813,7 +22926,7 @@ type RemoveEmail struct {
 
 func (x *RemoveEmail) Reset() {
 	*x = RemoveEmail{}
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[268]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22825,7 +22938,7 @@ func (x *RemoveEmail) String() string {
 func (*RemoveEmail) ProtoMessage() {}
 
 func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[268]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22838,7 +22951,7 @@ func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmail.ProtoReflect.Descriptor instead.
 func (*RemoveEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{266}
+	return file_parley_proto_rawDescGZIP(), []int{268}
 }
 
 func (x *RemoveEmail) GetName() string {
@@ -22858,7 +22971,7 @@ type SetEmailNotify struct {
 
 func (x *SetEmailNotify) Reset() {
 	*x = SetEmailNotify{}
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[269]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22870,7 +22983,7 @@ func (x *SetEmailNotify) String() string {
 func (*SetEmailNotify) ProtoMessage() {}
 
 func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[269]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22883,7 +22996,7 @@ func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmailNotify.ProtoReflect.Descriptor instead.
 func (*SetEmailNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{267}
+	return file_parley_proto_rawDescGZIP(), []int{269}
 }
 
 func (x *SetEmailNotify) GetOn() bool {
@@ -22908,7 +23021,7 @@ type MailInvite struct {
 
 func (x *MailInvite) Reset() {
 	*x = MailInvite{}
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[270]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22920,7 +23033,7 @@ func (x *MailInvite) String() string {
 func (*MailInvite) ProtoMessage() {}
 
 func (x *MailInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[270]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22933,7 +23046,7 @@ func (x *MailInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailInvite.ProtoReflect.Descriptor instead.
 func (*MailInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{268}
+	return file_parley_proto_rawDescGZIP(), []int{270}
 }
 
 func (x *MailInvite) GetAddress() string {
@@ -22987,7 +23100,7 @@ type ShowEmail struct {
 
 func (x *ShowEmail) Reset() {
 	*x = ShowEmail{}
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[271]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22999,7 +23112,7 @@ func (x *ShowEmail) String() string {
 func (*ShowEmail) ProtoMessage() {}
 
 func (x *ShowEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[271]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23012,7 +23125,7 @@ func (x *ShowEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowEmail.ProtoReflect.Descriptor instead.
 func (*ShowEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{269}
+	return file_parley_proto_rawDescGZIP(), []int{271}
 }
 
 // EmailState is an account's address and its status. Push.notify_changed says when to ask again.
@@ -23031,7 +23144,7 @@ type EmailState struct {
 
 func (x *EmailState) Reset() {
 	*x = EmailState{}
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[272]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23043,7 +23156,7 @@ func (x *EmailState) String() string {
 func (*EmailState) ProtoMessage() {}
 
 func (x *EmailState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[272]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23056,7 +23169,7 @@ func (x *EmailState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmailState.ProtoReflect.Descriptor instead.
 func (*EmailState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{270}
+	return file_parley_proto_rawDescGZIP(), []int{272}
 }
 
 func (x *EmailState) GetAddress() string {
@@ -23124,7 +23237,7 @@ type MailStatus struct {
 
 func (x *MailStatus) Reset() {
 	*x = MailStatus{}
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[273]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23136,7 +23249,7 @@ func (x *MailStatus) String() string {
 func (*MailStatus) ProtoMessage() {}
 
 func (x *MailStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[273]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23149,7 +23262,7 @@ func (x *MailStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailStatus.ProtoReflect.Descriptor instead.
 func (*MailStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{271}
+	return file_parley_proto_rawDescGZIP(), []int{273}
 }
 
 func (x *MailStatus) GetUnconfirmed() bool {
@@ -24264,7 +24377,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xbe\x13\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xe6\x13\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -24311,7 +24424,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05aside\x18# \x01(\bR\x05aside\x12#\n" +
 	"\rclear_clients\x18$ \x03(\tR\fclearClients\x12#\n" +
 	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\x121\n" +
-	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12)\n" +
+	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12&\n" +
+	"\x05tasks\x18\xd8\t \x03(\v2\x0f.parley.v1.TaskR\x05tasks\x12)\n" +
 	"\x10leftover_backups\x18x \x03(\tR\x0fleftoverBackups\x12\x1a\n" +
 	"\bwarnings\x18R \x03(\tR\bwarnings\x12\x17\n" +
 	"\adate_ms\x18S \x01(\x03R\x06dateMs\x12D\n" +
@@ -24416,7 +24530,13 @@ const file_parley_proto_rawDesc = "" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x14\n" +
 	"\x05notes\x18\x04 \x03(\tR\x05notes\"\x0f\n" +
-	"\rBackupRequest\"\x10\n" +
+	"\rBackupRequest\"]\n" +
+	"\x04Task\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04done\x18\x02 \x01(\x03R\x04done\x12\x14\n" +
+	"\x05total\x18\x03 \x01(\x03R\x05total\x12\x17\n" +
+	"\aleft_ms\x18\x04 \x01(\x03R\x06leftMs\"\x11\n" +
+	"\x0fReportTaskReply\"\x10\n" +
 	"\x0eUpgradeRequest\"$\n" +
 	"\fUpgradeReply\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\"K\n" +
@@ -25166,9 +25286,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xbf\v\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xfa\v\n" +
 	"\x05Admin\x12;\n" +
-	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
+	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x129\n" +
+	"\n" +
+	"ReportTask\x12\x0f.parley.v1.Task\x1a\x1a.parley.v1.ReportTaskReply\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
 	"\bAccounts\x12\x1a.parley.v1.AccountsRequest\x1a\x18.parley.v1.AccountsReply\x128\n" +
 	"\aInvites\x12\x16.parley.v1.ListInvites\x1a\x15.parley.v1.InviteList\x123\n" +
@@ -25209,7 +25331,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 272)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 274)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -25390,119 +25512,121 @@ var file_parley_proto_goTypes = []any{
 	(*MemberStatus)(nil),         // 176: parley.v1.MemberStatus
 	(*BackupStatus)(nil),         // 177: parley.v1.BackupStatus
 	(*BackupRequest)(nil),        // 178: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 179: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 180: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 181: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 182: parley.v1.BackupHead
-	(*File)(nil),                 // 183: parley.v1.File
-	(*Repeat)(nil),               // 184: parley.v1.Repeat
-	(*Schedule)(nil),             // 185: parley.v1.Schedule
-	(*ChangeScheduled)(nil),      // 186: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),      // 187: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),        // 188: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),        // 189: parley.v1.ListScheduled
-	(*ManageReminder)(nil),       // 190: parley.v1.ManageReminder
-	(*ListRoomReminders)(nil),    // 191: parley.v1.ListRoomReminders
-	(*ScheduledList)(nil),        // 192: parley.v1.ScheduledList
-	(*Scheduled)(nil),            // 193: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),      // 194: parley.v1.ScheduledStatus
-	(*LogSurvey)(nil),            // 195: parley.v1.LogSurvey
-	(*HistoryCheck)(nil),         // 196: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),         // 197: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 198: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 199: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 200: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 201: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 202: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 203: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 204: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 205: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 206: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 207: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 208: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 209: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 210: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 211: parley.v1.FilePart
-	(*FileReport)(nil),           // 212: parley.v1.FileReport
-	(*FileCount)(nil),            // 213: parley.v1.FileCount
-	(*FileStatus)(nil),           // 214: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 215: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 216: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 217: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 218: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 219: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 220: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 221: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 222: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 223: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 224: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 225: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 226: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 227: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 228: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 229: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 230: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 231: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 232: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 233: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 234: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 235: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 236: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 237: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 238: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 239: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 240: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 241: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 242: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 243: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 244: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 245: parley.v1.SetRetention
-	(*ListErased)(nil),           // 246: parley.v1.ListErased
-	(*ErasedList)(nil),           // 247: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 248: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 249: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 250: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 251: parley.v1.ListReports
-	(*ReportList)(nil),           // 252: parley.v1.ReportList
-	(*Report)(nil),               // 253: parley.v1.Report
-	(*ListActions)(nil),          // 254: parley.v1.ListActions
-	(*ActionList)(nil),           // 255: parley.v1.ActionList
-	(*Action)(nil),               // 256: parley.v1.Action
-	(*ErasureStatus)(nil),        // 257: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 258: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 259: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 260: parley.v1.ListHooks
-	(*HookList)(nil),             // 261: parley.v1.HookList
-	(*Hook)(nil),                 // 262: parley.v1.Hook
-	(*SetHookOption)(nil),        // 263: parley.v1.SetHookOption
-	(*TakeHook)(nil),             // 264: parley.v1.TakeHook
-	(*Offboard)(nil),             // 265: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 266: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 267: parley.v1.Belongings
-	(*LeftReminder)(nil),         // 268: parley.v1.LeftReminder
-	(*CreateBot)(nil),            // 269: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 270: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 271: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 272: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 273: parley.v1.GivenUp
-	(*Relay)(nil),                // 274: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 275: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 276: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 277: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 278: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 279: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 280: parley.v1.PostCounts
-	(*MailRequest)(nil),          // 281: parley.v1.MailRequest
-	(*MailReply)(nil),            // 282: parley.v1.MailReply
-	(*MailTrial)(nil),            // 283: parley.v1.MailTrial
-	(*SetEmail)(nil),             // 284: parley.v1.SetEmail
-	(*ConfirmEmail)(nil),         // 285: parley.v1.ConfirmEmail
-	(*RemoveEmail)(nil),          // 286: parley.v1.RemoveEmail
-	(*SetEmailNotify)(nil),       // 287: parley.v1.SetEmailNotify
-	(*MailInvite)(nil),           // 288: parley.v1.MailInvite
-	(*ShowEmail)(nil),            // 289: parley.v1.ShowEmail
-	(*EmailState)(nil),           // 290: parley.v1.EmailState
-	(*MailStatus)(nil),           // 291: parley.v1.MailStatus
+	(*Task)(nil),                 // 179: parley.v1.Task
+	(*ReportTaskReply)(nil),      // 180: parley.v1.ReportTaskReply
+	(*UpgradeRequest)(nil),       // 181: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 182: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 183: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 184: parley.v1.BackupHead
+	(*File)(nil),                 // 185: parley.v1.File
+	(*Repeat)(nil),               // 186: parley.v1.Repeat
+	(*Schedule)(nil),             // 187: parley.v1.Schedule
+	(*ChangeScheduled)(nil),      // 188: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),      // 189: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),        // 190: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),        // 191: parley.v1.ListScheduled
+	(*ManageReminder)(nil),       // 192: parley.v1.ManageReminder
+	(*ListRoomReminders)(nil),    // 193: parley.v1.ListRoomReminders
+	(*ScheduledList)(nil),        // 194: parley.v1.ScheduledList
+	(*Scheduled)(nil),            // 195: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),      // 196: parley.v1.ScheduledStatus
+	(*LogSurvey)(nil),            // 197: parley.v1.LogSurvey
+	(*HistoryCheck)(nil),         // 198: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),         // 199: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 200: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 201: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 202: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 203: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 204: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 205: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 206: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 207: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 208: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 209: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 210: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 211: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 212: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 213: parley.v1.FilePart
+	(*FileReport)(nil),           // 214: parley.v1.FileReport
+	(*FileCount)(nil),            // 215: parley.v1.FileCount
+	(*FileStatus)(nil),           // 216: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 217: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 218: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 219: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 220: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 221: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 222: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 223: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 224: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 225: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 226: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 227: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 228: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 229: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 230: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 231: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 232: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 233: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 234: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 235: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 236: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 237: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 238: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 239: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 240: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 241: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 242: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 243: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 244: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 245: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 246: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 247: parley.v1.SetRetention
+	(*ListErased)(nil),           // 248: parley.v1.ListErased
+	(*ErasedList)(nil),           // 249: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 250: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 251: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 252: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 253: parley.v1.ListReports
+	(*ReportList)(nil),           // 254: parley.v1.ReportList
+	(*Report)(nil),               // 255: parley.v1.Report
+	(*ListActions)(nil),          // 256: parley.v1.ListActions
+	(*ActionList)(nil),           // 257: parley.v1.ActionList
+	(*Action)(nil),               // 258: parley.v1.Action
+	(*ErasureStatus)(nil),        // 259: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 260: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 261: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 262: parley.v1.ListHooks
+	(*HookList)(nil),             // 263: parley.v1.HookList
+	(*Hook)(nil),                 // 264: parley.v1.Hook
+	(*SetHookOption)(nil),        // 265: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 266: parley.v1.TakeHook
+	(*Offboard)(nil),             // 267: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 268: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 269: parley.v1.Belongings
+	(*LeftReminder)(nil),         // 270: parley.v1.LeftReminder
+	(*CreateBot)(nil),            // 271: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 272: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 273: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 274: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 275: parley.v1.GivenUp
+	(*Relay)(nil),                // 276: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 277: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 278: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 279: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 280: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 281: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 282: parley.v1.PostCounts
+	(*MailRequest)(nil),          // 283: parley.v1.MailRequest
+	(*MailReply)(nil),            // 284: parley.v1.MailReply
+	(*MailTrial)(nil),            // 285: parley.v1.MailTrial
+	(*SetEmail)(nil),             // 286: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),         // 287: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),          // 288: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),       // 289: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),           // 290: parley.v1.MailInvite
+	(*ShowEmail)(nil),            // 291: parley.v1.ShowEmail
+	(*EmailState)(nil),           // 292: parley.v1.EmailState
+	(*MailStatus)(nil),           // 293: parley.v1.MailStatus
 }
 var file_parley_proto_depIdxs = []int32{
 	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -25530,15 +25654,15 @@ var file_parley_proto_depIdxs = []int32{
 	30,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	145, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	212, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	274, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	197, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	195, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	196, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	214, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	276, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	199, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	197, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	198, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
 	39,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	42,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	272, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	273, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	274, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	275, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	46,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	51,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -25614,54 +25738,54 @@ var file_parley_proto_depIdxs = []int32{
 	134, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
 	135, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
 	139, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
-	203, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	204, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	198, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	199, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	200, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	228, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	229, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	230, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	231, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	232, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	233, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	234, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	239, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	240, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	241, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	242, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	244, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	245, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	246, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	249, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	251, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	254, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	243, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	258, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	259, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	260, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	269, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	270, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	271, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	263, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	265, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	264, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	266, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	185, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	186, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	187, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	189, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	190, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
-	191, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
-	188, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	205, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	206, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	200, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	201, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	202, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	230, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	231, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	232, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	233, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	234, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	235, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	236, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	241, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	242, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	243, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	244, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	246, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	247, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	248, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	251, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	253, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	256, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	245, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	260, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	261, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	262, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	271, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	272, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	273, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	265, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	267, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	266, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	268, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	187, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	188, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	189, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	191, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	192, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
+	193, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
+	190, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
 	128, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
 	129, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	284, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
-	285, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
-	286, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
-	287, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
-	288, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
-	289, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	286, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	287, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	288, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	289, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	290, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	291, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
 	72,  // 157: parley.v1.FactorList.list:type_name -> parley.v1.Factor
 	2,   // 158: parley.v1.Send.placement:type_name -> parley.v1.Placement
 	87,  // 159: parley.v1.Found.hits:type_name -> parley.v1.Hit
@@ -25724,21 +25848,21 @@ var file_parley_proto_depIdxs = []int32{
 	136, // 216: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
 	71,  // 217: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
 	142, // 218: parley.v1.Reply.people:type_name -> parley.v1.People
-	235, // 219: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	247, // 220: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	250, // 221: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	252, // 222: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	255, // 223: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	261, // 224: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	267, // 225: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	192, // 226: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	237, // 219: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	249, // 220: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	252, // 221: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	254, // 222: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	257, // 223: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	263, // 224: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	269, // 225: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	194, // 226: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
 	130, // 227: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	201, // 228: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	290, // 229: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	203, // 228: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	292, // 229: parley.v1.Reply.email:type_name -> parley.v1.EmailState
 	162, // 230: parley.v1.Thread.messages:type_name -> parley.v1.Message
 	2,   // 231: parley.v1.Message.placement:type_name -> parley.v1.Placement
 	146, // 232: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	183, // 233: parley.v1.Message.files:type_name -> parley.v1.File
+	185, // 233: parley.v1.Message.files:type_name -> parley.v1.File
 	10,  // 234: parley.v1.Message.mention:type_name -> parley.v1.Mention
 	11,  // 235: parley.v1.Event.kind:type_name -> parley.v1.EventKind
 	163, // 236: parley.v1.Push.event:type_name -> parley.v1.Event
@@ -25751,151 +25875,154 @@ var file_parley_proto_depIdxs = []int32{
 	176, // 243: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	156, // 244: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
 	177, // 245: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	175, // 246: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	169, // 247: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	174, // 248: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	214, // 249: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	237, // 250: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	291, // 251: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
-	194, // 252: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	257, // 253: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	86,  // 254: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
-	280, // 255: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	173, // 256: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	170, // 257: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	182, // 258: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	49,  // 259: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 260: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	184, // 261: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 262: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	111, // 263: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	184, // 264: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 265: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 266: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	111, // 267: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	193, // 268: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 269: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 270: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	184, // 271: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 272: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	183, // 273: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	111, // 274: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	49,  // 275: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	49,  // 276: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	202, // 277: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	183, // 278: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	205, // 279: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	157, // 280: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	183, // 281: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	157, // 282: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	183, // 283: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	213, // 284: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	213, // 285: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	213, // 286: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	213, // 287: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	213, // 288: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	213, // 289: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	213, // 290: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	216, // 291: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	183, // 292: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	226, // 293: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	226, // 294: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	227, // 295: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	111, // 296: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 297: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	227, // 298: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	236, // 299: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 300: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	238, // 301: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	111, // 302: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	111, // 303: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	111, // 304: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	248, // 305: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 306: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	213, // 307: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	253, // 308: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	87,  // 309: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	256, // 310: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	111, // 311: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	111, // 312: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	262, // 313: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	110, // 314: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	262, // 315: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	101, // 316: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	104, // 317: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	268, // 318: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	283, // 319: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
-	23,  // 320: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 321: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	210, // 322: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 323: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	281, // 324: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
-	21,  // 325: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	55,  // 326: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	167, // 327: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	206, // 328: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	208, // 329: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	178, // 330: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	37,  // 331: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	40,  // 332: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	99,  // 333: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	102, // 334: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	266, // 335: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	108, // 336: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	179, // 337: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	36,  // 338: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 339: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	217, // 340: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	218, // 341: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	220, // 342: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	222, // 343: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	171, // 344: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	224, // 345: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	281, // 346: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
-	249, // 347: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	275, // 348: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	279, // 349: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	277, // 350: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	206, // 351: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	208, // 352: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 353: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 354: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	211, // 355: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 356: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	283, // 357: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
-	22,  // 358: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	152, // 359: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	168, // 360: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	207, // 361: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	209, // 362: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	181, // 363: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	38,  // 364: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	41,  // 365: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	100, // 366: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	157, // 367: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	157, // 368: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	109, // 369: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	180, // 370: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	157, // 371: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 372: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	215, // 373: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	219, // 374: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	221, // 375: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	223, // 376: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	172, // 377: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	225, // 378: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	282, // 379: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
-	157, // 380: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	276, // 381: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	157, // 382: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	278, // 383: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	207, // 384: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	209, // 385: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	353, // [353:386] is the sub-list for method output_type
-	320, // [320:353] is the sub-list for method input_type
-	320, // [320:320] is the sub-list for extension type_name
-	320, // [320:320] is the sub-list for extension extendee
-	0,   // [0:320] is the sub-list for field type_name
+	179, // 246: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
+	175, // 247: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	169, // 248: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	174, // 249: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	216, // 250: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	239, // 251: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	293, // 252: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	196, // 253: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	259, // 254: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	86,  // 255: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
+	282, // 256: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	173, // 257: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	170, // 258: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	184, // 259: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	49,  // 260: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 261: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	186, // 262: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 263: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	111, // 264: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	186, // 265: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 266: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 267: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	111, // 268: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	195, // 269: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 270: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 271: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	186, // 272: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 273: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	185, // 274: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	111, // 275: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	49,  // 276: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	49,  // 277: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	204, // 278: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	185, // 279: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	207, // 280: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	157, // 281: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	185, // 282: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	157, // 283: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	185, // 284: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	215, // 285: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	215, // 286: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	215, // 287: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	215, // 288: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	215, // 289: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	215, // 290: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	215, // 291: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	218, // 292: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	185, // 293: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	228, // 294: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	228, // 295: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	229, // 296: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	111, // 297: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 298: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	229, // 299: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	238, // 300: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 301: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	240, // 302: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	111, // 303: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	111, // 304: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	111, // 305: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	250, // 306: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 307: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	215, // 308: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	255, // 309: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	87,  // 310: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	258, // 311: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	111, // 312: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	111, // 313: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	264, // 314: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	110, // 315: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	264, // 316: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	101, // 317: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	104, // 318: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	270, // 319: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	285, // 320: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	23,  // 321: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 322: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	212, // 323: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 324: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	283, // 325: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	21,  // 326: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	55,  // 327: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	167, // 328: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	208, // 329: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	210, // 330: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	178, // 331: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	179, // 332: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
+	37,  // 333: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	40,  // 334: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	99,  // 335: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	102, // 336: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	268, // 337: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	108, // 338: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	181, // 339: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	36,  // 340: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 341: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	219, // 342: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	220, // 343: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	222, // 344: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	224, // 345: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	171, // 346: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	226, // 347: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	283, // 348: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	251, // 349: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	277, // 350: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	281, // 351: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	279, // 352: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	208, // 353: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	210, // 354: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 355: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 356: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	213, // 357: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 358: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	285, // 359: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	22,  // 360: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	152, // 361: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	168, // 362: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	209, // 363: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	211, // 364: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	183, // 365: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	180, // 366: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
+	38,  // 367: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	41,  // 368: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	100, // 369: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	157, // 370: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	157, // 371: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	109, // 372: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	182, // 373: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	157, // 374: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 375: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	217, // 376: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	221, // 377: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	223, // 378: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	225, // 379: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	172, // 380: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	227, // 381: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	284, // 382: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	157, // 383: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	278, // 384: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	157, // 385: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	280, // 386: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	209, // 387: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	211, // 388: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	355, // [355:389] is the sub-list for method output_type
+	321, // [321:355] is the sub-list for method input_type
+	321, // [321:321] is the sub-list for extension type_name
+	321, // [321:321] is the sub-list for extension extendee
+	0,   // [0:321] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -26040,7 +26167,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      20,
-			NumMessages:   272,
+			NumMessages:   274,
 			NumExtensions: 0,
 			NumServices:   5,
 		},
