@@ -194,6 +194,24 @@ func TestUploadRefusals(t *testing.T) {
 	}
 }
 
+// One full disk doesn't end an upload that the other servers reject only temporarily.
+func TestUploadOutlastsOneFullDisk(t *testing.T) {
+	codes := make(chan string, 3)
+	for _, code := range []string{"E_NO_SPACE", "E_BUSY", "E_BUSY"} {
+		codes <- code
+	}
+	close(codes)
+	_, c := withFile(t, func(context.Context, *fakeServer, int, int64) error {
+		if code, ok := <-codes; ok {
+			return refuse(wire.Class_CLASS_NOT_APPLIED, code, "")
+		}
+		return nil
+	})
+	if _, err := c.Upload(t.Context(), Upload{Size: 2, Content: bytes.NewReader([]byte("ab"))}); err != nil {
+		t.Error(err)
+	}
+}
+
 // A transfer gives up when no server brings it further, and says what was heard.
 func TestUploadGivesUp(t *testing.T) {
 	f, c := withFile(t, func(context.Context, *fakeServer, int, int64) error {

@@ -81,7 +81,7 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			failures = append(failures, err)
 		}
 		last := worstOf(failures)
-		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment {
+		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment && !slices.ContainsFunc(failures, mayPass) {
 			return refusal
 		}
 		if waited += watch.BackOff(round); waited >= t.client.cfg.Timeout {
@@ -150,6 +150,12 @@ func (a *attempt) explain(err error) error {
 		a.client.pool.askForKeys(a.target)
 	}
 	return linkError(a.target.Address, err)
+}
+
+// mayPass reports whether a server that is running may take the transfer soon, although another has refused it.
+func mayPass(err error) bool {
+	refusal, refused := err.(*FileError)
+	return (refused && refusal.scope == ofMoment) || errors.Is(err, errSilent)
 }
 
 // worstOf picks the failure of a round that says most: a lasting refusal, then any refusal, then a wrong key.
