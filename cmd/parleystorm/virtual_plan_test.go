@@ -110,10 +110,25 @@ func drawPlan(seed uint64, kinds []kind) plan {
 	}
 	p.addConnectionsRound(seed, kinds)
 	p.addProcedures(seed, kinds)
+	p.addRareRound(seed, kinds)
 	if p.single {
 		p.fitToSingle(random, kinds)
 	}
 	return p
+}
+
+// addRareRound has seeds take turns at two situations that 30 random draws often miss: replacing a dead server, and a
+// bot that is offline long enough to get a backlog.
+func (p *plan) addRareRound(seed uint64, kinds []kind) {
+	k, isDue := findKind(kinds, map[uint64]string{7: "replace-dead", 15: "sleep"}[seed%16])
+	if !isDue {
+		return
+	}
+	r := plannedRound{kind: k, round: round{lasts: briskFor, brief: true, pick: seed}}
+	if k.target == oneClient {
+		r.client = botName
+	}
+	p.rounds = slices.Insert(p.rounds, 0, r)
 }
 
 func drawRound(random *rand.Rand, k kind) plannedRound {
