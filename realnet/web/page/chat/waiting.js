@@ -109,6 +109,7 @@ function note(m) {
   const thread = following ? { conversation: m.conversation, root: m.seq, read, unread: n, lastReply } : undefined;
   if (JSON.stringify(thread) === JSON.stringify(threads.get(key))) return;
   unconfirmed.delete(key);
+  if (n && read < (threads.get(key)?.read ?? 0)) readBelow = 0; // marked as unread, so the next scan must reach it
   if (thread) threads.set(key, thread);
   else threads.delete(key);
   recountSoon();
