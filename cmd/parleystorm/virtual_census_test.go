@@ -99,7 +99,8 @@ var (
 	attachmentPath = regexp.MustCompile(`^files/[0-9a-f]{2}/[0-9]+-[0-9a-f]+$`)
 	previewPath    = regexp.MustCompile(`^files/previews/(.*)\.\w+$`)
 	// lastingPath matches small files with fixed names, which cannot pile up, and what a server keeps for its operator.
-	lastingPath = regexp.MustCompile(`^(files/)?[a-zA-Z][a-zA-Z._-]*$|^store/before-repair/|^before-recover-`)
+	lastingPath = regexp.MustCompile(
+		`^(files/)?[a-zA-Z][a-zA-Z._-]*$|^store/node\.db-shm$|^store/before-repair/|^before-recover-`)
 )
 
 // addDiskHoldings counts the files in a server's directory, such as drafts, staged snapshots and attachments that the

@@ -97,6 +97,7 @@ type injected struct {
 	current []string
 	until   map[string]time.Time // for the causes of faults that have ended
 	random  *rand.Rand           // nil outside a round
+	isCut   bool                 // the round's fault may separate its victim from the clients
 }
 
 // beginRound permits the causes of a round's faults, until end is called.
@@ -115,6 +116,7 @@ func (in *injected) beginRound(p plannedRound) (end func()) {
 		}
 		in.permit(causes)
 	}
+	in.isCut = p.kind.name == "isolate" || (p.clientsToo && strings.HasPrefix(p.kind.name, "cut-"))
 	in.random = rand.New(rand.NewPCG(p.pick, 'v'))
 	return func() {
 		if p.aftershock != 0 {
@@ -260,13 +262,23 @@ func (k *verdictCheck) checkCauses(v verdict) error {
 	return nil
 }
 
+// commitsWithin sends a message. A single server has no peer that could notice a break between it and its clients, so
+// its verdict is then compared with a write from its own machine.
+func (k *verdictCheck) commitsWithin(within time.Duration) bool {
+	if members := k.members(); len(members) == 1 && k.injected.isCut {
+		_, err := k.parleydAt(members[0], "", "invite", "--data", members[0].dir)
+		return err == nil
+	}
+	return k.sendWithin(within)
+}
+
 // checkAvailability counts "unknown" as unavailable, because ask has then tried every running server.
 func (k *verdictCheck) checkAvailability(v verdict) error {
 	within := answerWithin
 	if v.isAvailable() {
 		within = k.within
 	}
-	switch isSent := k.sendWithin(within); {
+	switch isSent := k.commitsWithin(within); {
 	case isSent && (!v.isAvailable() || v.suggestsRecovery):
 		return verdictError("a message was acknowledged, but %v (suggests recover: %t)", v, v.suggestsRecovery)
 	case !isSent && v.isAvailable():

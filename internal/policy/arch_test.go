@@ -212,7 +212,8 @@ var rooms = []room{
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
-	{name: "realnet/bot", ours: "core/chat core/replica core/session realnet/client realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
+	{name: "realnet/bot", ours: "core/chat core/replica core/session internal/host realnet/client " +
+		"realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
 		tests: "realnet realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
@@ -317,7 +318,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
-		"core/chat core/replica realnet realnet/sqlite realnet/wire",
+		"core/chat core/raft core/replica realnet realnet/sqlite realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "cmd/parleyd/internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli health") + "internal/adminsocket internal/exposure " +
@@ -381,7 +382,7 @@ var rooms = []room{
 		"realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire",
 		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/virtual internal/disk/platter " +
-			"realnet/backup google.golang.org/grpc " +
+			"internal/disk realnet/backup realnet/bot realnet/sqlite google.golang.org/grpc " +
 			"cmd/parleystorm/internal/socketbot filippo.io/age github.com/johannesboyne/gofakes3"},
 	{name: "cmd/parleystorm/internal/page", ours: "core/chat core/replica core/session internal/pagerules realnet/client realnet/wire",
 		modules: websocket + " google.golang.org/protobuf"},
