@@ -306,6 +306,7 @@ func (c *Client) done(d *session.Outcome) {
 		return
 	}
 	delete(c.ops, d.ID)
+	c.observeUnsentRetry(o, d)
 	c.observeDone(o, &out)
 	o.request.done(out)
 }

@@ -76,6 +76,18 @@ func (c *Client) observeSend(s *session.ClientSend, o *op, call *replica.Call) {
 	c.record(Observation{Kind: Tried, Op: o.observe, DSeq: s.DSeq, Server: c.servers[s.Server].address})
 }
 
+// observeUnsentRetry records a Retry that gives its command up without an attempt. The next command reuses the number,
+// and a recorder would otherwise take it for the same command.
+func (c *Client) observeUnsentRetry(o *op, d *session.Outcome) {
+	if o.observe != 0 || o.request.Retry == 0 || d.Reply.Class != session.NotApplied {
+		return
+	}
+	if cmd, err := chat.DecodeCommand(d.Command); err == nil {
+		o.observe = operationIDs.Add(1)
+		c.record(Observation{Kind: Called, Op: o.observe, DSeq: d.DSeq, Command: cmd})
+	}
+}
+
 func (c *Client) observeDone(o *op, out *Outcome) {
 	if c.cfg.Record == nil || o.observe == 0 {
 		return

@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -38,5 +39,18 @@ func TestVoidOvertakenByTheAnswerHasTheResult(t *testing.T) {
 	r, err := c.Void(t.Context(), 1)
 	if err != nil || r.Code != string(session.SeqReused) || r.Result.Seq != 1 {
 		t.Errorf("got %q with message number %d (%v), want E_SEQ_REUSED with 1", r.Code, r.Result.Seq, err)
+	}
+}
+
+// A Retry that gives a command up without sending it again is recorded, because the next command reuses its number.
+func TestUnsentRetryIsRecorded(t *testing.T) {
+	t.Parallel()
+	var kinds []ObservationKind
+	c := &Client{cfg: Config{Record: func(o Observation) { kinds = append(kinds, o.Kind) }},
+		ops: map[uint64]*op{1: {request: Request{Retry: 7, Done: func(Outcome) {}}}}}
+	c.done(&session.Outcome{ID: 1, DSeq: 7, Command: chat.EncodeCommand(send("one")),
+		Reply: session.Reply{Class: session.NotApplied, Code: string(session.Timeout)}})
+	if !slices.Equal(kinds, []ObservationKind{Called, Failed}) {
+		t.Errorf("recorded %v, want a call and its failure", kinds)
 	}
 }
