@@ -205,6 +205,9 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 		defer s.removeStrayPreviews(key)
 		return s.bringBack(ctx, key, size)
 	}
+	if err == nil {
+		s.removeSetAside(path)
+	}
 	if !errors.Is(err, ErrDamaged) {
 		return err
 	}
@@ -225,6 +228,19 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	}
 	_ = s.syncDir(filepath.Dir(path)) // the same
 	return err
+}
+
+// removeSetAside removes a corrupt copy that Keep has failed to remove, as long as the good one is still at path.
+func (s *Store) removeSetAside(path string) {
+	if !s.exists(path + damagedSuffix) {
+		return
+	}
+	s.mu.Lock()
+	removed := s.exists(path) && s.timed(func() error { return s.disk.Remove(path + damagedSuffix) }) == nil
+	s.mu.Unlock()
+	if removed {
+		_ = s.syncRemovals(filepath.Dir(path)) // RemoveHeldBack retries
+	}
 }
 
 func (s *Store) bringBack(ctx context.Context, key chat.FileKey, size int64) error {
