@@ -42,13 +42,16 @@ func TestLinkQualityIgnoresHiccups(t *testing.T) {
 // Neither a restart nor a detour counts as a link that has broken again.
 func TestLinkQualityCountsReconnects(t *testing.T) {
 	var q linkQuality
-	for _, boot := range []uint64{1, 1, 2, 3, 3, 3} {
-		q.noteAccept(0, boot, false)
+	for i, boot := range []uint64{1, 1, 2, 3, 3, 3} {
+		q.noteAccept(time.Duration(i)*20*time.Second, boot, false)
 	}
-	q.noteAccept(0, 3, true)
+	q.noteAccept(2*time.Minute, 3, true)
+	for range 10 { // a rebooted peer is turned away until its old connections have timed out
+		q.noteAccept(3*time.Minute, 4, false)
+	}
 	var m wire.MemberStatus
-	q.describe(&m, time.Minute)
-	if m.Reconnects != 3 || m.Restarts != 2 {
+	q.describe(&m, 4*time.Minute)
+	if m.Reconnects != 3 || m.Restarts != 3 {
 		t.Errorf("%d reconnects and %d restarts", m.Reconnects, m.Restarts)
 	}
 }

@@ -23,6 +23,7 @@ type linkQuality struct {
 	samples    []linkSample
 
 	boot                 uint64 // of the last incoming link
+	bootSeenAt           time.Duration
 	reconnects, restarts []time.Duration
 }
 
@@ -36,6 +37,9 @@ const (
 	pingEvery       = 10 * time.Second
 	sampleCountsFor = time.Minute
 	relinkCountsFor = 5 * time.Minute
+	// settlesWithin is how long a restarted peer may be turned away because its old connections have not timed out yet.
+	// Those attempts say nothing about the link.
+	settlesWithin = 15 * time.Second
 	// leastSamples must show a delay or a loss, so that a single hiccup is not reported.
 	leastSamples = 3
 
@@ -88,10 +92,13 @@ func (q *linkQuality) noteAccept(now time.Duration, boot uint64, isDetour bool) 
 	case q.boot == 0:
 	case boot != q.boot:
 		q.restarts = append(q.restarts, now)
-	case !isDetour:
+	case !isDetour && now >= q.bootSeenAt+settlesWithin:
 		q.reconnects = append(q.reconnects, now)
 	}
-	q.boot = boot
+	if boot != q.boot {
+		q.boot = boot
+		q.bootSeenAt = now
+	}
 }
 
 func (q *linkQuality) forget(now time.Duration) {
