@@ -161,7 +161,7 @@ func (b *bots) command() {
 		switch n := random.IntN(100); {
 		case !b.flooded && b.c.team.promise.exempts(botName):
 			b.flooded = true
-			for range chat.RoomQueue/longChatter + 1 {
+			for range chat.RoomQueue/longChatter + 3 { // several pages beyond the feed
 				b.say(socketbot.Chatter, longChatter)
 			}
 			b.count("backlog")

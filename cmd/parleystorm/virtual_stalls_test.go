@@ -107,7 +107,7 @@ func (s *stalls) list() []stall {
 	const halfBody = "Content-Type: application/json\r\nContent-Length: 100\r\n\r\n{"
 	bot := "Authorization: Bearer " + s.c.bots.token + "\r\n"
 	return []stall{
-		{"sends nothing to the gRPC port", 12 * time.Second, s.tcp(grpcPort, "")},
+		{"sends nothing to the gRPC port", 12 * time.Second, s.tcp(s.grpcPort(), "")},
 		{"sends nothing to the web port", hello, s.tcp(webPort, "")},
 		{"sends half a request for metrics", 5 * time.Second,
 			s.tcp(metricsPort, "GET /metrics HTTP/1.1\r\nHost: "+s.on.Name+metricsPort+"\r\n")},
@@ -166,6 +166,7 @@ func (s *stalls) checkShutdown() error {
 	}
 	time.Sleep(time.Second / 2)
 	began := time.Now()
+	c.faultsEnded = began // the stop may interrupt a scheduled backup
 	restart, err := c.down(syscall.SIGTERM, s.on.server)
 	if took := time.Since(began); err == nil && took > stopWithin {
 		err = fmt.Errorf("it took %v", took)
@@ -191,6 +192,9 @@ func (s *stalls) run(client stall) {
 		s.c.fail(checkError{timeoutsFire, fmt.Errorf("a client of %v %s: %w", s.on.server, client.name, err)})
 	}
 }
+
+// grpcPort follows the procedure new-port.
+func (s *stalls) grpcPort() string { return strings.TrimPrefix(s.on.server.listen, s.on.Name) }
 
 // dial returns a connection that is closed with ctx.
 func (s *stalls) dial(ctx context.Context, port string) (net.Conn, error) {
@@ -263,7 +267,7 @@ func (s *stalls) leaveHTTPDownload(ctx context.Context) error {
 func (s *stalls) grpc(use func(context.Context, *grpc.ClientConn) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		cc, err := grpc.NewClient("passthrough:///"+s.on.server.listen,
-			grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) { return s.dial(ctx, grpcPort) }),
+			grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) { return s.dial(ctx, s.grpcPort()) }),
 			// Servers have self-signed keys, and the virtual network has no impostors.
 			grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})),
 			grpc.WithStaticStreamWindowSize(64<<10), grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire.Codec{})))

@@ -116,7 +116,8 @@ func (in *injected) beginRound(p plannedRound) (end func()) {
 		}
 		in.permit(causes)
 	}
-	in.isCut = p.kind.name == "isolate" || (p.clientsToo && strings.HasPrefix(p.kind.name, "cut-"))
+	in.isCut = p.kind.name == "isolate" || p.kind.name == "new-address" ||
+		(p.clientsToo && strings.HasPrefix(p.kind.name, "cut-"))
 	in.random = rand.New(rand.NewPCG(p.pick, 'v'))
 	return func() {
 		if p.aftershock != 0 {
