@@ -46,8 +46,8 @@ func TestVoidOvertakenByTheAnswerHasTheResult(t *testing.T) {
 func TestUnsentRetryIsRecorded(t *testing.T) {
 	t.Parallel()
 	var kinds []ObservationKind
-	c := &Client{cfg: Config{Record: func(o Observation) { kinds = append(kinds, o.Kind) }},
-		ops: map[uint64]*op{1: {request: Request{Retry: 7, Done: func(Outcome) {}}}}}
+	c := &Client{cfg: Config{Record: func(o Observation) { kinds = append(kinds, o.Kind) }}}
+	c.ops = map[uint64]*op{1: {request: Request{Retry: 7, Done: func(Outcome) {}}}}
 	c.done(&session.Outcome{ID: 1, DSeq: 7, Command: chat.EncodeCommand(send("one")),
 		Reply: session.Reply{Class: session.NotApplied, Code: string(session.Timeout)}})
 	if !slices.Equal(kinds, []ObservationKind{Called, Failed}) {

@@ -20,7 +20,6 @@ const mailURL = "https://chat.example.test"
 
 // startWithEmail returns a cluster with a relay, and the socket of ada, who has a confirmed address.
 func startWithEmail(t *testing.T) (*realnettest.Cluster, *mailtest.Relay, *testSocket) {
-	tier.Slow(t)
 	t.Parallel()
 	relay := mailtest.Start(t, mailtest.Options{})
 	c := start(t, behindProxy, realnettest.Options{})
@@ -42,6 +41,7 @@ func startWithEmail(t *testing.T) (*realnettest.Cluster, *mailtest.Relay, *testS
 
 // A reset request doesn't reveal whether the account exists, ignores the Host header, and is limited per client.
 func TestResetRequestRoute(t *testing.T) {
+	tier.Slow(t)
 	c, relay, ada := startWithEmail(t)
 	v := visit(t, c, 0).from("192.0.2.1")
 	forgot := func(v *visitor, name string) string {
@@ -73,6 +73,7 @@ func TestResetRequestRoute(t *testing.T) {
 
 // Only a POST with a valid token unsubscribes, and it needs no cookie or origin (RFC 8058).
 func TestOneClickUnsubscribe(t *testing.T) {
+	tier.Slow(t)
 	c, relay, ada := startWithEmail(t)
 	bob := visit(t, c, 0).signUp("bob").socket()
 	contains(t, bob.call(`"dseq":2,"send":{"to":"ada","body":"aGk="}`), "CLASS_APPLIED")

@@ -17,7 +17,6 @@ import (
 
 // startWithEmail starts a cluster with passwords, the web app and a relay. Its users are ada, an administrator, and bob.
 func startWithEmail(t *testing.T) (*inProcess, *mailtest.Relay) {
-	tier.Slow(t)
 	t.Parallel()
 	relay := mailtest.Start(t, mailtest.Options{})
 	p := &inProcess{T: t, dir: t.TempDir(), wrap: func(c app.Link) app.Link { return c }}
@@ -51,6 +50,7 @@ func startWithEmail(t *testing.T) (*inProcess, *mailtest.Relay) {
 
 // A user confirms an address and resets their password with it. Replacing a stolen password removes the address.
 func TestEmailAddressAndReset(t *testing.T) {
+	tier.Slow(t)
 	p, relay := startWithEmail(t)
 	p.prints("bob", exit.Data, "email set bob@example", "domain is incomplete")
 	p.prints("bob", exit.Usage, "email set bob@example.test", "a password is needed")
@@ -86,6 +86,7 @@ func TestEmailAddressAndReset(t *testing.T) {
 
 // Each distinct address gets one invite, and a list with an invalid address sends none.
 func TestEmailInvites(t *testing.T) {
+	tier.Slow(t)
 	p, relay := startWithEmail(t)
 	p.prints("bob", exit.Refused, "invite --email cy@example.test", "only an administrator")
 	p.prints("ada", exit.Data, "invite --email cy@example.test,dee", `"dee"`)
