@@ -38,8 +38,13 @@ const (
 // the last reason.
 type MailStatus = mailer.Status
 
-// MailStatus describes email as of the last step.
-func (m *Machine) MailStatus() MailStatus { return m.mailer.Status(m.mailHost()) }
+// MailStatus describes email as of the last step. It is zero while the log is being repaired, when there is no chat.
+func (m *Machine) MailStatus() MailStatus {
+	if m.mending != nil {
+		return MailStatus{}
+	}
+	return m.mailer.Status(m.mailHost())
+}
 
 // ShowEmail asks for the email status of the device's account. The response is Reply.Email.
 type ShowEmail struct{}
