@@ -349,7 +349,7 @@ func TestOldUnreadThread(t *testing.T) {
 	bob.reply("#general", old, "still unread")
 	last := bob.fill("#general", newer).Seq
 	in := chat.Where{ID: old.Conversation}
-	phone := c.named("ada", "Ada") // after the reply, so that her feed does not reveal the thread
+	phone := c.person(chat.Signup{Name: "ada"}) // after the reply, so that her feed does not reveal the thread
 	phone.do(chat.MarkThread{In: in, Root: old.Seq, Back: true})
 	phone.submit(newer, func(i int) chat.Command { return chat.Follow{In: in, Seq: last - uint64(i)} })
 	phone.do(chat.Logout{})
