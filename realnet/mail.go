@@ -69,7 +69,7 @@ func (m *mailer) noteSettings(state *chat.State) {
 // handOut starts the jobs, each of which gets exactly one response.
 func (m *mailer) handOut(jobs []replica.Mail) {
 	for _, job := range jobs {
-		m.working.Go(func() { m.finish(job.ID, m.send(job)) })
+		m.working.Go(func() { m.finish(job, m.send(job)) })
 	}
 }
 
@@ -85,19 +85,26 @@ func (m *mailer) send(job replica.Mail) *mail.Failure {
 	return m.sender.Send(m.ctx, relay, message)
 }
 
-func (m *mailer) finish(id uint64, failure *mail.Failure) {
+func (m *mailer) finish(job replica.Mail, failure *mail.Failure) {
 	if m.ctx.Err() != nil {
 		return
 	}
-	done := replica.MailDone{ID: id, Outcome: replica.MailAccepted}
+	done := replica.MailDone{ID: job.ID, Outcome: replica.MailAccepted}
 	if failure != nil {
 		done.Outcome = failure.Outcome
 		done.Why = failure.Problem
-		if m.logged.IsNews(failure.Hint, m.server.now()) { // unlike problems, hints contain no ports or queue IDs
+		if job.Letter.Kind == chat.InviteMail && failure.Outcome == replica.MailBounced {
+			m.server.log.Warn("an invitation bounced", "for", inviteeOf(job.Letter), "reason", failure.Problem)
+		} else if m.logged.IsNews(failure.Hint, m.server.now()) { // unlike problems, hints contain no ports or queue IDs
 			m.server.log.Warn("an email was not sent", "reason", failure.Problem)
 		}
 	}
 	m.server.post(happening{input: done})
+}
+
+// inviteeOf identifies an invitation's recipient without the address, which logs never contain.
+func inviteeOf(letter chat.Letter) string {
+	return cmp.Or(letter.Name, "invite "+letter.Link.Hash.ID())
 }
 
 // withPassword reads the password file each time, so that changing it needs no restart.

@@ -47,8 +47,10 @@ var (
 	badMailbox = regexp.MustCompile(`^5\.(1\.([12346]|10)|2\.1)\b`)
 	badPolicy  = regexp.MustCompile(`^5\.(7\.\d+|1\.[78]|4\.5)\b`)
 
-	// Relays without those codes explain their policy in words.
-	policyWords = regexp.MustCompile(`(?i)relay|sender|authenticat|quota|limit`)
+	// Relays without those codes give their reason in words.
+	mailboxWords = regexp.MustCompile(
+		`(?i)unknown|no such|(not|n't) (exist|found|local)|unroute?able|invalid (recipient|address)|mailbox`)
+	policyWords = regexp.MustCompile(`(?i)relay|sender|client|authenticat|quota|limit`)
 	anyAddress  = regexp.MustCompile(`\S+@\S+`)
 )
 
@@ -79,8 +81,11 @@ func isBadMailbox(response *textproto.Error) bool {
 	if badMailbox.MatchString(response.Msg) {
 		return true
 	}
-	isPolicy := badPolicy.MatchString(response.Msg) || policyWords.MatchString(anyAddress.ReplaceAllString(response.Msg, ""))
-	return !isPolicy && (response.Code == 550 || response.Code == 551 || response.Code == 553)
+	words := anyAddress.ReplaceAllString(response.Msg, "")
+	if badPolicy.MatchString(words) || policyWords.MatchString(words) || !mailboxWords.MatchString(words) {
+		return false
+	}
+	return response.Code == 550 || response.Code == 551 || response.Code == 553
 }
 
 func connectionHint(at step, err error, options mailconfig.Options) string {

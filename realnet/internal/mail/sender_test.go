@@ -106,6 +106,11 @@ func TestRejectionsAreClassified(t *testing.T) {
 	}{
 		{"RCPT", 550, "5.1.1 <ADA@example.test>: User unknown in relay recipient table", replica.MailBounced},
 		{"RCPT", 550, "Invalid recipient: <sender@example.test>", replica.MailBounced},
+		{"RCPT", 550, "Unrouteable address", replica.MailBounced},
+		{"RCPT", 550, "Requested action not taken: mailbox unavailable", replica.MailBounced},
+		{"RCPT", 550, "Administrative prohibition", replica.MailRejected},
+		{"RCPT", 550, "Rejected: your IP address is on a blocklist", replica.MailRejected},
+		{"RCPT", 550, "Client host unknown", replica.MailRejected},
 		{"RCPT", 550, "5.7.1 Not permitted", replica.MailRejected},
 		{"RCPT", 550, "relay not permitted", replica.MailRejected},
 		{"RCPT", 550, "5.1.0 Sender address rejected", replica.MailRejected},
