@@ -13,7 +13,7 @@ import (
 	"parley/core/replica"
 )
 
-// ErrBadUnsubscribe means that this cluster didn't issue an unsubscribe token.
+// ErrBadUnsubscribe means that this cluster didn't issue an unsubscribe token for the account's current address.
 var ErrBadUnsubscribe = errors.New("the unsubscribe link is invalid")
 
 // Unsubscribe turns off missed-message emails for the address that received the token. It is safe to retry.
@@ -23,8 +23,11 @@ func (g *Gateway) Unsubscribe(ctx context.Context, token string) error {
 		return ErrBadUnsubscribe
 	}
 	email, err := readChat(ctx, g.server, func(s *chat.State) chat.Email { return s.Mail().Email(stop.Account) })
-	if err != nil || email.Off || email.Version != stop.Version { // replaying a token must not grow the log
+	switch {
+	case err != nil, email.Off, email.Address == "": // replaying a token must not grow the log
 		return err
+	case email.Version != stop.Version:
+		return ErrBadUnsubscribe
 	}
 	return g.server.mailer.operate(ctx, stop)
 }

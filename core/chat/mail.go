@@ -32,7 +32,7 @@ type mailConfig struct {
 	epoch uint64 // of the cluster that may send: see restore.go
 }
 
-// MailRelay is the cluster's SMTP configuration. The zero value turns email off.
+// MailRelay is the cluster's SMTP configuration. Without a Server, email is off, and only NoResets may be set.
 type MailRelay struct {
 	Server    string // host:port
 	From      string // the sender's address
@@ -67,7 +67,7 @@ func (r MailRelay) Check() error {
 	}
 	isWeb := strings.HasPrefix(r.PublicURL, "https://") || strings.HasPrefix(r.PublicURL, "http://")
 	switch {
-	case r == MailRelay{}:
+	case r == MailRelay{NoResets: r.NoResets}:
 		return nil
 	case !isWord(r.Server):
 		return fmt.Errorf("invalid relay %.80q: expected HOST:PORT", r.Server)
@@ -145,8 +145,11 @@ func (c SetMailRelay) apply(s *State, x execution) {
 }
 
 func (c SetMailRelay) audit(*Outcome) string {
-	if !c.Relay.IsOn() {
+	switch {
+	case !c.Relay.IsOn():
 		return "turned email off"
+	case c.Relay.NoResets:
+		return "set the mail relay to " + c.Relay.Server + ", without password resets"
 	}
 	return "set the mail relay to " + c.Relay.Server
 }

@@ -84,7 +84,7 @@ func (c ConfirmEmail) apply(s *State, x execution) {
 	if e.Pending != e.Address {
 		m.notifyOldAddress(x, a)
 	}
-	m.edit(a).Email = Email{Address: e.Pending, Version: x.at.Index}
+	m.edit(a).Email = Email{Address: e.Pending, Off: e.Off && e.Address != "", Version: x.at.Index}
 	m.cancelLinks(a)
 	x.out.notifyChanged(a)
 }

@@ -34,7 +34,10 @@ const (
 	// always leaves a working link in that user's mailbox.
 	mailResetLifeNs = hourNs
 	mailResetBurst  = 3
-	maxMailResets   = 100 // open links in the whole cluster
+
+	// maxMailResets limits the open links in the whole cluster. It exceeds what one client address can request from
+	// nine servers in an hour, so that one stranger cannot block everyone's resets.
+	maxMailResets = 600
 )
 
 // RequestReset emails a reset link for UseReset. Anyone can trigger it, so it changes nothing except the account's

@@ -96,6 +96,17 @@ func TestChangeOfEmail(t *testing.T) {
 	w.shows("ada", change, Evidence{}, TooManyEmails)
 }
 
+// A user who has unsubscribed gets no missed-message emails at a new address either.
+func TestChangeOfEmailKeepsOptOut(t *testing.T) {
+	w := withEmail(t)
+	w.must(dev("ada"), SetEmailNotify{})
+	w.addEmail("ada", "ada@work.example")
+	w.deliver()
+	w.send("bob", "ada", "hi")
+	w.at.Time += hourNs
+	equal(t, "emails", w.deliver(), "")
+}
+
 // Each of these permanently cancels an emailed reset link, and its email if that is still queued.
 func TestWhatCancelsAnEmailedReset(t *testing.T) {
 	noResets := testRelay

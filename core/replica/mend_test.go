@@ -158,6 +158,9 @@ func TestAnotherLogAsLongIsNotTheEnd(t *testing.T) {
 		if now > 5*time.Second {
 			t.Fatalf("it still is %s", n3.Status().Mending)
 		}
+		if s := n3.MailStatus(); s != (replica.MailStatus{}) {
+			t.Fatalf("a server without chat state reports the email status %+v", s)
+		}
 		step(now, replica.Tick{})
 	}
 }

@@ -32,11 +32,16 @@ func startWithEmail(t *testing.T) (*realnettest.Cluster, *mailtest.Relay, *testS
 	s := ada.socket()
 	contains(t, s.call(`"dseq":2,"prove":{},"password":"right"`), "CLASS_APPLIED")
 	contains(t, s.call(`"dseq":3,"setEmail":{"address":"ada@example.test"}`), "CLASS_APPLIED")
+	confirmEmail(t, s, relay, 4)
+	return c, relay, s
+}
+
+// confirmEmail uses the link in the relay's next email.
+func confirmEmail(t *testing.T, s *testSocket, relay *mailtest.Relay, dseq int) {
 	confirm, _, err := trust.ParseConfirmation(relay.Next(t).Body)
 	check(t, err)
 	hash := base64.StdEncoding.EncodeToString(confirm.Hash[:])
-	contains(t, s.call(`"dseq":4,"confirmEmail":{"hash":"`+hash+`"}`), "CLASS_APPLIED")
-	return c, relay, s
+	contains(t, s.call(fmt.Sprintf(`"dseq":%d,"confirmEmail":{"hash":%q}`, dseq, hash)), "CLASS_APPLIED")
 }
 
 // A reset request doesn't reveal whether the account exists, ignores the Host header, and is limited per client.
@@ -92,4 +97,10 @@ func TestOneClickUnsubscribe(t *testing.T) {
 		contains(t, provider.want(http.StatusOK, "POST", path, oneClick), "You are unsubscribed")
 		contains(t, ada.call(`"showEmail":{}`), `"off":true`)
 	}
+
+	// A link for an earlier address must not claim to have stopped the emails.
+	contains(t, ada.call(`"dseq":5,"setEmailNotify":{"on":true}`), "CLASS_APPLIED")
+	contains(t, ada.call(`"dseq":6,"setEmail":{"address":"ada@work.test"}`), "CLASS_APPLIED")
+	confirmEmail(t, ada, relay, 7)
+	provider.want(http.StatusBadRequest, "POST", path, oneClick)
 }

@@ -74,6 +74,7 @@ func TestMailForOperators(t *testing.T) {
 	o.sees("confirm-restore --yes", cli.ExitOK, "sends email")
 	o.sees("mail test user@example.test", cli.ExitOK, "n4: the relay accepted")
 	o.sees("mail off", cli.ExitOK, "email is off")
+	o.sees(set+withLogin, cli.ExitOK, "password resets: off")
 	if got := len(relay.All()); got != 1+3+2+1 {
 		t.Errorf("the relay received %d test emails", got)
 	}

@@ -153,10 +153,12 @@ func (m *Model) confirmEmail(a *Account, c chat.ConfirmEmail) chat.Code {
 	if !a.mail.confirm.accepts(c.Hash, m.at.Time) {
 		return chat.NoSuchConfirmation
 	}
-	if a.mail.confirm.To != a.Email(Now).Address {
+	old := a.Email(Now)
+	if a.mail.confirm.To != old.Address {
 		m.tellOldAddress(a)
 	}
-	a.mail.status.set(m.at.Index, chat.Email{Address: a.mail.confirm.To, Version: m.at.Index})
+	hasUnsubscribed := old.Address != "" && old.Off
+	a.mail.status.set(m.at.Index, chat.Email{Address: a.mail.confirm.To, Off: hasUnsubscribed, Version: m.at.Index})
 	m.cancelEmailedLinks(a)
 	return chat.OK
 }

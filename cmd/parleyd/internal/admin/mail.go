@@ -143,7 +143,7 @@ func (f *mailFlags) printTest(results []mailTestResult) error {
 func (f *mailFlags) off(ctx context.Context) error {
 	relay, _, err := cli.AskMail(ctx, f.data, &wire.MailRequest{})
 	if relay.IsOn() {
-		err = f.store(ctx, chat.MailRelay{})
+		err = f.store(ctx, chat.MailRelay{NoResets: relay.NoResets}) // turning email on again must not enable resets
 	}
 	if err != nil {
 		return err
