@@ -89,19 +89,23 @@ func (c *conn) switchJournal(mode string) error {
 // limit of an ordinary save and when the server may already be a voter.
 func (s *Store) settleInstall() error {
 	size, _ := s.walSize() // the checkpoint reports such an error
-	if s.copying == nil || size <= s.walMost()*walHigh {
+	if size <= s.walMost()*walHigh {
 		return nil
 	}
 	task := s.tasks.Start("checkpointing the snapshot", 0, size)
 	defer task.End()
-	written := &at[gapWiper](s.copier.wiper).written
-	written.Store(0)
+	copier := at[gapWiper](s.copier.wiper)
+	writer := at[gapWiper](s.w.wiper)
+	newBytes := func() int64 { return copier.written.Swap(0) + writer.written.Swap(0) }
+	newBytes()
+	settled := make(chan error, 1)
+	go func() { settled <- s.settle() }()
 	for {
 		select {
-		case <-s.copyOver:
-			return s.settle()
+		case err := <-settled:
+			return err
 		case <-time.After(200 * time.Millisecond):
-			task.Add(written.Swap(0))
+			task.Add(newBytes())
 		}
 	}
 }

@@ -126,16 +126,27 @@ func TestExportRejectsCorruptRows(t *testing.T) {
 
 // A large snapshot shows progress while it arrives, and leaves no task or checkpoint behind for the next save.
 func TestInstallFinishesItsCheckpoint(t *testing.T) {
-	s := restoredStore(t, largeSnapshot(t, 1))
-	s.walLimit = 1 << 20
+	before := largeSnapshot(t, 1)
 	snap := largeSnapshot(t, 2)
-	_, err := s.Stage(snap.Of, 0, snap.Data[:1000])
-	noError(t, err)
-	if r := s.tasks.Reports(); len(r) != 1 || r[0].Done != 1000 || r[0].Total != int64(snap.Of.Size) {
-		t.Errorf("tasks during the transfer: %v", r)
-	}
-	installSnapshot(t, s, snap)
-	if size, _ := s.walSize(); size != 0 || len(s.tasks.Reports()) > 0 {
-		t.Errorf("the WAL has %d bytes, and the tasks are %v", size, s.tasks.Reports())
+	for name, prepare := range map[string]func(*Store){
+		"idle":                  func(*Store) {},
+		"after an installation": func(s *Store) { s.urgent = true },
+		"after a finished copy": func(s *Store) {
+			s.startCopy()
+			<-s.copyOver
+		},
+	} {
+		s := restoredStore(t, before)
+		s.walLimit = 1 << 20
+		_, err := s.Stage(snap.Of, 0, snap.Data[:1000])
+		noError(t, err)
+		if r := s.tasks.Reports(); len(r) != 1 || r[0].Done != 1000 || r[0].Total != int64(snap.Of.Size) {
+			t.Errorf("%s: tasks during the transfer: %v", name, r)
+		}
+		prepare(s)
+		installSnapshot(t, s, snap)
+		if size, _ := s.walSize(); size != 0 || len(s.tasks.Reports()) > 0 {
+			t.Errorf("%s: the WAL has %d bytes, and the tasks are %v", name, size, s.tasks.Reports())
+		}
 	}
 }
