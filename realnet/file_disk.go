@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/dustin/go-humanize"
-	"time"
 
 	"parley/core/replica"
 	"parley/realnet/internal/blob"
@@ -88,7 +88,7 @@ func (f *files) scan(ctx context.Context) {
 	if err != nil {
 		f.disk.rescanAt = f.server.now() + rescanEvery
 		f.server.warn(filesTopic,
-			fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
+			fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk", err))
 	}
 	if elsewhere {
 		f.disk.elsewhere.Store(true)

@@ -130,7 +130,7 @@ func (f *files) start(job replica.FileJob) {
 		done := replica.FileDone{ID: job.ID}
 		var err error
 		if done.Listed, err = f.do(f.ctx, &job); err != nil {
-			done.Failure = failureOf(err)
+			done.Failure = failureOf(job.Kind, err)
 			done.Why = plainly(err)
 			f.doubt(err)
 			f.logFailure(&job, done.Failure, err)
@@ -187,10 +187,12 @@ func asMissing(err error) error {
 	return err
 }
 
-func failureOf(err error) replica.FileFailure {
+func failureOf(kind replica.FileJobKind, err error) replica.FileFailure {
 	switch {
 	case errors.Is(err, errNoCopy):
 		return replica.FileMissing
+	case kind == replica.CheckFile && errors.Is(err, syscall.EIO): // the error may pass, so the copy is checked again
+		return replica.FileFailed
 	case errors.Is(err, blob.ErrWrong), errors.Is(err, blob.ErrDamaged):
 		return replica.FileWrong
 	case blob.NoSpace(err):
@@ -228,7 +230,7 @@ func (f *files) logFailure(job *replica.FileJob, failure replica.FileFailure, er
 	s := f.server
 	switch {
 	case f.ctx.Err() != nil:
-	case job.Kind == replica.CheckFile && failure != replica.FileFailed:
+	case job.Kind == replica.CheckFile && (failure != replica.FileFailed || errors.Is(err, blob.ErrDamaged)):
 		if s.refusals.IsNews("bad copy "+job.Key.String(), s.now()) {
 			s.log.Warn("the copy of a file is damaged or gone, and is fetched again. Check the disk",
 				"file", job.Key.String(), "err", err)

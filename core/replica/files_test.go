@@ -222,6 +222,25 @@ func TestUnreadableFileIsNotReportedAsLost(t *testing.T) {
 	want(t, "afterwards", c.ask(1, replica.OpenFile{ID: f.ID}).File.State, chat.FileStored)
 }
 
+// A later scan finds a copy that was set aside during a disk error. The server checks it, and uses it if it is intact.
+func TestLaterScanFindsCopySetAside(t *testing.T) {
+	c := newSharers(t)
+	f := c.upload(0, "a")
+	c.files.fails = pullsFailAt(0, 1, 2)
+	for at := range 3 {
+		delete(c.files.good[at], f.Key())
+		c.step(at, replica.FileDamaged{Key: f.Key()})
+	}
+	c.pass(10 * time.Second)
+	want(t, "download", c.ask(1, replica.OpenFile{ID: f.ID}).Code, string(chat.LostFile))
+
+	c.files.fails = nil
+	c.files.good[2][f.Key()] = true
+	c.step(2, replica.FilesFound{List: []replica.FoundFile{{Key: f.Key(), Size: f.Size, Damaged: true}}})
+	c.pass(10 * time.Second)
+	want(t, "holders", c.files.holders(f), "1 2 3")
+}
+
 // The bytes of a file go a grace period after its row. A copy whose id the log has not reached stays.
 func TestOrphansGoAfterTheGrace(t *testing.T) {
 	c := newSharers(t)
@@ -250,6 +269,25 @@ func TestFilesStopBeforeTheChat(t *testing.T) {
 	want(t, "beside another", c.ask(1, replica.MayUpload{Size: 1 << 20, Receiving: 2 << 20}).Code,
 		string(replica.NoSpace))
 	want(t, "the chat is short", c.machines[1].Status().Short, false)
+}
+
+// A server that fails to fetch a file from the old bucket stops reporting that error once the file has left the bucket.
+func TestBucketErrorEndsWithTheMove(t *testing.T) {
+	c := newSharers(t, func(cfg *replica.Config) { cfg.FileCache = 1 })
+	c.ask(1, replica.Operate{Command: chat.SetBucket{URL: "s3", Folder: "f", Epoch: 1}})
+	f := c.upload(0, "a")
+	c.pass(15 * time.Second)
+	failed := false
+	c.files.fails = func(at int, j replica.FileJob) bool {
+		fails := at == 2 && j.Bucket != ""
+		failed = failed || fails
+		return fails
+	}
+	c.ask(1, replica.Operate{Command: chat.SetBucket{}})
+	c.pass(30 * time.Second)
+	want(t, "a job has failed", failed, true)
+	want(t, "holders", c.files.holders(f), "1 2 3 bucket")
+	want(t, "error", c.machines[2].Status().Files.BucketError, "")
 }
 
 // Files move to a bucket and back while the cluster runs. In between, the disks keep a cache.

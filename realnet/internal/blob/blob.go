@@ -65,6 +65,7 @@ type Store struct {
 	mu       disk.Mutex                // held while the name of a copy changes, and for what follows
 	heldBack map[chat.FileKey]struct{} // removals that wait for the end of all holds, or have failed
 	held     atomic.Int64              // how many those are. It is read without mu, which is held while the disk works
+	retrying atomic.Int64              // running calls of RemoveHeldBack
 }
 
 // Open makes a Store of dir, and changes nothing there. The directory is made with the first copy, and may be a link to
@@ -179,8 +180,12 @@ func (s *Store) listShard(dir string, shard uint64) (found []Copy, err error) {
 		if !ok || uint64(key.ID)%shards != shard || (len(found) > 0 && found[len(found)-1].Key == key) {
 			continue
 		}
-		if info, err := s.disk.Lstat(filepath.Join(dir, entry)); err == nil && info.Mode().IsRegular() {
+		info, failed := s.disk.Lstat(filepath.Join(dir, entry))
+		if failed == nil && info.Mode().IsRegular() {
 			found = append(found, Copy{key, info.Size(), damaged})
+		}
+		if err == nil {
+			err = ignoreMissing(failed)
 		}
 	}
 	return found, err

@@ -17,12 +17,13 @@ type failingStore struct {
 	*Store
 	mirror  *platter.Mirror
 	failing []platter.Kind // the operations that fail with EIO
+	only    string         // if set, only names with this suffix fail
 }
 
 func newFailingStore(t *testing.T) *failingStore {
 	s := &failingStore{}
 	hook := func(kind platter.Kind, name string) error {
-		if slices.Contains(s.failing, kind) && strings.HasPrefix(name, "files/") {
+		if slices.Contains(s.failing, kind) && strings.HasPrefix(name, "files/") && strings.HasSuffix(name, s.only) {
 			return syscall.EIO
 		}
 		return nil
@@ -94,16 +95,13 @@ func TestDelayedRemovalIsSynced(t *testing.T) {
 	}
 }
 
-// An unreadable copy counts as corrupt only if the rest of the disk works. Otherwise the replica checks it again soon.
-func TestFailingDiskIsNotCorruption(t *testing.T) {
+// A scan reports a copy that it cannot examine, so that the server scans again instead of counting the file as lost.
+func TestScanReportsUnreadableEntries(t *testing.T) {
 	s := newFailingStore(t)
 	key, _ := put(t, s.Store, 1, 10)
-	s.failing = platter.Kinds
-	if err := s.Check(t.Context(), key, 10); err == nil || errors.Is(err, ErrDamaged) {
-		t.Errorf("on a failing disk, Check returns %v", err)
-	}
-	s.failing = []platter.Kind{platter.Reading}
-	if err := s.Check(t.Context(), key, 10); !errors.Is(err, ErrDamaged) {
-		t.Errorf("with a bad sector, Check returns %v", err)
+	s.failing = []platter.Kind{platter.Looking}
+	s.only = key.String()
+	if found, err := s.List(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("List returns %v, %v", found, err)
 	}
 }

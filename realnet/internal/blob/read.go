@@ -216,10 +216,7 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	replaced := now != nil && !os.SameFile(before, now)
 	if !replaced {
 		// if it stays, readers still refuse it
-		unmoved := s.timed(func() error { return s.disk.Rename(path, path+damagedSuffix) })
-		if errors.Is(err, syscall.EIO) && errors.Is(unmoved, syscall.EIO) {
-			err = unmoved // the whole disk fails, which says nothing about this copy
-		}
+		_ = s.timed(func() error { return s.disk.Rename(path, path+damagedSuffix) })
 		s.sums.forget(key)
 	}
 	s.mu.Unlock()

@@ -61,7 +61,7 @@ func (s *Store) HeldBack() int {
 	for range s.unsynced.Range {
 		n++
 	}
-	return n
+	return max(n, int(s.retrying.Load())) // a retry takes its removal off the lists before the sync
 }
 
 // unhold takes a file off the removals that wait. The caller holds s.mu.
@@ -73,6 +73,11 @@ func (s *Store) unhold(key chat.FileKey) {
 // RemoveHeldBack does one removal that a hold has delayed or that has failed, and reports whether it could. It also
 // retries the removal of drafts, and failed syncs.
 func (s *Store) RemoveHeldBack() bool {
+	if s.HeldBack() == 0 {
+		return false
+	}
+	s.retrying.Add(1)
+	defer s.retrying.Add(-1)
 	for path := range s.stuck.Range {
 		s.removeDraft(path.(string))
 	}
