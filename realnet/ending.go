@@ -46,8 +46,8 @@ func (s *Server) unlessHung(end func() error) (failed error, ended bool) {
 	done := make(chan error, 1)
 	go func() { done <- end() }() // ends, or waits for the disk as long as the process lives
 	limit := s.stallAfter()
-	if sync := time.Duration(s.lastSync.Load()); sync < limit/3 { // a longer one was a stall
-		limit = max(limit, syncsToClose*sync)
+	if sync := time.Duration(s.lastSync.Load()); sync < limit { // a longer one was a stall
+		limit = min(max(limit, syncsToClose*sync), 4*limit)
 	}
 	for range closeSteps {
 		select {
