@@ -196,19 +196,19 @@ func TestUploadRefusals(t *testing.T) {
 
 // One full disk doesn't end an upload that the other servers reject only temporarily.
 func TestUploadOutlastsOneFullDisk(t *testing.T) {
-	codes := make(chan string, 3)
-	for _, code := range []string{"E_NO_SPACE", "E_BUSY", "E_BUSY"} {
-		codes <- code
-	}
-	close(codes)
-	_, c := withFile(t, func(context.Context, *fakeServer, int, int64) error {
-		if code, ok := <-codes; ok {
-			return refuse(wire.Class_CLASS_NOT_APPLIED, code, "")
+	full := refuse(wire.Class_CLASS_NOT_APPLIED, "E_NO_SPACE", "")
+	busy := refuse(wire.Class_CLASS_NOT_APPLIED, "E_BUSY", "")
+	offline := errors.New("the network is unreachable")
+	for _, firstRound := range [][]error{{full, busy, busy}, {offline, offline, full}} {
+		failures := make(chan error, len(firstRound))
+		for _, err := range firstRound {
+			failures <- err
 		}
-		return nil
-	})
-	if _, err := c.Upload(t.Context(), Upload{Size: 2, Content: bytes.NewReader([]byte("ab"))}); err != nil {
-		t.Error(err)
+		close(failures)
+		_, c := withFile(t, func(context.Context, *fakeServer, int, int64) error { return <-failures })
+		if _, err := c.Upload(t.Context(), Upload{Size: 2, Content: bytes.NewReader([]byte("ab"))}); err != nil {
+			t.Errorf("after %v: %v", firstRound, err)
+		}
 	}
 }
 

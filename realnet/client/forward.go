@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"parley/core/raft"
@@ -14,7 +15,7 @@ import (
 // followers to forward its commands (Call.forward_to), and tries the leader in the background. To core/session, such a
 // follower is the leader.
 type forwarding struct {
-	leader  raft.ID // named by the last redirect; 0: a server has decided a command itself since then
+	leader  raft.ID // named by the last redirect, or silent; 0: a server has decided a command itself since then
 	address string  // at which this client dials the leader
 
 	check     *trunk // the last background connection to the leader, or nil
@@ -42,6 +43,29 @@ func (c *Client) forwardTo() raft.ID {
 	}
 	return f.leader
 }
+
+// forwardVia returns Call.forward_to for a command on l. It also bypasses a server that has left a command unanswered,
+// because a connection through a hung proxy stays open until its keepalive expires. If that server is not the leader,
+// the follower responds with a redirect as usual.
+func (c *Client) forwardVia(l *clientLink) raft.ID {
+	f := &c.forwarding
+	for i := range c.servers {
+		s := &c.servers[i]
+		if s.link == nil || s.link == l || !slices.ContainsFunc(s.link.sent, sentCall.isOpenCommand) {
+			continue
+		}
+		if f.leader == 0 {
+			f.leader = raft.ID(s.link.trunk.hello.GetId())
+			f.address = s.address
+		}
+		if f.address == s.address && c.reach.failed[s.address] == nil {
+			return f.leader
+		}
+	}
+	return c.forwardTo()
+}
+
+func (s sentCall) isOpenCommand() bool { return s.dseq != 0 && !s.answered }
 
 // redirectTarget is Client.leader, but returns -1 for a leader that could not be dialled a moment ago. The next attempt
 // then goes to another follower, which matters if this one is too old to forward.

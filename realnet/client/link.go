@@ -131,7 +131,7 @@ func (l *clientLink) call(id uint64, call *replica.Call, secrets *wire.Secrets) 
 		return err
 	}
 	if call.DSeq != 0 {
-		w.ForwardTo = uint64(l.client.forwardTo())
+		w.ForwardTo = uint64(l.client.forwardVia(l))
 	}
 	l.sent = append(l.sent, sentCall{id: id, dseq: call.DSeq})
 	w.Id = l.name(l.base + uint64(len(l.sent)))

@@ -81,10 +81,12 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			failures = append(failures, err)
 		}
 		last := worstOf(failures)
-		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment && !slices.ContainsFunc(failures, mayPass) {
+		waited += watch.BackOff(round)
+		isLate := waited >= t.client.cfg.Timeout
+		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment && !mayPass(failures, round, isLate) {
 			return refusal
 		}
-		if waited += watch.BackOff(round); waited >= t.client.cfg.Timeout {
+		if isLate {
 			return gaveUp(last)
 		}
 		if err := t.client.pause(ctx, watch.BackOff(round)); err != nil {
@@ -152,10 +154,15 @@ func (a *attempt) explain(err error) error {
 	return linkError(a.target.Address, err)
 }
 
-// mayPass reports whether a server that is running may take the transfer soon, although another has refused it.
-func mayPass(err error) bool {
-	refusal, refused := err.(*FileError)
-	return (refused && refusal.scope == ofMoment) || errors.Is(err, errSilent)
+// mayPass reports whether a server may take the transfer soon, although another has refused it. An unreachable server
+// gets a second attempt, because this machine's network may have come back during the first round.
+func mayPass(failures []error, round int, isLate bool) bool {
+	return slices.ContainsFunc(failures, func(err error) bool {
+		if refusal, refused := err.(*FileError); refused {
+			return refusal.scope == ofMoment
+		}
+		return !isLate && (round == 1 || errors.Is(err, errSilent))
+	})
 }
 
 // worstOf picks the failure of a round that says most: a lasting refusal, then any refusal, then a wrong key.
