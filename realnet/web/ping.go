@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parley/realnet/web/internal/httpbase"
@@ -21,6 +22,8 @@ const (
 	// A ping stands behind the frames before it. They get the time that they need on a slow line.
 	slowestLine = 8 << 10 // bytes a second
 	mostBacklog = 40 * time.Second
+
+	pongLateAfter = 2 * time.Second // in addition to the backlog
 )
 
 var errNoPong = errors.New("the browser has not answered a ping in time")
@@ -29,6 +32,21 @@ var errNoPong = errors.New("the browser has not answered a ping in time")
 type traffic struct {
 	heard, wrote moment // the last frame in each direction
 	arrived      moment // when all that was written has passed the slowest line
+
+	lastPing atomic.Pointer[sentPing]
+}
+
+type sentPing struct {
+	at, lateAt time.Time
+	over       chan struct{} // closed when the pong has arrived or the wait has failed
+}
+
+// awaitLatePong blocks while a pong is late and the tab is silent. Further frames would keep the tab on a connection
+// that works in only one direction, whereas silence makes the tab look for another server.
+func (t *traffic) awaitLatePong() {
+	if p := t.lastPing.Load(); p != nil && time.Now().After(p.lateAt) && t.heard.get().Before(p.at) {
+		<-p.over
+	}
 }
 
 func (t *traffic) writes(bytes int) {
@@ -79,9 +97,14 @@ func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 func pingUntilSilent(ctx context.Context, ping func(context.Context) error, t *traffic, sockets func() int64) error {
 	for t.heard.set(); t.heard.awaitQuiet(ctx, pingInterval(sockets())); t.heard.set() {
 		backlog := min(max(time.Until(t.arrived.get()), 0), mostBacklog)
-		if !httpbase.PingAnswered(ctx, ping, httpbase.PongWithin+backlog) {
+		sent := &sentPing{time.Now(), time.Now().Add(pongLateAfter + backlog), make(chan struct{})}
+		t.lastPing.Store(sent)
+		isAnswered := httpbase.PingAnswered(ctx, ping, httpbase.PongWithin+backlog)
+		close(sent.over)
+		if !isAnswered {
 			return errNoPong
 		}
+		t.lastPing.Store(nil)
 	}
 	return context.Cause(ctx)
 }

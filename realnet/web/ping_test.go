@@ -56,3 +56,25 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 		})
 	}
 }
+
+// Frames wait only while a pong is late.
+func TestLatePongDelaysFrames(t *testing.T) {
+	// The first ping is sent after 5 s, and its pong arrives after 9 s.
+	for readyAt, want := range map[time.Duration]time.Duration{4: 4, 6: 6, 8: 9, 10: 10} {
+		synctest.Test(t, func(t *testing.T) {
+			var passed traffic
+			go func() {
+				_ = pingUntilSilent(t.Context(), func(ctx context.Context) error {
+					httpbase.Pause(ctx, 4*time.Second)
+					return ctx.Err()
+				}, &passed, func() int64 { return 1 })
+			}()
+			begin := time.Now()
+			httpbase.Pause(t.Context(), readyAt*time.Second)
+			passed.awaitLatePong()
+			if got := time.Since(begin); got != want*time.Second {
+				t.Errorf("a frame that is ready after %d s leaves after %v", readyAt, got)
+			}
+		})
+	}
+}

@@ -82,6 +82,7 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 		}
 	})
 	end(p.session.Serve(func(f *wire.ServerFrame) error {
+		p.traffic.awaitLatePong()
 		if len(f.GetAttached()) > 0 {
 			defer tellServers()
 		}
