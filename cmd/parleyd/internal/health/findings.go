@@ -153,8 +153,7 @@ func (c *cluster) checkData(id raft.ID, add addFinding) {
 		add(Repairing, "%v is repairing its data from the other servers", id)
 	case !c.isCatchingUp(id) || !c.follows(id, c.leader) || r.GetFull(): // those have another cause
 	case member(c.Reports.Of(c.leader.ID), id).GetSnapshot():
-		add(CatchingUp, "%v is catching up from a snapshot, and has %d of %d entries", id, c.saved(id),
-			c.Reports.Commit())
+		add(CatchingUp, "%v is catching up from a snapshot", id) // its entries don't increase meanwhile
 	default:
 		add(CatchingUp, "%v is catching up, and has %d of %d entries", id, c.saved(id), c.Reports.Commit())
 	}

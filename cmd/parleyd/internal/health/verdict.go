@@ -54,8 +54,8 @@ type Verdict struct {
 	Findings []Finding // the most serious first
 
 	Leader Leadership // zero unless a majority confirms it
-	// MajorityStopped means that too many voters are known not to be running for any leader to be elected. Nothing else
-	// justifies suggesting parleyd recover.
+	// MajorityStopped means that the machines of too many voters refuse connections for any leader to be elected. A
+	// firewall that rejects connections has the same effect.
 	MajorityStopped bool
 
 	cluster *cluster

@@ -23,7 +23,11 @@ func indexBuildOf(r *wire.StatusReply) *indexBuild {
 	return &indexBuild{b.GetDone(), b.GetTotal(), b.GetLeftMs()}
 }
 
+// printIndexBuilds prints only at a terminal, like printTasks.
 func (v *View) printIndexBuilds(w io.Writer) {
+	if !v.onScreen {
+		return
+	}
 	for _, m := range v.Members {
 		if b := m.IndexBuild; b != nil {
 			fmt.Fprintf(w, "search: %s is building its index, newest messages first: %s\n", m.ID, b)

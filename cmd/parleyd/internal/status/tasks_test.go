@@ -14,6 +14,8 @@ func TestStatusShowsTasks(t *testing.T) {
 	v := judgeReplies(map[uint64]*wire.StatusReply{1: {
 		Id: 1, Leader: 1, Role: wire.Role_ROLE_LEADER, Members: []*wire.MemberStatus{{Id: 1, Linked: true}},
 		Tasks: []*wire.Task{{Name: "creating a snapshot", Done: 1, Total: 4, LeftMs: 90_000}},
+
+		IndexBuild: &wire.IndexBuild{Done: 1, Total: 2},
 	}})
 	output := func(onScreen, asJSON bool) string {
 		var b strings.Builder
@@ -25,6 +27,9 @@ func TestStatusShowsTasks(t *testing.T) {
 	}
 	if got := output(true, false); !strings.Contains(got, "n1 is creating a snapshot: 25%, about 1m30s left\n") {
 		t.Errorf("at a terminal:\n%s", got)
+	}
+	if !strings.Contains(output(true, false), "building") || strings.Contains(output(false, false), "building") {
+		t.Errorf("the index build must appear only at a terminal:\n%s\n%s", output(true, false), output(false, false))
 	}
 	if got := output(false, true); !strings.Contains(got, `snapshot","done":1,"total":4,"left_ms":90000}]`) {
 		t.Errorf("as JSON:\n%s", got)

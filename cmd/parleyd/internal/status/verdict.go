@@ -128,7 +128,7 @@ func (v *View) nextStep(cause health.Cause) string {
 	case health.Rejected:
 		return "read the logs of " + servers + ", and compare their versions and addresses"
 	case health.BrokenLink:
-		return "check the network to " + servers + ", and that no firewall is in the way"
+		return "check the network " + cli.Either(len(ids) > 1, "between ", "to ") + servers + ", and that no firewall is in the way"
 	case health.FlappingLink, health.PacketLoss, health.SlowLink:
 		return "check the network between " + servers + " for congestion and faults"
 	case health.Repairing:
@@ -159,9 +159,9 @@ func (v *View) remedy() string {
 	if v.Leader == "" && (v.hasCause(health.Down) || cause == health.Unreachable || cause == health.BrokenLink) {
 		steps = append(steps, cli.MovedRemedy)
 	}
-	if v.judged.MajorityStopped {
-		steps = append(steps, "A blocked port can make a running server look stopped, so check those servers first",
-			cli.MajorityRemedy)
+	if v.judged.MajorityStopped { // they may be working behind a firewall, so this must not suggest parleyd recover
+		steps = append(steps, "A firewall can make a running server look stopped, so check on its own machine",
+			"If most servers are permanently lost, see docs/operating/troubleshooting.md")
 	}
 	return strings.Join(steps, ". ")
 }

@@ -73,11 +73,12 @@ func TestServerThatIsBehindResolvesNoWarning(t *testing.T) {
 	}
 }
 
-// Without a leader, the hint suggests starting or recovering servers only if they are known not to be running.
+// Without a leader, the hint suggests starting servers only if their machines refuse connections. It never suggests a
+// recovery, because a firewall may be hiding a majority that works.
 func TestHintWithoutLeaderFitsTheCause(t *testing.T) {
 	members := []*wire.MemberStatus{{Id: 1, Address: "a:1"}, {Id: 2, Address: "b:1"}, {Id: 3, Address: "c:1"}}
 	for failure, want := range map[health.Failure]string{
-		health.Refused:       "parleyd recover",
+		health.Refused:       "check on its own machine",
 		health.NoResponse:    "may still be working",
 		health.Unverified:    "may still be working",
 		health.HasDiskErrors: "check the disks of n2 and n3",
@@ -86,9 +87,8 @@ func TestHintWithoutLeaderFitsTheCause(t *testing.T) {
 		v := judge(health.Evidence{Reports: health.Reports{{Id: 1, Members: members}},
 			Failures: map[string]health.Failure{"b:1": failure, "c:1": failure}})
 		exit, _ := errors.AsType[*cli.Error](v.verdict())
-		startsOrRecovers := strings.Contains(exit.Hint, "that are down") || strings.Contains(exit.Hint, "recover")
-		if exit.Code != cli.ExitNoQuorum || !strings.Contains(exit.Hint, want) ||
-			startsOrRecovers != (failure == health.Refused) {
+		if exit.Code != cli.ExitNoQuorum || !strings.Contains(exit.Hint, want) || strings.Contains(exit.Hint, "recover") ||
+			strings.Contains(exit.Hint, "that are down") != (failure == health.Refused) {
 			t.Errorf("failure %d: exit code %d, hint %q", failure, exit.Code, exit.Hint)
 		}
 	}

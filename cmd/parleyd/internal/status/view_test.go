@@ -11,7 +11,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// Without a leader, status shows each server's warnings. It names recover only if too few servers answer.
+// Without a leader, status shows each server's warnings. It mentions lost servers only if too few respond.
 func TestStatusWithoutLeaderShowsWarnings(t *testing.T) {
 	t.Parallel()
 	members := []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}
@@ -21,7 +21,7 @@ func TestStatusWithoutLeaderShowsWarnings(t *testing.T) {
 		var text strings.Builder
 		cli.Report(judgeReplies(replies).verdict(), &text)
 		if got := text.String(); !strings.Contains(got, "n1: it listens on loopback only") ||
-			strings.Contains(got, "recover") != (id == 1) {
+			strings.Contains(got, "permanently lost") != (id == 1) {
 			t.Errorf("with %d of 3 up:\n%s", id, got)
 		}
 	}
