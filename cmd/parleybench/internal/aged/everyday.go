@@ -31,7 +31,9 @@ func (r *run) everyday(ctx context.Context, s *server) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(sendMentions(ctx, s), s.awaitIndex(ctx, c)); err != nil {
+	// After a start, the server purges its files and reads its search vocabulary, with pauses of about a second. That
+	// work grows with the history, and must not be charged to the operations.
+	if err := errors.Join(sendMentions(ctx, s), s.awaitIndex(ctx, c), s.awaitIdleFor(ctx, 6)); err != nil {
 		return err
 	}
 	if r.hasSearch {
@@ -53,7 +55,7 @@ func (r *run) everyday(ctx context.Context, s *server) error {
 		do     func() error
 	}{
 		{"Unread counts", 20, cli(room, "unread")},
-		{"Unread threads", 20, cli("", "threads")},
+		{"Unread threads", 20, cli(room, "threads")},
 		{"Mentions", 20, cli(mentionWord, "mentions")},
 		{"Jump to a date", 20, func() error { return jumpToDate(ctx, c) }},
 		{"Search: common word", 20, cli(commonWord, "search", commonWord)},
@@ -88,12 +90,22 @@ func (s *server) meanCPU(rounds int, do func() error) (float64, error) {
 	}
 }
 
-// sendMentions gives the reader something unread, because imported messages count as read.
+// sendMentions gives the reader unread messages and an unread thread, because imported messages count as read.
 func sendMentions(ctx context.Context, s *server) error {
 	c, err := s.signIn(ctx, "person1")
-	for i := 0; i < 10 && err == nil; i++ {
-		_, err = granted(c.Do(ctx, chat.Send{To: room, Body: "@" + reader + " " + mentionWord}))
+	if err != nil {
+		return err
 	}
+	mention := chat.Send{To: room, Body: "@" + reader + " " + mentionWord}
+	var last replica.Reply
+	for range 10 {
+		if last, err = granted(c.Do(ctx, mention)); err != nil {
+			return err
+		}
+	}
+	mention.ReplyTo = last.Result.Seq
+	mention.Placement = chat.InThread
+	_, err = granted(c.Do(ctx, mention))
 	return err
 }
 

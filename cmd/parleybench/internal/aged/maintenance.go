@@ -23,7 +23,7 @@ func (r *run) startCopy(ctx context.Context, filled string) (*server, error) {
 		return nil, fmt.Errorf("copy %s: %w\n%s", filled, err, output)
 	}
 	r.recordMB("Disk: database", diskMB(filepath.Join(s.dir, "store")))
-	if err := s.start(ctx, "serve"); err != nil {
+	if err := s.start(ctx, "serve", "--purge-after", "3s"); err != nil { // before the measurements, not during them
 		return nil, err
 	}
 	r.recordCost("Restart", s.cpu(), s.peakMB())

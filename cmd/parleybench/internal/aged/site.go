@@ -175,11 +175,19 @@ func (s *server) await(ctx context.Context, what string, isDone func() bool) err
 }
 
 // awaitIdle waits until the server uses less than 3% of a core.
-func (s *server) awaitIdle(ctx context.Context) error {
+func (s *server) awaitIdle(ctx context.Context) error { return s.awaitIdleFor(ctx, 1) }
+
+// awaitIdleFor waits for that many consecutive idle seconds.
+func (s *server) awaitIdleFor(ctx context.Context, seconds int) error {
 	return s.await(ctx, "the server to become idle", func() bool {
-		before := s.cpu()
-		time.Sleep(time.Second)
-		return s.cpu()-before < 0.025
+		for range seconds {
+			before := s.cpu()
+			time.Sleep(time.Second)
+			if s.cpu()-before >= 0.025 {
+				return false
+			}
+		}
+		return true
 	})
 }
 
