@@ -10,9 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
-
-	"parley/cmd/internal/exitcode"
 )
 
 // The copies of files on the servers' disks: the fault that spoils some, and the comparison at the end.
@@ -133,7 +132,8 @@ func (s *storm) repair(spoiled []fileCopy) error {
 			}
 			if !verified[c.at] {
 				_, err := s.parleydAt(c.at, "", "verify", "--data", c.at.dir)
-				verified[c.at] = err == nil || exitCodeOf(err) == exitcode.No
+				// A disk error can abort the command with the same exit code.
+				verified[c.at] = err == nil || strings.Contains(err.Error(), "it had no good copy of")
 			}
 			return wrong
 		})

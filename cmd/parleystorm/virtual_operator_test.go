@@ -35,6 +35,43 @@ func (c *machines) restartAll(*round) (func() error, error) {
 	return nothingToEnd, nil
 }
 
+// shrink removes one server, which leaves an even number of voters, and stops as many of those as status allows. It
+// then adds a server again.
+func (c *machines) shrink(r *round) (func() error, error) {
+	r.victim.leaving = true
+	if err := inOrder(c.command(r.partner, "members", "remove", r.victim.String()), c.awaitMembers); err != nil {
+		return nil, err
+	}
+	c.tellClients()
+	r.victim = r.partner
+	if err := inOrder(c.awaitCleanStatus, c.stopWhileAllowed, func() error { return c.join(r.partner, nil) }); err != nil {
+		return nil, err
+	}
+	return c.awaitMembers, nil
+}
+
+// stopWhileAllowed asks --can-stop about each server in turn, and requires progress after every stop that it allows.
+func (c *machines) stopWhileAllowed() error {
+	check := verdictCheck{machines: c, random: c.injected.random}
+	var restarts []func() error
+	for _, v := range c.members() {
+		if _, refusal := c.parleydAt(v, "", "status", "--can-stop", "--data", v.dir); refusal != nil {
+			continue
+		}
+		c.say("  status says that %v may stop", v)
+		restart, err := c.down(syscall.SIGTERM, v)
+		if err != nil {
+			return err
+		}
+		restarts = append(restarts, restart)
+		if !check.sendWithin(answerWithin) {
+			return errors.Join(c.check(),
+				verdictError("no message was acknowledged in %v after --can-stop allowed %v to stop", answerWithin, v))
+		}
+	}
+	return inOrder(restarts...)
+}
+
 // rollout does what Kubernetes does with the chart: a new pod has a new address, and the next one stops as soon as that
 // is ready. Only the servers cache the old address, because clients come through a Service.
 func (c *machines) rollout(r *round) (func() error, error) {

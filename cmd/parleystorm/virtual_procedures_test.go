@@ -17,6 +17,7 @@ const (
 	restoreProcedure   = "restore"
 	inPlaceProcedure   = "restore-in-place"
 	moveFilesProcedure = "move-files"
+	shrinkProcedure    = "shrink"
 )
 
 // disasters take the whole cluster back to an earlier state.
@@ -29,6 +30,10 @@ var disasters = []kind{
 
 var backupUpkeep = []kind{routineKind(backupsProcedure, (*machines).tendBackups)}
 
+// shrinking is a group of its own, because it needs several servers and more seeds than a routine gets.
+var shrinking = []kind{{fault: fault{name: shrinkProcedure, outage: true}, ownBegin: (*machines).shrink,
+	target: theCluster, longest: time.Second}}
+
 var routines = []kind{
 	routineKind("administer", (*machines).administer),
 	routineKind("test-restore", (*machines).testRestore),
@@ -40,7 +45,7 @@ var routines = []kind{
 	{fault: fault{name: moveFilesProcedure, mild: true}, ownBegin: (*machines).moveFiles, longest: time.Minute},
 }
 
-func allProcedures() []kind { return slices.Concat(disasters, backupUpkeep, routines) }
+func allProcedures() []kind { return slices.Concat(disasters, backupUpkeep, routines, shrinking) }
 
 func isProcedure(k kind) bool {
 	_, found := findKind(allProcedures(), k.name)
@@ -70,6 +75,9 @@ func chooseProcedures(seed uint64, kinds []kind) (chosen []kind) {
 	}
 	if seed%4 == 1 || seed%4 == 2 {
 		takeTurn(routines, seed/2)
+	}
+	if seed%12 == 8 {
+		takeTurn(shrinking, seed/12)
 	}
 	for _, k := range kinds {
 		if isProcedure(k) && (k.named || slices.Contains(due, k.name)) {

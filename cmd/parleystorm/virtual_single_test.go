@@ -15,7 +15,7 @@ const singleServer = "single-server"
 // needsPeers lists the faults that a single server cannot survive, that cannot affect it, or that would leave an offline
 // client without a working address.
 var needsPeers = strings.Fields(`cut-peers cut-link damage replace-dead replace-running restart-all rollout condemn rot
-	new-port`)
+	new-port shrink`)
 
 // isSingle chooses one seed in seven, or every seed if -faults names singleServer.
 func isSingle(seed uint64, kinds []kind) bool {

@@ -83,7 +83,7 @@ var causesByFault = map[string]string{
 	"recover": stoppedCauses, restoreProcedure: stoppedCauses, inPlaceProcedure: stoppedCauses,
 	"rollback": stoppedCauses, "retrieve": stoppedCauses, "new-port": stoppedCauses + " " + cutCauses,
 	backupsProcedure: "", moveFilesProcedure: "", "administer": "", "test-restore": "", "migrate": "",
-	"rebuild-search": "", "new-certificate": "",
+	"rebuild-search": "", "new-certificate": "", shrinkProcedure: stoppedCauses,
 }
 
 // lingering lists the causes that status still reports for a while after their fault has ended.
@@ -267,8 +267,9 @@ func (k *verdictCheck) checkCauses(v verdict) error {
 // its verdict is then compared with a write from its own machine.
 func (k *verdictCheck) commitsWithin(within time.Duration) bool {
 	if members := k.members(); len(members) == 1 && k.injected.isCut {
+		began := time.Now()
 		_, err := k.parleydAt(members[0], "", "invite", "--data", members[0].dir)
-		return err == nil
+		return err == nil && time.Since(began) <= within
 	}
 	return k.sendWithin(within)
 }
