@@ -42,6 +42,8 @@ type GatewaySession struct {
 	writing sync.Mutex // held by who calls it
 	queued  bool       // under the writers' lock
 
+	pausedUntil atomic.Pointer[<-chan struct{}] // nil unless Pause applies
+
 	mu       sync.Mutex
 	commands map[uint64]*openCommand // not answered yet, by the call's id
 }
@@ -186,9 +188,25 @@ func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
 	defer s.writing.Lock() // for good
 	for {
 		ended := s.await()
+		if ended == nil {
+			s.awaitResume()
+		}
 		if err := cmp.Or(s.deliverAll(), ended); err != nil {
 			return err
 		}
+	}
+}
+
+// Pause makes Serve deliver nothing until the channel is closed or the server stops. It doesn't delay other sessions.
+func (s *GatewaySession) Pause(until <-chan struct{}) { s.pausedUntil.Store(&until) }
+
+func (s *GatewaySession) awaitResume() {
+	if until := s.pausedUntil.Load(); until != nil {
+		select {
+		case <-*until:
+		case <-s.gateway.ending.Done():
+		}
+		s.pausedUntil.CompareAndSwap(until, nil)
 	}
 }
 
@@ -225,7 +243,7 @@ func (s *GatewaySession) deliverAll() error {
 // deliverShort is for a writer: it empties the outbox if that needs no waiting, and otherwise leaves it to Serve.
 func (s *GatewaySession) deliverShort() {
 	c := s.session
-	if s.conn.Behind() || !s.writing.TryLock() {
+	if s.conn.Behind() || s.pausedUntil.Load() != nil || !s.writing.TryLock() {
 		c.out.signal()
 		return
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
+	"net/netip"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	"parley/core/chat"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/trust"
+	"parley/realnet/wire"
 )
 
 // startGateway runs a cluster of one server.
@@ -34,6 +37,67 @@ func startGateway(t *testing.T) *Gateway {
 	running.Go(func() { _ = s.Serve(t.Context()) })
 	t.Cleanup(running.Wait)
 	return <-gateway
+}
+
+// serveSession opens a session on a loopback connection. replies receives the ID of each reply.
+func serveSession(t *testing.T, g *Gateway) (s *GatewaySession, replies chan uint64) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	far, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	near, err := g.Limit(l, func(netip.Addr) bool { return true }).Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s = g.Open(t.Context(), near.(*GatewayConn), netip.IPv6Loopback())
+	replies = make(chan uint64, 16)
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		_ = s.Serve(func(f *wire.ServerFrame) error {
+			for _, r := range f.GetReplies() {
+				replies <- r.GetId()
+			}
+			return nil
+		})
+	})
+	t.Cleanup(func() {
+		serving.Wait()
+		s.Close()
+		_ = errors.Join(near.Close(), far.Close())
+	})
+	return s, replies
+}
+
+// A paused session gets its replies only afterwards, and doesn't hold up the writers that all sessions share.
+func TestPauseDelaysOnlyItsSession(t *testing.T) {
+	g := startGateway(t)
+	ask := func(s *GatewaySession, id uint64) {
+		call := &wire.Call{Id: id, What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
+		if err := s.Send(&wire.ClientFrame{Calls: []*wire.Call{call}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	paused, late := serveSession(t, g)
+	other, prompt := serveSession(t, g)
+	resume := make(chan struct{})
+	paused.Pause(resume)
+	for id := uint64(1); id <= 3; id++ {
+		ask(paused, id)
+		ask(other, id)
+		<-prompt
+	}
+	if len(late) > 0 {
+		t.Error("the paused session has received a reply")
+	}
+	close(resume)
+	for range 3 {
+		<-late
+	}
 }
 
 // Only who shows a member's key can make a session count for another address.

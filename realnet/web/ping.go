@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"parley/realnet/web/internal/httpbase"
@@ -32,21 +31,6 @@ var errNoPong = errors.New("the browser has not answered a ping in time")
 type traffic struct {
 	heard, wrote moment // the last frame in each direction
 	arrived      moment // when all that was written has passed the slowest line
-
-	lastPing atomic.Pointer[sentPing]
-}
-
-type sentPing struct {
-	at, lateAt time.Time
-	over       chan struct{} // closed when the pong has arrived or the wait has failed
-}
-
-// awaitLatePong blocks while a pong is late and the tab is silent. Further frames would keep the tab on a connection
-// that works in only one direction, whereas silence makes the tab look for another server.
-func (t *traffic) awaitLatePong() {
-	if p := t.lastPing.Load(); p != nil && time.Now().After(p.lateAt) && t.heard.get().Before(p.at) {
-		<-p.over
-	}
 }
 
 func (t *traffic) writes(bytes int) {
@@ -94,17 +78,27 @@ func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 }
 
 // pingUntilSilent returns when a ping gets no answer, or when ctx ends.
-func pingUntilSilent(ctx context.Context, ping func(context.Context) error, t *traffic, sockets func() int64) error {
+//
+// It pauses the socket's frames while a pong is late and the tab is silent. Further frames would keep the tab on a
+// connection that works in only one direction, whereas silence makes the tab look for another server.
+func pingUntilSilent(
+	ctx context.Context, ping func(context.Context) error, t *traffic, sockets func() int64, pause func(<-chan struct{}),
+) error {
 	for t.heard.set(); t.heard.awaitQuiet(ctx, pingInterval(sockets())); t.heard.set() {
 		backlog := min(max(time.Until(t.arrived.get()), 0), mostBacklog)
-		sent := &sentPing{time.Now(), time.Now().Add(pongLateAfter + backlog), make(chan struct{})}
-		t.lastPing.Store(sent)
+		sentAt := time.Now()
+		over := make(chan struct{})
+		late := time.AfterFunc(pongLateAfter+backlog, func() {
+			if t.heard.get().Before(sentAt) {
+				pause(over)
+			}
+		})
 		isAnswered := httpbase.PingAnswered(ctx, ping, httpbase.PongWithin+backlog)
-		close(sent.over)
+		late.Stop()
+		close(over)
 		if !isAnswered {
 			return errNoPong
 		}
-		t.lastPing.Store(nil)
 	}
 	return context.Cause(ctx)
 }

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,7 +50,7 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 				}
 				httpbase.Pause(ctx, c.pong)
 				return ctx.Err()
-			}, &passed, func() int64 { return c.others })
+			}, &passed, func() int64 { return c.others }, func(<-chan struct{}) {})
 			if took := time.Since(begin); took != c.want || (c.want != stays && err != errNoPong) {
 				t.Errorf("%s: ended after %v with %v, want after %v", name, took, err, c.want)
 			}
@@ -57,23 +58,25 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 	}
 }
 
-// Frames wait only while a pong is late.
-func TestLatePongDelaysFrames(t *testing.T) {
-	// The first ping is sent after 5 s, and its pong arrives after 9 s.
-	for readyAt, want := range map[time.Duration]time.Duration{4: 4, 6: 6, 8: 9, 10: 10} {
+// Frames pause only while a pong is late. The first ping is sent after 5 s.
+func TestLatePongPausesFrames(t *testing.T) {
+	for pong, want := range map[time.Duration]string{time.Second: "", 4 * time.Second: "from 7s to 9s"} {
 		synctest.Test(t, func(t *testing.T) {
-			var passed traffic
-			go func() {
-				_ = pingUntilSilent(t.Context(), func(ctx context.Context) error {
-					httpbase.Pause(ctx, 4*time.Second)
-					return ctx.Err()
-				}, &passed, func() int64 { return 1 })
-			}()
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
 			begin := time.Now()
-			httpbase.Pause(t.Context(), readyAt*time.Second)
-			passed.awaitLatePong()
-			if got := time.Since(begin); got != want*time.Second {
-				t.Errorf("a frame that is ready after %d s leaves after %v", readyAt, got)
+			paused := make(chan string, 1)
+			_ = pingUntilSilent(ctx, func(ctx context.Context) error {
+				httpbase.Pause(ctx, pong)
+				return ctx.Err()
+			}, new(traffic), func() int64 { return 1 }, func(until <-chan struct{}) {
+				from := time.Since(begin)
+				<-until
+				paused <- fmt.Sprint("from ", from, " to ", time.Since(begin))
+			})
+			close(paused)
+			if got := <-paused; got != want {
+				t.Errorf("with a pong after %v, frames pause %q, want %q", pong, got, want)
 			}
 		})
 	}

@@ -75,14 +75,13 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(httpbase.RequestWithin)) })
 	var running sync.WaitGroup
 	running.Go(func() { end(p.readAll()) })
-	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.traffic, h.sockets.Load)) })
+	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.traffic, h.sockets.Load, p.session.Pause)) })
 	tellServers := sync.OnceFunc(func() { running.Go(func() { h.tellServers(ctx, r, p.write) }) })
 	running.Go(func() {
 		for p.traffic.wrote.awaitQuiet(ctx, beatEvery) && p.write(object{}) == nil { // the reader notices an end, too
 		}
 	})
 	end(p.session.Serve(func(f *wire.ServerFrame) error {
-		p.traffic.awaitLatePong()
 		if len(f.GetAttached()) > 0 {
 			defer tellServers()
 		}
