@@ -71,9 +71,9 @@ func TestCalls(t *testing.T) {
 
 	// A call in a DM appears in all tabs and rings in one.
 	second := ada.another(c.url).recordTunes()
-	for _, p := range []*tab{ada.recordTunes(), second} { // only the test ends a call
-		p.until("window.setTimeout = ((later) => (f, ms, ...rest) => ms === 30000 ? 0 : later(f, ms, ...rest))(setTimeout)")
-	}
+	const ringForever = "window.setTimeout = ((later) => (f, ms, ...rest) => ms === 30000 ? 0 : later(f, ms, ...rest))(setTimeout)"
+	ada.recordTunes().until(ringForever)
+	second.until(ringForever)
 	bob.say("ada", callText(1))
 	ada.sees("#ringing", "bob is calling")
 	second.sees("#ringing", "bob is calling")
@@ -84,6 +84,24 @@ func TestCalls(t *testing.T) {
 	if ada.hasRung() && second.hasRung() {
 		t.Error("both tabs rang")
 	}
+
+	// Reading the DM on another device doesn't answer a call, but dismissing it does, even behind an unread message.
+	phone := open(t, c.url).signIn("ada", password)
+	phone.until(ringForever)
+	phone.sees(".body", "elsewhere")
+	read := bob.say("ada", callText(6))
+	c.person(chat.Login{Name: "ada"}).do(chat.MarkRead{In: chat.Where{ID: read.Conversation}, Seq: read.Seq})
+	bob.say("#general", "after the read mark")
+	phone.sees(".body", "after the read mark")
+	phone.sees("#ringing", "bob is calling")
+	phone.clickAmong("#ringing button", "Dismiss")
+	ada.seesNo("#ringing *")
+	bob.say("ada", "unread")
+	bob.say("ada", callText(7))
+	ada.sees("#ringing", "bob is calling")
+	phone.clickAmong("#ringing button", "Dismiss")
+	ada.seesNo("#ringing *")
+
 	call := bob.say("ada", callText(2))
 	ada.sees("#ringing", "is calling")
 	bob.takeBack(call)

@@ -83,8 +83,10 @@ func TestSectionsFollowTheAccount(t *testing.T) {
 	other.sees("#rooms small", "muted")
 	ada.chooseFor("#ops", "Leave room")
 	ada.clickAmong("dialog form button", "Leave")
+	ada.until("document.activeElement.id === 'fold-rooms'")
 	ada.chooseFor("bob", "Close conversation")
 	both("[Rooms] #general [Direct messages]")
+	ada.until("document.activeElement.id === 'fold-people'")
 	ada.sees("#title", "#general")
 }
 

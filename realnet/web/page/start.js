@@ -133,7 +133,7 @@ var Start = (() => {
     const [, version = ''] = html.match(/<html [^>]*data-version="(\w+)"/) || [];
     if (response.ok && (version || !html.includes('<body')) && !html.trim().endsWith('</html>')) {
       await get('/', { cache: 'reload' }).catch(silent); // replaces what the browser has cached
-      throw new Error('The page did not download completely.');
+      throw new Error('The app did not download completely.');
     }
     const links = version ? [...html.matchAll(/"(\/v\/[^"]+)" integrity="([^"]+)"/g)] : [];
     const template = html.search(/<template id="on-demand">\s|$/);
@@ -247,7 +247,7 @@ var Start = (() => {
 
   function stalled() {
     const late = [...document.querySelectorAll('[integrity]')].map(fileOf).find((url) => !arrived.has(url));
-    const why = `Parley is still waiting for ${late ? nameOf(late) : 'the rest of the page'}.`;
+    const why = `Parley is still waiting for ${late ? nameOf(late) : 'the rest of the app'}.`;
     say(why);
     after(STALL_MS, () => fail(why));
   }

@@ -188,7 +188,7 @@ func actionTable() []action {
 		{name: "help", keys: "f1", where: everywhere, help: "show this help", hint: says("help"),
 			do: (*model).showHelp},
 		{name: "leave", keys: "ctrl+q", where: everywhere, help: "quit without signing out", do: (*model).leave,
-			hint: saysIf(func(m *model) bool { return m.scope()&inField != 0 && m.width >= onePaneBelow }, "leave")},
+			hint: saysIf(func(m *model) bool { return m.scope()&inField != 0 && m.width >= onePaneBelow }, "quit")},
 		{name: "suspend", keys: "ctrl+z", where: everywhere, help: "suspend",
 			do: func(m *model) { m.cmds = append(m.cmds, tea.Exec(suspension{}, nil)) }},
 		{name: "redraw", keys: "ctrl+l", where: everywhere, help: "redraw the screen",
@@ -298,7 +298,7 @@ func (m *model) stop() {
 	case m.hasTyped():
 		m.draft().Clear()
 	default: // it may be meant for a transfer that just ended
-		m.brief(m.keys.spelled("leave") + " leaves.")
+		m.brief(m.keys.spelled("leave") + " quits.")
 	}
 }
 

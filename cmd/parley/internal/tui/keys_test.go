@@ -78,7 +78,7 @@ func TestChangedKeys(t *testing.T) {
 	w.start(100, 60).sees(`line 7: "nonsense"`, 1)
 	w.sees("^P go to", 1)
 	w.press("esc ^c")
-	w.sees("Alt+Q leaves", 1)
+	w.sees("Alt+Q quits", 1)
 	w.press("^k")
 	w.sees("Go to", 0)
 	w.press("up")

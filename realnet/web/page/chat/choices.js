@@ -5,6 +5,7 @@
 //   closed:ID      the number of its last message when it was closed. A later one brings it back
 //   opened:ID      its read mark when the user first opened it, after somebody had added them
 //   saved:ID:SEQ   a saved message. It is fetched whenever it is shown, so erasure and rights hold for it
+//   answered       ID:SEQ of the last call that the user joined or dismissed
 //   only-unread    the list leaves out what is read. Below feature level 8, the browser keeps this one
 
 import { supports } from '../lib/capabilities.js';

@@ -42,7 +42,7 @@ const COMMANDS = [
     run: pause,
   },
   { name: '/invite', help: 'Add @people to this room', isOffered: (c) => isRoom(c) && !state.me.guest, run: invite },
-  { name: '/topic', help: 'Set this room’s topic', isOffered: isRoom, run: setTopic },
+  { name: '/topic', help: 'Set the topic (room owners)', isOffered: isRoom, run: setTopic },
   { name: '/dm', help: 'Send a direct message to @person', isOffered: () => true, run: openDM },
   {
     name: '/call',
@@ -122,7 +122,7 @@ async function accountNames(words) {
 
 /** @param {string} words @param {Conversation} room */
 async function invite(words, room) {
-  const typed = (await accountNames(words)).match(/[^\s,@]+/g) ?? [];
+  const typed = (await accountNames(words)).replace(/\sand\s/g, ' ').match(/[^\s,@]+/g) ?? [];
   const names = typed.flatMap((name) => {
     const group = userGroupOf(name);
     return group ? group.members.filter((m) => !m.suspended).map((m) => m.name) : (personOf(name)?.name ?? name);

@@ -175,7 +175,7 @@ async function download(path, { name, type, size }) {
   if (size > MAX_HELD && !mustShare()) return el('a', { href: await reach(path), download: name }).click();
   const bytes = { parts: [], size: 0, wanted: size };
   const tell = () =>
-    toast(`Downloading ${isolated(name)}: ${Math.floor((100 * bytes.size) / size)}%. Keep this page open.`);
+    toast(`Downloading ${isolated(name)}: ${Math.floor((100 * bytes.size) / size)}%. Keep this tab open.`);
   const telling = setInterval(tell, PROGRESS_MS);
   await reach(path, bytes).finally(() => clearInterval(telling));
   // for another type, a browser may change the name

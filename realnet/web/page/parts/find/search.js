@@ -111,6 +111,8 @@ async function load(query) {
     ])) ?? [];
   if (newest !== query) return;
   if (erasures !== before) return load(query);
+  const hadFocus = more.contains(document.activeElement);
+  const known = hits.childElementCount;
   hits.append(...found.hits.map((hit, i) => renderHit(hit, shown[i], matches[i] ?? [])));
   fill(
     status,
@@ -124,6 +126,7 @@ async function load(query) {
   );
   const label = found.stopped ? 'Continue searching' : 'Older messages';
   fill(more, found.next && button(label, () => load({ ...query, before: found.next })));
+  if (hadFocus) (hits.children[known]?.querySelector('a') ?? more.querySelector('button'))?.focus();
 }
 
 /** moveFocus lets Up and Down go through the field and the hits. @param {KeyboardEvent} event */

@@ -90,7 +90,7 @@ function renderAbout(subject) {
 
 /** @param {Item} item */
 function renderTarget(item) {
-  if (!item.to) return isStatusEnd(item) ? 'Your status clears' : 'Reminder for you';
+  if (!item.to) return isStatusEnd(item) ? 'Your status expires' : 'Reminder for you';
   const c = conversationOf(item);
   const root = item.placement === 'PLACEMENT_THREAD' || item.placement === 'PLACEMENT_BOTH' ? item.replyTo : 0;
   const name = headingOf(c ?? { name: item.to });

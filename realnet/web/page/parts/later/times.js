@@ -56,7 +56,7 @@ export const refusal = (cause, text) => new Error(text, { cause });
 /** @param {string} what */
 const impossible = (what) => refusal('impossible', `There is no such ${what}. ${EXAMPLES}`);
 
-const unknown = (examples = EXAMPLES) => refusal('unknown', `Parley does not know this time. ${examples}`);
+const unknown = (examples = EXAMPLES) => refusal('unknown', `That time was not understood. ${examples}`);
 
 /** @param {number} wall */
 const weekdayOf = (wall) => new Date(wall).getUTCDay();

@@ -5,6 +5,7 @@ import { $, button, el, fill } from '../../lib/dom.js';
 import { accountKey, on, state } from '../../lib/state.js';
 import { aboutMessage, run } from '../../net/sender.js';
 import { callLinkIn, joinButton } from '../../chat/calls.js';
+import { choiceOf, choose } from '../../chat/choices.js';
 import { alertsOf, joined } from '../../chat/conversations.js';
 import { avatarOf, nameOf } from '../../chat/people.js';
 import { isSilent, onSettings } from './account.js';
@@ -26,13 +27,17 @@ function stop() {
   fill(banner);
 }
 
-// answer stops the ringing in all tabs. Other devices stop once the message is read, so it is marked as read unless
-// that would also mark earlier messages.
+/** @param {Message} m */
+const callID = (m) => `${m.conversation}:${m.seq}`;
+
+// answer stops the ringing in all tabs and on all devices. A read mark can't do that, because an open conversation is
+// read immediately. The message is marked as read unless that would also mark earlier messages.
 function answer() {
   const m = ringing;
   if (!m) return;
   ringing = null;
   tabs.postMessage(m.index);
+  choose('answered', callID(m)).catch(() => {});
   setTimeout(() => ringing || stop()); // a link must stay in the document until the browser has followed it
   if (joined().some((c) => c.id === m.conversation && c.read === m.seq - 1))
     run({ markRead: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)).catch(() => {});
@@ -70,8 +75,7 @@ addEventListener('click', ({ target }) => {
   if (ringing && link?.getAttribute('href') === callLinkIn(ringing.body)) answer();
 });
 
-// An open conversation is read immediately, which doesn't answer the call.
-on('changed', (c) => c.id === ringing?.conversation && c.read >= ringing.seq && c.id !== state.open?.id && stop());
+on('chosen', () => ringing && choiceOf('answered') === callID(ringing) && stop());
 on('push', ({ event, message: m }) => {
   if (event.kind === 'EVENT_KIND_EDIT' && event.conversation === ringing?.conversation && m?.seq === ringing.seq)
     stop();

@@ -96,7 +96,7 @@ async function addAll(chosen, list) {
   files.sort((a, b) => (a.name < b.name ? -1 : 1));
   const stop = new AbortController();
   const bar = el('progress', { max: files.length, value: 0, ariaLabel: 'Files' });
-  const status = el('p', { role: 'status' }, `Adding ${count(files.length, 'file')}. Keep this page open.`);
+  const status = el('p', { role: 'status' }, `Adding ${count(files.length, 'file')}. Keep this tab open.`);
   const refused = el('ul.rows');
   const buttons = el(
     'div.buttons',

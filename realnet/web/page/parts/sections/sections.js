@@ -84,13 +84,27 @@ export function showConversationMenu(id) {
     [muted ? 'Unmute' : 'Mute', async () => (await notifying()).setAlerts(id, muted ? '' : 'mute')],
     isRoom(c)
       ? ['Leave room', () => offerLeaving(c)]
-      : supports('choices') && ['Close conversation', async () => (await directory()).closeConversation(c)],
+      : supports('choices') && ['Close conversation', () => closeRow(c)],
   ]);
+}
+
+/** focusSection takes the focus from a row that is about to disappear. @param {Sign['c']} c */
+function focusSection(c) {
+  const list = document.getElementById(`c${c.id}`)?.closest('ul');
+  document.getElementById(`fold-${list?.id}`)?.focus({ preventScroll: true });
+}
+
+/** @param {Sign['c']} c */
+async function closeRow(c) {
+  const { closeConversation } = await directory();
+  focusSection(c);
+  closeConversation(c);
 }
 
 /** @param {Sign['c']} c */
 async function offerLeaving(c) {
   const { afterLeaving } = await directory();
+  focusSection(c); // the dialog returns the focus there
   confirm(`Leave ${titleOf(c)}?`, afterLeaving(c), 'Leave', () => changeRoom('LEAVE', c));
 }
 

@@ -278,7 +278,7 @@ export class Tray {
     const [located, unkept] = [named((u) => u.hadLocation), named((u) => u.isUnkept && u.status.phase !== 'stored')];
     const notes = [
       located && `Location data was removed from ${located}.`,
-      unkept && `This browser cannot store a copy of ${unkept}. Keep this page open during the upload.`,
+      unkept && `This browser cannot store a copy of ${unkept}. Keep this tab open during the upload.`,
     ];
     reconcile(this.#notes, notes.filter(Boolean), String, (text) => el('small', text));
   }
