@@ -88,7 +88,7 @@ func (f *files) scan(ctx context.Context) {
 	if err != nil {
 		f.disk.rescanAt = f.server.now() + rescanEvery
 		f.server.warn(filesTopic,
-			fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk", err))
+			fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
 	}
 	if elsewhere {
 		f.disk.elsewhere.Store(true)
@@ -111,13 +111,15 @@ func (f *files) rescan(ctx context.Context) {
 	if f.disk.rescanAt == 0 || f.server.now() < f.disk.rescanAt {
 		return
 	}
+	began := f.server.now()
 	found, err := f.store.Recover(ctx)
+	f.tellFound(found) // a later list only adds copies, so it may be incomplete
 	if err != nil {
-		f.disk.rescanAt = f.server.now() + rescanEvery
+		now := f.server.now()
+		f.disk.rescanAt = now + max(rescanEvery, 20*(now-began)) // a permanent error must not keep a large disk busy
 		return
 	}
 	f.disk.rescanAt = 0
-	f.tellFound(found)
 	f.server.warn(filesTopic, "")
 }
 

@@ -44,10 +44,7 @@ func (c *machines) shrink(r *round) (func() error, error) {
 	}
 	c.tellClients()
 	r.victim = r.partner
-	if err := inOrder(c.awaitCleanStatus, c.stopWhileAllowed, func() error { return c.join(r.partner, nil) }); err != nil {
-		return nil, err
-	}
-	return c.awaitMembers, nil
+	return c.awaitMembers, inOrder(c.awaitCleanStatus, c.stopWhileAllowed, func() error { return c.join(r.partner, nil) })
 }
 
 // stopWhileAllowed asks --can-stop about each server in turn, and requires progress after every stop that it allows.

@@ -11,9 +11,9 @@ import (
 	"parley/realnet/trust"
 )
 
-// forwarding is the state of a client that was redirected. While connections to the leader fail, the client asks
-// followers to forward its commands (Call.forward_to), and tries the leader in the background. To core/session, such a
-// follower is the leader.
+// forwarding is the state of a client that was redirected. While the leader is silent or connections to it fail, the
+// client asks followers to forward its commands (Call.forward_to), and tries the leader in the background. To
+// core/session, such a follower is the leader.
 type forwarding struct {
 	leader  raft.ID // named by the last redirect, or silent; 0: a server has decided a command itself since then
 	address string  // at which this client dials the leader

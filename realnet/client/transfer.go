@@ -83,7 +83,7 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 		last := worstOf(failures)
 		waited += watch.BackOff(round)
 		isLate := waited >= t.client.cfg.Timeout
-		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment && !mayPass(failures, round, isLate) {
+		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment && (isLate || !mayPass(failures, round)) {
 			return refusal
 		}
 		if isLate {
@@ -156,12 +156,12 @@ func (a *attempt) explain(err error) error {
 
 // mayPass reports whether a server may take the transfer soon, although another has refused it. An unreachable server
 // gets a second attempt, because this machine's network may have come back during the first round.
-func mayPass(failures []error, round int, isLate bool) bool {
+func mayPass(failures []error, round int) bool {
 	return slices.ContainsFunc(failures, func(err error) bool {
 		if refusal, refused := err.(*FileError); refused {
 			return refusal.scope == ofMoment
 		}
-		return !isLate && (round == 1 || errors.Is(err, errSilent))
+		return round == 1 || errors.Is(err, errSilent)
 	})
 }
 

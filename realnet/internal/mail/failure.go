@@ -50,7 +50,7 @@ var (
 	// Relays without those codes give their reason in words.
 	mailboxWords = regexp.MustCompile(
 		`(?i)unknown|no such|(not|n't) (exist|found|local)|unroute?able|invalid (recipient|address)|mailbox`)
-	policyWords = regexp.MustCompile(`(?i)relay|sender|client|authenticat|quota|limit`)
+	policyWords = regexp.MustCompile(`(?i)relay|sender|client|host|helo|dns|authenticat|quota|limit`)
 	anyAddress  = regexp.MustCompile(`\S+@\S+`)
 )
 

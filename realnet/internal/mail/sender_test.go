@@ -110,7 +110,7 @@ func TestRejectionsAreClassified(t *testing.T) {
 		{"RCPT", 550, "Requested action not taken: mailbox unavailable", replica.MailBounced},
 		{"RCPT", 550, "Administrative prohibition", replica.MailRejected},
 		{"RCPT", 550, "Rejected: your IP address is on a blocklist", replica.MailRejected},
-		{"RCPT", 550, "Client host unknown", replica.MailRejected},
+		{"RCPT", 550, "Reverse DNS not found", replica.MailRejected},
 		{"RCPT", 550, "5.7.1 Not permitted", replica.MailRejected},
 		{"RCPT", 550, "relay not permitted", replica.MailRejected},
 		{"RCPT", 550, "5.1.0 Sender address rejected", replica.MailRejected},

@@ -19,6 +19,9 @@ var podHints = []struct{ pattern, instead string }{
 		"If its pod has just started, their DNS caches still have its old address, and this passes by itself. " +
 			"If it lasts for minutes, check that the network policies allow port $1 between the pods"},
 	{regexp.QuoteMeta(MovedRemedy), "{kubectl} get pods  shows which pods run"},
+	{`A firewall can make a running server look stopped, so check on its own machine`,
+		"A network policy can make a running server look stopped"},
+	{`(If most servers are permanently lost, see docs/operating/)troubleshooting\.md`, "${1}kubernetes.md"},
 	{`If the others run at new addresses, start this server once with --peer HOST:PORT of any of them`,
 		"{kubectl} get pods  shows which run. DNS may need a minute to find a new one"},
 	{`Start it once with  --advertise \S+ --listen \S+  ` +

@@ -128,7 +128,8 @@ func (v *View) nextStep(cause health.Cause) string {
 	case health.Rejected:
 		return "read the logs of " + servers + ", and compare their versions and addresses"
 	case health.BrokenLink:
-		return "check the network " + cli.Either(len(ids) > 1, "between ", "to ") + servers + ", and that no firewall is in the way"
+		return cli.Either(len(ids) > 1, "check the network between ", "check the network to ") + servers +
+			", and that no firewall is in the way"
 	case health.FlappingLink, health.PacketLoss, health.SlowLink:
 		return "check the network between " + servers + " for congestion and faults"
 	case health.Repairing:

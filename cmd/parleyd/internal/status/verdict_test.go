@@ -87,7 +87,8 @@ func TestHintWithoutLeaderFitsTheCause(t *testing.T) {
 		v := judge(health.Evidence{Reports: health.Reports{{Id: 1, Members: members}},
 			Failures: map[string]health.Failure{"b:1": failure, "c:1": failure}})
 		exit, _ := errors.AsType[*cli.Error](v.verdict())
-		if exit.Code != cli.ExitNoQuorum || !strings.Contains(exit.Hint, want) || strings.Contains(exit.Hint, "recover") ||
+		if exit.Code != cli.ExitNoQuorum || !strings.Contains(exit.Hint, want) ||
+			strings.Contains(exit.Hint, "recover") ||
 			strings.Contains(exit.Hint, "that are down") != (failure == health.Refused) {
 			t.Errorf("failure %d: exit code %d, hint %q", failure, exit.Code, exit.Hint)
 		}
