@@ -58,12 +58,16 @@ func serveSession(t *testing.T, g *Gateway) (s *GatewaySession, replies chan uin
 	replies = make(chan uint64, 16)
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		_ = s.Serve(func(f *wire.ServerFrame) error {
+		defer close(replies)
+		err := s.Serve(func(f *wire.ServerFrame) error {
 			for _, r := range f.GetReplies() {
 				replies <- r.GetId()
 			}
 			return nil
 		})
+		if t.Context().Err() == nil {
+			t.Errorf("the session has ended: %v", err)
+		}
 	})
 	t.Cleanup(func() {
 		serving.Wait()
@@ -77,7 +81,8 @@ func serveSession(t *testing.T, g *Gateway) (s *GatewaySession, replies chan uin
 func TestPauseDelaysOnlyItsSession(t *testing.T) {
 	g := startGateway(t)
 	ask := func(s *GatewaySession, id uint64) {
-		call := &wire.Call{Id: id, What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
+		call := &wire.Call{Id: id, Device: make([]byte, len(chat.DeviceID{})), Secret: make([]byte, wire.SecretLen),
+			What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
 		if err := s.Send(&wire.ClientFrame{Calls: []*wire.Call{call}}); err != nil {
 			t.Fatal(err)
 		}
