@@ -29,7 +29,10 @@ func startGateway(t *testing.T) *Gateway {
 		t.Fatal(err)
 	}
 	s, err := OpenServer(ServerConfig{Dir: dir, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
-		Web: func(_ context.Context, g *Gateway) { gateway <- g }})
+		Web: func(ctx context.Context, g *Gateway) {
+			gateway <- g
+			<-ctx.Done() // the gateway's writers run until then
+		}})
 	if err != nil {
 		t.Fatal(err)
 	}
