@@ -81,12 +81,10 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			failures = append(failures, err)
 		}
 		last := worstOf(failures)
-		waited += watch.BackOff(round)
-		isLate := waited >= t.client.cfg.Timeout
-		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment && (isLate || !mayPass(failures, round)) {
+		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment && !mayPass(failures, round) {
 			return refusal
 		}
-		if isLate {
+		if waited += watch.BackOff(round); waited >= t.client.cfg.Timeout {
 			return gaveUp(last)
 		}
 		if err := t.client.pause(ctx, watch.BackOff(round)); err != nil {
