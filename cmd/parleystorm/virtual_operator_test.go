@@ -66,7 +66,7 @@ func (c *machines) stopWhileAllowed() error {
 				verdictError("no message was acknowledged in %v after --can-stop allowed %v to stop", answerWithin, v))
 		}
 	}
-	return inOrder(restarts...)
+	return inOrder(append(restarts, c.awaitCleanStatus)...)
 }
 
 // rollout does what Kubernetes does with the chart: a new pod has a new address, and the next one stops as soon as that
