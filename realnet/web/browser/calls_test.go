@@ -86,10 +86,11 @@ func TestCalls(t *testing.T) {
 	}
 
 	// Reading the DM on another device doesn't answer a call, but dismissing it does, even behind an unread message.
-	phone := open(t, c.url).signIn("ada", password)
+	phone := open(t, c.url).signIn("ada", password).recordTunes()
 	phone.until(ringForever)
 	phone.sees(".body", "elsewhere")
 	read := bob.say("ada", callText(6))
+	phone.sees("#ringing", "bob is calling")
 	c.person(chat.Login{Name: "ada"}).do(chat.MarkRead{In: chat.Where{ID: read.Conversation}, Seq: read.Seq})
 	bob.say("#general", "after the read mark")
 	phone.sees(".body", "after the read mark")
