@@ -217,8 +217,10 @@ func TestUnreadableFileIsNotReportedAsLost(t *testing.T) {
 		c.step(at, replica.FileDamaged{Key: f.Key()})
 	}
 	want(t, "download", c.ask(1, replica.OpenFile{ID: f.ID}).Code, string(replica.Unavailable))
-	c.files.fails = nil
 	c.pass(10 * time.Second)
+	want(t, "lost, so that exports would skip it", c.machines[0].Status().Files.Lost.Files, 0)
+	c.files.fails = nil
+	c.pass(time.Minute)
 	want(t, "afterwards", c.ask(1, replica.OpenFile{ID: f.ID}).File.State, chat.FileStored)
 }
 
