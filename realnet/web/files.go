@@ -41,8 +41,9 @@ var emojiKeywords string
 
 // file is one file of the page, ready to be sent.
 type file struct {
-	kind, etag     string
-	plain, gzipped []byte // gzipped may be nil
+	kind, etag string
+	plain      []byte
+	gzipped    func() []byte // nil: the file is not compressed
 }
 
 // kinds does not depend on the system's table, as package mime does.
@@ -153,7 +154,7 @@ func hashOf(text string) string {
 	return "sha256-" + base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// files are by URL path. They are compressed at the first visit.
+// files are by URL path. Each is compressed when it is first requested.
 var files = sync.OnceValue(func() map[string]*file {
 	byPath := map[string]*file{}
 	texts := releasedScripts()
@@ -161,20 +162,23 @@ var files = sync.OnceValue(func() map[string]*file {
 	maps.Copy(texts, iconFiles())
 	texts[emojiPath] = emoji.JSON()
 	texts["/emoji-keywords.txt"] = emojiKeywords
-	w := gzip.NewWriter(nil) // higher levels make these files no smaller
 	for at, text := range texts {
 		f := newFile(kinds[path.Ext(at)], []byte(text))
 		byPath[at] = f
 		if f.isText() {
-			var gzipped bytes.Buffer
-			w.Reset(&gzipped)
-			_, _ = w.Write(f.plain)
-			_ = w.Close()
-			f.gzipped = gzipped.Bytes()
+			f.gzipped = sync.OnceValue(f.compress)
 		}
 	}
 	return byPath
 })
+
+func (f *file) compress() []byte {
+	var gzipped bytes.Buffer
+	w := gzip.NewWriter(&gzipped) // higher levels make these files no smaller
+	_, _ = w.Write(f.plain)
+	_ = w.Close()
+	return gzipped.Bytes()
+}
 
 func newFile(kind string, plain []byte) *file {
 	return &file{kind: kind, etag: fmt.Sprintf(`W/"%.12x"`, sha256.Sum256(plain)), plain: plain}
@@ -237,7 +241,7 @@ func (f *file) serve(w http.ResponseWriter, r *http.Request, caching string) {
 	}
 	if f.gzipped != nil && strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		h.Set("Content-Encoding", "gzip")
-		body = f.gzipped
+		body = f.gzipped()
 	}
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	_, _ = w.Write(body)

@@ -62,7 +62,7 @@ func TestEmojiTableIsServed(t *testing.T) {
 	first := get("")
 	contains(t, first.Header().Get("Content-Type"), "application/json")
 	contains(t, first.Body.String(), `"🎉":"party_popper tada"`, `"people":"☝`)
-	t.Logf("%d bytes, %d with gzip", first.Body.Len(), len(files()[emojiPath].gzipped))
+	t.Logf("%d bytes, %d with gzip", first.Body.Len(), len(files()[emojiPath].gzipped()))
 	if second := get(first.Header().Get("ETag")); second.Code != http.StatusNotModified {
 		t.Errorf("the second answer is %d", second.Code)
 	}
