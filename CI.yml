@@ -116,7 +116,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
         with:
