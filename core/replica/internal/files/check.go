@@ -1,0 +1,101 @@
+package files
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+)
+
+const (
+	recheckAfter = 5 * time.Second
+	maxDoublings = 3         // of recheckAfter
+	scrubRate    = 256 << 10 // bytes a second
+)
+
+// Damaged notes that a reader has found a copy corrupt or missing. The copy does not count until it passes a check.
+// Like Found, Damaged may be called while the log is being repaired.
+func (fs *State) Damaged(h Host, key chat.FileKey) {
+	fs.suspect(key)
+	for i := range fs.jobs {
+		fs.jobs[i].doubted = fs.jobs[i].doubted || fs.jobs[i].Key == key
+	}
+	if c := fs.copyOf(key); c != nil && !c.damaged {
+		c.damaged = true
+		fs.copyChanged(h, key)
+	}
+}
+
+// suspect has a copy checked soon.
+func (fs *State) suspect(key chat.FileKey) {
+	fs.lookAt = 0
+	if !slices.Contains(fs.suspects, key) {
+		fs.suspects = append(fs.suspects, key)
+	}
+}
+
+// awaitsCheck reports whether a copy may still prove to be intact, for example after a read error.
+func (fs *State) awaitsCheck(key chat.FileKey) bool {
+	return slices.Contains(fs.suspects, key) || slices.Contains(fs.unreadable, key)
+}
+
+// checkCopies hashes those that readers have complained of, and slowly all others.
+func (fs *State) checkCopies(h Host) {
+	if len(fs.suspects) == 0 && len(fs.unreadable) > 0 && h.Now() >= fs.recheckAt {
+		fs.suspects = fs.unreadable
+		fs.unreadable = nil
+		fs.rechecks = min(fs.rechecks+1, maxDoublings)
+	}
+	for len(fs.suspects) > 0 && fs.running(CheckFile, true) == 0 && !fs.busy(fs.suspects[0]) {
+		fs.checkCopy(h, fs.suspects[0], true)
+		fs.suspects = fs.suspects[1:]
+	}
+	if len(fs.copies) == 0 || h.Now() < fs.scrubAt || fs.running(CheckFile, false) > 0 {
+		return
+	}
+	i, found := slices.BinarySearchFunc(fs.copies, fs.scrubbed, compareCopy)
+	if found {
+		i++
+	}
+	c := fs.copies[i%len(fs.copies)]
+	fs.scrubbed = c.key
+	fs.scrubAt = h.Now() + max(fs.cfg.ScrubEvery/10, time.Duration(c.size/scrubRate)*time.Second)
+	if !fs.busy(c.key) {
+		fs.checkCopy(h, c.key, false)
+	}
+}
+
+func (fs *State) checkCopy(h Host, key chat.FileKey, urgent bool) {
+	if f := rowOf(h, key); f != nil && fs.copyOf(key) != nil {
+		fs.startJob(h, fileJob{FileJob: FileJob{Kind: CheckFile, Key: key, Size: f.Size}, urgent: urgent})
+	}
+}
+
+// copyChecked takes what a job has found out about the copy that it read.
+func (fs *State) copyChecked(h Host, j *fileJob, failure FileFailure) {
+	c := fs.copyOf(j.Key)
+	// the error may pass, and the scrubber takes days
+	if c != nil && failure == FileFailed && !slices.Contains(fs.unreadable, j.Key) {
+		fs.unreadable = append(fs.unreadable, j.Key)
+		fs.recheckAt = h.Now() + recheckAfter<<fs.rechecks
+	}
+	if failure != FileFailed && j.urgent {
+		fs.rechecks = 0
+	}
+	switch {
+	case c == nil:
+		return
+	case c.damaged && (j.doubted || (failure != 0 && slices.Contains(fs.suspects, j.Key))):
+		// News has overtaken this job, and another check follows.
+		return
+	case failure == 0 && !c.damaged && c.size == j.Size, failure != 0 && failure != FileMissing && c.damaged:
+		return
+	case failure == 0:
+		fs.putCopy(fileCopy{j.Key, j.Size, false})
+	case failure == FileMissing:
+		fs.dropCopy(j.Key)
+	default: // a copy that cannot be read is of as little use as a wrong one
+		c.damaged = true
+	}
+	fs.copyChanged(h, j.Key)
+}
