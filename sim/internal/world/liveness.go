@@ -37,6 +37,8 @@ type living struct {
 	applied [plan.MaxMachines + 1]debt  // by replica
 	chunks  [plan.MaxMachines + 1]piece // the last of a snapshot that each has got …
 	pieces  uint64                      // … and how many there were
+
+	inherited [plan.MaxMachines + 1]raft.Index // see noteInherited
 }
 
 // debt is something to be reached, and since when nothing has been done about it.
@@ -266,6 +268,7 @@ func (w *World) lively(s *Server, in replica.Input) {
 	if l.fed(s, in) {
 		l.applied[s.ID].since = w.now
 	}
+	w.noteInherited(s, in)
 	if l.leader == 0 {
 		return
 	}
@@ -332,6 +335,23 @@ func (l *living) fed(s *Server, in replica.Input) bool {
 	*was = now
 	l.pieces++
 	return true
+}
+
+// noteInherited counts it as a piece when the core gets more of the log of a newly elected exile. That leader cannot hand
+// over until the core has its log, which takes a slow round trip for each append if the plan allows only small ones.
+func (w *World) noteInherited(s *Server, in replica.Input) {
+	p, ok := in.(replica.Peer)
+	if !ok {
+		return
+	}
+	m := p.Message.Raft
+	if m == nil || len(m.Entries) == 0 || !w.exiles.holds(m.From) || w.server(m.From).FirstCommit == m.Term {
+		return
+	}
+	if l, last := w.living, s.Status.Raft.Last.Index; last > l.inherited[s.ID] {
+		l.inherited[s.ID] = last
+		l.pieces++
+	}
 }
 
 // heirs notes who is told to stand.
