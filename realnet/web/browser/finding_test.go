@@ -193,6 +193,12 @@ func TestComposerOffersNames(t *testing.T) {
 		ada.draft(text)
 		ada.offers("")
 	}
+	c.person(chat.Signup{Name: "cy"})
+	c.person(chat.Signup{Name: "cyrus"})
+	ada.draft("ask @Cy")
+	ada.offers("*cy,cyrus")
+	ada.keys("\r") // chooses, although the name is complete
+	ada.composes("ask @cy ", "")
 	bob.createRoom("#team-2", "ada")
 	ada.sees("#rooms", "team-2")
 	ada.draft("fixed in #2")

@@ -128,6 +128,17 @@ func TestTodayBecomesYesterday(t *testing.T) {
 	ada.look("yesterday")
 }
 
+// A message that continues its author's group hides only its own time, not the time of its last reply.
+func TestGroupedMessageShowsTimeOfLastReply(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	bob := c.named("bob", "Bob Okafor")
+	bob.reply("#general", bob.fill("#general", 2), "a reply")
+	ada.sees(".follows .replies", "1 reply")
+	ada.is("getComputedStyle(all('.follows .replies time')[0]).opacity === '1'")
+	ada.is("getComputedStyle(all('.follows header time')[0]).opacity === '0'")
+}
+
 // A long name of a room loses its end. It keeps its last part if another one begins alike.
 func TestLongRoomNames(t *testing.T) {
 	tier.Nightly(t, "page")

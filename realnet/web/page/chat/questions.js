@@ -20,9 +20,10 @@ const SLACK_COMMAND =
 function wayFor(command) {
   /** @param {string[]} names */
   const is = (...names) => names.includes(command.slice(1).toLowerCase());
-  if (is('join', 'msg', 'open', 'search')) return ' Use “Search or jump to…”, or the search button on a phone.';
+  if (is('msg')) return ' Use /dm to send a direct message.';
+  if (is('join', 'open', 'search')) return ' Use “Search or jump to…”, or the search button on a phone.';
   if (is('archive', 'kick', 'leave', 'mute', 'remove', 'rename', 'who'))
-    return ' Open Details to manage this conversation.';
+    return ' You can do that under Details, at the top of the conversation.';
   if (is('active', 'away')) return ' Use /status to set a status.';
   return '';
 }

@@ -3,7 +3,7 @@
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 import { supports } from '../../lib/capabilities.js';
-import { closeDialog, el, toast } from '../../lib/dom.js';
+import { $, closeDialog, el, fill, toast } from '../../lib/dom.js';
 import { isRoom, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { post } from '../../net/sender.js';
@@ -11,11 +11,11 @@ import { hasCalls, newCall } from '../../chat/calls.js';
 import { findPerson, isWritable, linkTo } from '../../chat/conversations.js';
 import { showAccount } from '../../chat/account.js';
 import { notifying, scheduling } from '../../chat/on_demand.js';
-import { directory, personOf, titleOf, updateDirectory } from '../../chat/people.js';
+import { directory, labelOf, personOf, titleOf, updateDirectory } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
 import { withAccountNames } from '../../chat/questions.js';
 import { changeRoom, choosePerson } from '../../chat/rooms.js';
-import { dateAndTime } from '../../chat/text.js';
+import { listed } from '../../chat/text.js';
 import { userGroupOf } from '../../chat/usergroups.js';
 
 /**
@@ -25,6 +25,8 @@ import { userGroupOf } from '../../chat/usergroups.js';
  * @property {(c: Conversation) => boolean} isOffered
  * @property {(words: string, c: Conversation) => Promise<unknown>} run gets the text after the name
  */
+
+const MAX_NAMED = 3; // people in a confirmation
 
 /** @type {SlashCommand[]} */
 const COMMANDS = [
@@ -79,10 +81,12 @@ export function commandIn(typed, c) {
   const command = COMMANDS.find((other) => other.name === name && other.isOffered(c));
   if (!command) return null;
   if (name === '/call' && !words) return newCall();
-  return () =>
-    command.run(words, c).catch((/** @type {Error} */ error) => {
+  return () => {
+    fill($('toast')); // an earlier command's error would seem to be about this command
+    return command.run(words, c).catch((/** @type {Error} */ error) => {
       throw new Error(`${error.message} To send this as a message, start it with a space.`);
     });
+  };
 }
 
 /** @param {string} words */
@@ -93,12 +97,12 @@ async function setStatus(words) {
 
 /** @param {string} words */
 async function pause(words) {
-  const { changeSettings, showNotifications } = await notifying();
+  const { changeSettings, describeEnd, showNotifications } = await notifying();
   if (!words) return showNotifications();
   const resumes = /^off$/i.test(words);
   const until = resumes ? 0 : await endOfPause(words);
   await changeSettings('pause', { pausedUntil: until });
-  return toast(resumes ? 'Notifications resumed.' : `Notifications paused until ${dateAndTime(until)}.`);
+  return toast(resumes ? 'Notifications resumed.' : `Notifications paused ${describeEnd(until)}.`);
 }
 
 /** endOfPause lists the choices for an ambiguous time, since it has no buttons to offer. @param {string} words */
@@ -135,7 +139,8 @@ async function invite(words, room) {
   if (typed.length > 0 && missing.length === 0) return toast('Everyone you named is already in this room.');
   function done() {
     closeDialog();
-    toast(`Added to ${titleOf(room)}.`);
+    const people = missing.length > MAX_NAMED ? `${missing.length} people` : listed(missing.map(labelOf));
+    toast(`Added ${people && `${people} `}to ${titleOf(room)}.`);
   }
   return addPeople(room, listing.members, done, missing);
 }

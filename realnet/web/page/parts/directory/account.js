@@ -63,7 +63,7 @@ export function showAccount() {
     el(
       'p.hint',
       labelOf(name) !== name && `@${name} · `,
-      `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()}, on `,
+      `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()} · Device: `,
       el('bdi', state.me.label),
     ),
     supports('profiles') && renderStatusPresets(),

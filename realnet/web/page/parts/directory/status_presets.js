@@ -32,8 +32,10 @@ export async function setStatus(status, due) {
   askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
 }
 
-export const renderStatusPresets = () =>
-  el(
+/** renderStatusPresets shows the current status, followed by the buttons. */
+export function renderStatusPresets() {
+  const current = personOf(state.me.name)?.status;
+  const buttons = el(
     'div.buttons.statuses',
     { role: 'group', ariaLabel: 'Set a status' },
     PRESETS.map(([status, duration, end]) =>
@@ -41,5 +43,7 @@ export const renderStatusPresets = () =>
         ? button([status, el('small', ` ${duration}`)], () => setStatus(status, end()))
         : button(status, () => setStatus(status)),
     ),
-    personOf(state.me.name)?.status && button('Clear status', () => setStatus('')),
+    current && button('Clear status', () => setStatus('')),
   );
+  return [current && el('p', 'Your status: ', renderPlain(current)), buttons];
+}

@@ -118,11 +118,13 @@ export class Suggestions {
     return Boolean(coming);
   }
 
-  // enter leaves the key to the composer if the name is whole already, so "thanks @bob" is sent at once.
+  // enter leaves the key to the composer if the name is already complete, so that "thanks @bob" is sent immediately.
+  // If the list offers several people, the user is choosing between them instead.
   #enter() {
-    const { active } = this.#list;
+    const { active, options } = this.#list;
     const typed = this.#begun && this.#input.value.slice(this.#begun.start, this.#input.selectionEnd);
-    if (active && active.text.toLowerCase() !== typed?.toLowerCase()) return this.#take(active);
+    const isChoosing = this.#begun?.sign === '@' && options.length > 1;
+    if (active && (isChoosing || active.text.toLowerCase() !== typed?.toLowerCase())) return this.#take(active);
     this.close();
     return false;
   }

@@ -4,7 +4,7 @@
 import { directed } from '../../lib/direction.js';
 import { button, checkbox, el, fill, textFields } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { on, sleep, state } from '../../lib/state.js';
+import { isRoom, on, sleep, state } from '../../lib/state.js';
 import { request } from '../../net/connection.js';
 import { awaitFailover } from '../../net/outage.js';
 import { filesOf, renderClip, textOf, whyNoText, withFiles } from '../../chat/attachments.js';
@@ -46,10 +46,8 @@ const openName = () => state.open && !state.open.archived && state.open.name;
 
 function offerOnlyHere() {
   const here = openName();
-  fill(
-    onlyHere,
-    here && checkbox(`Only in ${titleOf({ name: here })}`, 'in', { value: here, checked: place === here }),
-  );
+  const where = here && isRoom({ name: here }) ? titleOf({ name: here }) : 'this conversation';
+  fill(onlyHere, here && checkbox(`Only in ${where}`, 'in', { value: here, checked: place === here }));
 }
 
 // searchParts gives what the dialog shows of the search.
@@ -117,7 +115,7 @@ async function load(query) {
   fill(
     status,
     hits.firstChild
-      ? `${count(hits.childElementCount, 'message')}, newest first.`
+      ? `${count(hits.childElementCount, 'message')}${hits.childElementCount > 1 ? ', newest first' : ''}.`
       : `No ${found.next ? 'recent ' : ''}messages found.`,
     found.stopped && ' This search is slow and has not reached the oldest messages yet.',
     found.indexed < index &&

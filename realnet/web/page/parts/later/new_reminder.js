@@ -24,7 +24,8 @@ function partsOf(line) {
   if (doubt) throw doubt;
   if (!text.trim() || readTime(at, context).error?.cause === 'unknown')
     throw new Error('Enter a description and a time, such as “water the plants in 2 hours”.');
-  return { to, at, text: text.trim() };
+  const hasFiller = rest.trimStart().startsWith(at) && !/\s--\s/.test(rest); // as in "tomorrow to call Bob"
+  return { to, at, text: hasFiller ? text.trim().replace(/^to\s+/, '') : text.trim() };
 }
 
 /**

@@ -248,9 +248,10 @@ async function sendTest() {
 }
 
 // describePause is empty if there is none.
-function describePause() {
-  const until = settings().pausedUntil;
-  if (!isPaused()) return '';
+const describePause = () => (isPaused() ? describeEnd(settings().pausedUntil) : '');
+
+/** describeEnd says when a pause ends, as in "until 5:30 PM". @param {number} until */
+export function describeEnd(until) {
   if (until >= Math.min(PAUSED_FOR_EVER, 8.64e15)) return 'until you resume'; // no Date is later
   const isOn = (/** @type {number} */ days) =>
     new Date(until).toDateString() === new Date(new Date().setHours(24 * days)).toDateString();

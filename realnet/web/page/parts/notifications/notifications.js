@@ -16,4 +16,4 @@ import './travel.js';
 
 export { changeSettings, setAlerts } from './account.js';
 export { forgetDevice } from './device.js';
-export { showNotifications } from './dialog.js';
+export { describeEnd, showNotifications } from './dialog.js';
