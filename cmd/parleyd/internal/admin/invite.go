@@ -30,9 +30,9 @@ func InviteCommand(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "invite --data DIR",
 		Short: "Create an invite for a new user",
-		Long: `Create an invite to use with parley join. The invite contains the servers' addresses and keys, and a
-secret sign-up code. The server in DIR must be running. Administrators can do the same with
-parley invite.`,
+		Long: `Create an invite. If the web app uses HTTPS, the invite is a link to open in a browser.
+Any invite also works with parley join. It contains a secret sign-up code, so share it privately.
+The server in DIR must be running. Administrators can do the same with parley invite.`,
 		Example: `  parleyd invite
   parleyd invite --uses 20 --expires 30d
   parleyd invite --guest

@@ -22,6 +22,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`A firewall can make a running server look stopped, so check on its own machine`,
 		"A network policy can make a running server look stopped"},
 	{`(If most servers are permanently lost, see docs/operating/)troubleshooting\.md`, "${1}kubernetes.md"},
+	{`(a server that is permanently lost, see docs/operating/)servers\.md`, "${1}kubernetes.md"},
 	{`If the others run at new addresses, start this server once with --peer HOST:PORT of any of them`,
 		"{kubectl} get pods  shows which run. DNS may need a minute to find a new one"},
 	{`Start it once with  --advertise \S+ --listen \S+  ` +

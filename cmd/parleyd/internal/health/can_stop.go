@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/latency"
 	"parley/realnet/wire"
 )
 
@@ -14,6 +15,8 @@ import (
 type Answer struct {
 	Yes    bool
 	Reason string // a sentence without the server's name in front, and without a full stop
+	// SlowDisks explains a no: the cluster would keep working, but it would depend on disks that are slow.
+	SlowDisks bool
 }
 
 func no(format string, args ...any) Answer { return Answer{Reason: fmt.Sprintf(format, args...)} }
@@ -34,7 +37,7 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	case len(rs) == 0:
 		return no("no server answers")
 	case len(others) == 0:
-		return Answer{true, "it is the only voter, so nobody can send until it is back"}
+		return Answer{Yes: true, Reason: "it is the only voter, so nobody can send until it is back"}
 	case len(others) < need:
 		return no("the cluster has only two voters, and needs both")
 	case leader.GetDiverged():
@@ -56,14 +59,16 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	switch {
 	case majority == nil:
 		troubles = append(troubles, rs.missingLinks(able)...)
-		return no("the others are no majority without it: %s", strings.Join(troubles, "; "))
+		answer := no("the others are no majority without it: %s", strings.Join(troubles, "; "))
+		answer.SlowDisks = slices.Contains(v.Spare, id) && slices.ContainsFunc(others, c.hasSteadilySlowDisk)
+		return answer
 	case c.allShort(able) && !c.allShort(responding):
 		return no("the others would refuse messages, because their disks are filling up")
 	}
 	if len(majority) == 1 {
-		return Answer{true, JoinIDs(majority) + " is a majority by itself"}
+		return Answer{Yes: true, Reason: JoinIDs(majority) + " is a majority by itself"}
 	}
-	return Answer{true, JoinIDs(majority) + " are a majority that is caught up and linked both ways"}
+	return Answer{Yes: true, Reason: JoinIDs(majority) + " are a majority that is caught up and linked both ways"}
 }
 
 // CanStopAny is CanStop for whichever voter is the hardest to do without.
@@ -104,6 +109,12 @@ func (c *cluster) unreadiness(id, stopping raft.ID, commit uint64) string {
 		return "is not serving the web app yet"
 	}
 	return ""
+}
+
+// hasSteadilySlowDisk tells a disk that is always too slow for the test from a disk that has just stalled.
+func (c *cluster) hasSteadilySlowDisk(id raft.ID) bool {
+	r := c.Reports.Of(id)
+	return r.GetDiskTestOverdue() && time.Duration(r.GetMedianSyncUs())*time.Microsecond >= latency.SlowSync
 }
 
 func (rs Reports) missingLinks(ids []raft.ID) (missing []string) {

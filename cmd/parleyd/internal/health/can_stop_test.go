@@ -173,3 +173,25 @@ func TestTurnsNeverCollide(t *testing.T) {
 		}
 	}
 }
+
+// A no is put down to slow disks only if their syncs typically take that long, and the server is otherwise a spare.
+func TestCanStopRecognizesSlowDisks(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(Reports)
+		want   bool
+	}{
+		"always slow":       {func(Reports) {}, true},
+		"suddenly slow":     {func(rs Reports) { rs.Of(3).MedianSyncUs = 2000 }, false},
+		"slow, then stalls": {func(rs Reports) { rs.Of(3).ProbeStalledMs = 30_000 }, false},
+		"n1 is full":        {func(rs Reports) { rs.Of(1).Full = true }, false},
+	} {
+		rs := healthy(3)
+		rs.Of(3).DiskTestOverdue = true
+		rs.Of(3).MedianSyncUs = 1_500_000
+		c.change(rs)
+		v := Judge(Evidence{Reports: rs})
+		if answer := v.CanStop(2, rs.Commit()); answer.Yes || answer.SlowDisks != c.want {
+			t.Errorf("%s: got %+v", name, answer)
+		}
+	}
+}

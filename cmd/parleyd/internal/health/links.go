@@ -13,13 +13,20 @@ const (
 	// heardLatelyMs is less than parleyd status waits for a response, so a server that hung when it was asked was not
 	// heard lately.
 	heardLatelyMs = 1000
-	// LinkWithinMs is how long servers that have just started may take to link.
-	LinkWithinMs = 5000
+	// A server that has just started links within linkWithinMs, plus the time of a few syncs.
+	linkWithinMs    = 5000
+	syncsBeforeLink = 4
+	longestSyncMs   = 5000 // a longer sync is a stall, which must not hide a broken link
 
 	leastReconnects  = 3
 	leastLossPercent = 5
 	slowRoundTripMs  = 250
 )
+
+// TimeToLinkMs is how long after its start a server may take to link, if a sync at either end takes syncUs.
+func TimeToLinkMs(syncUs uint64) int64 {
+	return linkWithinMs + syncsBeforeLink*int64(min(syncUs/1000, longestSyncMs))
+}
 
 // isConnected reports whether there are links in both directions, direct or not.
 func isConnected(m *wire.MemberStatus) bool {
@@ -99,7 +106,8 @@ func (c *cluster) checkLink(l link) (Cause, string) {
 	b := c.Reports.Of(l[1])
 	ab := member(a, l[1])
 	ba := member(b, l[0])
-	isSettled := (a == nil || a.GetUptimeMs() > LinkWithinMs) && (b == nil || b.GetUptimeMs() > LinkWithinMs)
+	graceMs := TimeToLinkMs(max(a.GetFsyncP99Us(), b.GetFsyncP99Us()))
+	isSettled := (a == nil || a.GetUptimeMs() > graceMs) && (b == nil || b.GetUptimeMs() > graceMs)
 	for _, m := range []*wire.MemberStatus{ab, ba} {
 		switch why := m.GetLinkError(); {
 		case why == "" || !isSettled:

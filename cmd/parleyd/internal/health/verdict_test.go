@@ -48,6 +48,14 @@ func (e *Evidence) detour(a, b raft.ID) {
 	}
 }
 
+// restartOnSlowDisks has n3 running for uptimeMs, without a link to n2 yet.
+func (e *Evidence) restartOnSlowDisks(uptimeMs int64) {
+	e.detour(2, 3)
+	e.Reports.Of(2).FsyncP99Us = 1_500_000
+	e.Reports.Of(2).MedianSyncUs = 1_500_000
+	e.Reports.Of(3).UptimeMs = uptimeMs
+}
+
 // Each situation has its state, redundancy and causes. Only a majority that is known to be stopped justifies a recovery.
 func TestJudge(t *testing.T) {
 	for _, c := range []struct {
@@ -108,6 +116,10 @@ func TestJudge(t *testing.T) {
 		{"snapshot", 3, func(e *Evidence) { e.at(1, 3).Snapshot = true }, "degraded 0 [n3] catching-up[n3]"},
 		{"far behind", 3, func(e *Evidence) { e.at(1, 3).BehindMs = 60_000 }, "degraded 0 [n3] catching-up[n3]"},
 		{"just restarted", 3, func(e *Evidence) { e.Reports.Of(3).Leader = 0 }, "degraded 0 [n3] catching-up[n3]"},
+		{"still linking after a restart on slow disks", 3, func(e *Evidence) { e.restartOnSlowDisks(8000) },
+			"degraded 0 [n2 n3] slow-disk[n2]"},
+		{"not linked long after that restart", 3, func(e *Evidence) { e.restartOnSlowDisks(12_000) },
+			"degraded 0 [n2 n3] broken-link[n2 n3] slow-disk[n2]"},
 		{"too slow to respond", 3, func(e *Evidence) {
 			e.hide(NoResponse, 3)
 			e.at(1, 3).RoundTripMs = 2500

@@ -71,6 +71,7 @@ type stopAnswer struct {
 
 	nobody     bool // no server has answered
 	othersTurn bool // see health.Verdict.HasTurn
+	slowDisks  bool // see health.Answer
 }
 
 // stopQuestion asks a cluster about one server.
@@ -115,9 +116,15 @@ func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuesti
 	case answer.nobody:
 		return cli.Fail(cli.ExitNobody, errors.New("no server answers"), hint)
 	}
-	return cli.Fail(cli.ExitNo, errors.New(text), "resolve that first, and ask again. If it stops all the same, "+
-		"nobody can send until a majority is back, but nothing is lost")
+	return cli.Fail(cli.ExitNo, errors.New(text), cli.Either(answer.slowDisks, slowDisksHint, cannotStopHint))
 }
+
+const (
+	cannotStopHint = "fix that first, then check again. If it stops anyway, " +
+		"nobody can send messages until a majority is back, but nothing is lost"
+	slowDisksHint = "this check fails while another server's syncs take over a second. If the disks are always that slow, " +
+		"restart the servers one at a time, and wait before each restart until parleyd status says that the cluster can lose a server"
+)
 
 // serverInQuestion comes after whom, which may have found the directory.
 func (f *statusFlags) serverInQuestion(addresses []string) (string, error) {
@@ -229,7 +236,7 @@ func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit
 	if id := q.find(ctx, reports); id != 0 {
 		answer := verdict.CanStop(id, commit)
 		return stopAnswer{Version: 1, Server: realnet.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason,
-			othersTurn: !verdict.HasTurn(id)}, nil
+			othersTurn: !verdict.HasTurn(id), slowDisks: answer.SlowDisks}, nil
 	}
 	if _, err := realnet.ParseNode(q.server); err == nil {
 		return stopAnswer{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is no member of the cluster", q.server),

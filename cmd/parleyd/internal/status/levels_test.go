@@ -21,7 +21,7 @@ func mixedReplies(level uint8, servers string) map[uint64]*wire.StatusReply {
 	replies := map[uint64]*wire.StatusReply{}
 	for i, kind := range servers {
 		r := &wire.StatusReply{
-			Id: uint64(i + 1), Leader: 1, Level: uint32(level), UptimeMs: 2 * health.LinkWithinMs, Durable: uint64(i),
+			Id: uint64(i + 1), Leader: 1, Level: uint32(level), UptimeMs: 2 * health.TimeToLinkMs(0), Durable: uint64(i),
 			Members: []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}, PaceLargeRooms: kind == 'p',
 			DetailsHidden: kind == 'h',
 		}

@@ -132,13 +132,14 @@ func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
 	if !m.isDown() && m.newestLevel < v.Level && health.NamesAsTooOld(said.GetLinkError(), m.ID) {
 		m.lockedOut = true
 	}
+	graceMs := health.TimeToLinkMs(max(by.FsyncUs, m.FsyncUs))
 	switch why := said.GetLinkError(); {
 	case why == "" || said.GetTlsError() != "":
 	case m.State == "down" && said.GetLinked():
 		v.Wrong = append(v.Wrong,
 			fmt.Sprintf("%s has a link from %s, but cannot reach it at %s (%s). If %[2]s runs, its log says what to do",
 				by.ID, m.ID, m.Address, why))
-	case by.UptimeMs > health.LinkWithinMs && (m.UptimeMs > health.LinkWithinMs || (m.isDown() && m.runs)):
+	case by.UptimeMs > graceMs && (m.UptimeMs > graceMs || (m.isDown() && m.runs)):
 		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has no link to %s: %s", by.ID, m.ID, why))
 	}
 }

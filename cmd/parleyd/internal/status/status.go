@@ -140,7 +140,8 @@ func (f *statusFlags) serversOf(ctx context.Context, dir string) (addresses []st
 		return addresses, keys, "the server in " + dir + " runs, but not at " + home.Address(home.ID) + " as seen from here: " +
 			"check its log and the network, and that its process is not stopped", nil
 	}
-	return addresses, keys, "start it: " + cli.DirOf(dir).StartCommand() + ". " + cli.MovedRemedy, nil
+	others := cli.Either(len(addresses) > 1, "Start the other servers too, because a majority must run. ", "")
+	return addresses, keys, "start it: " + cli.DirOf(dir).StartCommand() + ". " + others + cli.MovedRemedy, nil
 }
 
 func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {

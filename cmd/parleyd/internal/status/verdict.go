@@ -160,11 +160,25 @@ func (v *View) remedy() string {
 	if v.Leader == "" && (v.hasCause(health.Down) || cause == health.Unreachable || cause == health.BrokenLink) {
 		steps = append(steps, cli.MovedRemedy)
 	}
+	if v.judged.IsAvailable() && (cause == health.Down || cause == health.Unreachable) {
+		steps = append(steps, v.replacementStep(cause))
+	}
 	if v.judged.MajorityStopped { // they may be working behind a firewall, so this must not suggest parleyd recover
 		steps = append(steps, "A firewall can make a running server look stopped, so check on its own machine",
 			"If most servers are permanently lost, see docs/operating/troubleshooting.md")
 	}
 	return strings.Join(steps, ". ")
+}
+
+// replacementStep is for servers that are missing from a cluster that still works.
+func (v *View) replacementStep(cause health.Cause) string {
+	_, ids := v.findingsOf(cause)
+	for _, m := range v.Members {
+		if len(ids) == 1 && m.InsteadOf == realnet.NodeName(ids[0]) {
+			return fmt.Sprintf("If %s is permanently lost, wait for %s to finish replacing it", m.InsteadOf, m.ID)
+		}
+	}
+	return "To replace a server that is permanently lost, see docs/operating/servers.md"
 }
 
 // remedyIfRunning is for a view without any report. It is empty unless starting the servers is known not to help.

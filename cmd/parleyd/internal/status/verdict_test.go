@@ -95,6 +95,18 @@ func TestHintWithoutLeaderFitsTheCause(t *testing.T) {
 	}
 }
 
+// While a majority works, the next step for a missing server mentions its replacement.
+func TestNextStepMentionsReplacement(t *testing.T) {
+	v := judgeReplies(mixedReplies(chat.NewestLevel, "nnd"))
+	if next := v.remedy(); !strings.Contains(next, "To replace a server") {
+		t.Errorf("n3 is missing: %s", next)
+	}
+	v.Members = append(v.Members, MemberView{ID: "n4", InsteadOf: "n3"})
+	if next := v.remedy(); !strings.Contains(next, "wait for n4 to finish replacing it") {
+		t.Errorf("n4 is replacing n3: %s", next)
+	}
+}
+
 // A name server that refuses the connection is not a stopped server.
 func TestFailureOfLookupIsNoRefusal(t *testing.T) {
 	for text, want := range map[string]health.Failure{
