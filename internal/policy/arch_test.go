@@ -344,8 +344,8 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli health") +
 		"internal/founding core/raft internal/durable realnet realnet/wire"},
-	{name: "cmd/parleyd/internal/serve", ours: "internal/exposure internal/host internal/latency internal/textfile " +
-		inParleyd("cli health status setup storage sample founder") +
+	{name: "cmd/parleyd/internal/serve", ours: "internal/adminsocket internal/exposure internal/host internal/latency " +
+		"internal/textfile " + inParleyd("cli health status setup storage sample founder") +
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
 		"realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},

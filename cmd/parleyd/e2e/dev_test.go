@@ -15,6 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/program"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
+	"parley/internal/adminsocket"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -109,6 +110,22 @@ func TestDevGoesOnMakingDirectories(t *testing.T) {
 	d.end(syscall.SIGINT)
 }
 
+// dev adopts a server that was restarted by hand and outlived the last dev. A second dev says that the cluster is running.
+func TestDevWithServersThatAlreadyRun(t *testing.T) {
+	tier.Slow(t)
+	s := found(t, 3)
+	s.start(0)
+	data := filepath.Dir(s.Dirs[0])
+	realnettest.Until(t, "n1's admin socket", func() bool { return adminsocket.IsOpen(t.Context(), s.Dirs[0]) })
+	d := startDev(t, data, s.Addresses)
+	d.AwaitText("chat with  parley")
+	s.leader()
+	says(t, cli.ExitNo, "is already running", "dev", "--data", data, "--peers", d.peers)
+	if code := d.end(syscall.SIGINT); code != 0 || d.up() != 1 || strings.Contains(d.Log.String(), "has ended") {
+		t.Errorf("dev exits with %d, and %d servers remain:\n%s", code, d.up(), d.Log.String())
+	}
+}
+
 // With --team a signup needs an invite, so dev suggests none without it.
 func TestDevTeamLeadsToTheInvite(t *testing.T) {
 	t.Parallel()
@@ -154,7 +171,7 @@ func TestDevAtATerminal(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	shows(leader + "  is away")
+	shows(leader + "  is down")
 	if remembered, err := setup.Recall(filepath.Join(data, "n1")); err != nil || remembered["metrics"] != "" {
 		t.Errorf("n1 remembers %v: %v", remembered, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
+	"parley/internal/adminsocket"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
@@ -72,12 +74,17 @@ func (f *devFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	if err := f.prepare(cmd, members); err != nil {
 		return err
 	}
+	running := f.alreadyRunning(cmd.Context(), members)
+	if len(running) == len(members) {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the cluster in %s is already running", f.data),
+			"use that cluster, or stop it with Ctrl+C in its terminal")
+	}
 	page, err := f.addresses.servePage(members)
 	if err != nil {
 		return err
 	}
 	defer page.close()
-	greeting := devGreeting{peers: f.peers, members: members, page: page}
+	greeting := devGreeting{peers: f.peers, members: members, page: page, running: running}
 	greeting.invite, err = f.tellInvite(io, f.dir(members[0]))
 	if err != nil {
 		return err
@@ -86,7 +93,7 @@ func (f *devFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	if !f.verbose {
 		d.summary = newDevSummary(io.Out, len(members))
 	}
-	greeting.signIn, err = f.start(cmd.Context(), d, members)
+	greeting.signIn, err = f.start(cmd.Context(), d, members, running)
 	if err != nil {
 		d.stop()
 		return err
@@ -112,10 +119,26 @@ func (f *devFlags) tellInvite(io cli.Stdio, dir string) ([]byte, error) {
 	return home.FirstInvite(), nil
 }
 
-// start runs the servers. If it has filled them with the sample, it says how to sign in.
-func (f *devFlags) start(ctx context.Context, d *dev, members []realnet.Member) (signIn string, err error) {
+// alreadyRunning names the servers that were started elsewhere, for example by hand after a kill.
+func (f *devFlags) alreadyRunning(ctx context.Context, members []realnet.Member) (names []string) {
+	for _, m := range members {
+		if adminsocket.IsOpen(ctx, f.dir(m)) {
+			names = append(names, realnet.NodeName(m.ID))
+		}
+	}
+	return names
+}
+
+// start runs the servers that are not running yet. If it has filled them with the sample, it says how to sign in.
+func (f *devFlags) start(
+	ctx context.Context, d *dev, members []realnet.Member, running []string,
+) (signIn string, err error) {
 	for place, m := range members {
-		if err := d.startChild(f.dir(m), realnet.NodeName(m.ID), f.addresses.flagsOf(place)); err != nil {
+		name := realnet.NodeName(m.ID)
+		if slices.Contains(running, name) {
+			continue
+		}
+		if err := d.startChild(f.dir(m), name, f.addresses.flagsOf(place)); err != nil {
 			return "", err
 		}
 	}

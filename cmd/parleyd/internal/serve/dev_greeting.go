@@ -17,8 +17,9 @@ type devGreeting struct {
 	peers   string
 	members []realnet.Member
 	page    devPage
-	invite  []byte // the code that a signup needs; nil: none
-	signIn  string // to the sample; empty: there is none
+	invite  []byte   // the code that a signup needs; nil: none
+	signIn  string   // to the sample; empty: there is none
+	running []string // the servers that dev has not started, and will not stop
 }
 
 func (g devGreeting) link() string {
@@ -55,11 +56,11 @@ func (g devGreeting) forTerminal(children []*child) string {
 	var b strings.Builder
 	row := func(what, how string) { fmt.Fprintf(&b, "\n  %-15s%s", what, how) }
 	if g.page.absent != nil {
-		row("no page", g.page.absent.Error())
+		row("no web app", g.page.absent.Error())
 	} else {
 		row("in a browser", g.link())
 	}
-	row("account", cmp.Or(g.signIn, "create one; the page or the terminal asks for a name"))
+	row("account", cmp.Or(g.signIn, "create one when you first connect"))
 	client := launcherOf("parley") + "parley"
 	if g.invite != nil {
 		row("in a terminal", client+" join, paste the invite above, and then "+client+" tui")
@@ -69,7 +70,10 @@ func (g devGreeting) forTerminal(children []*child) string {
 	for _, c := range children {
 		row("kill "+c.name, fmt.Sprint("kill -9 ", c.cmd.Process.Pid))
 	}
-	row("stop all", "Ctrl+C. The data stays; --verbose shows the whole log")
+	for _, name := range g.running {
+		row(name, "was already running, so stop it where you started it")
+	}
+	row("stop all", "Ctrl+C. Your data is kept. Pass --verbose to see the full log")
 	return b.String() + "\n"
 }
 

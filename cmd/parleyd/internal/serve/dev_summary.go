@@ -118,11 +118,11 @@ func (s *devSummary) lost(server string) {
 			left--
 		}
 	}
-	outlook := "the chat goes on"
+	outlook := "the chat keeps working"
 	if left <= s.servers/2 {
 		outlook = "messages wait until a majority is back"
 	}
-	s.tell("%s  is away. With %d of %d servers, %s", server, left, s.servers, outlook)
+	s.tell("%s  is down. With %d of %d servers, %s", server, left, s.servers, outlook)
 }
 
 // details lists a record's own fields. Values stay JSON, which has control characters escaped.
