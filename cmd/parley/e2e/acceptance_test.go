@@ -243,7 +243,7 @@ func TestDemo(t *testing.T) {
 	if err != nil || !strings.Contains(notes.String(), "what to try next") {
 		t.Fatalf("demo: %v\n%s%s", err, out, &notes)
 	}
-	if !strings.Contains(notes.String(), "our own checker judged all operations") {
+	if !strings.Contains(notes.String(), "checker verified all operations") {
 		t.Errorf("nothing explains the two counts of the history:\n%s", &notes)
 	}
 	want := []string{"start      3 replica", "leader     n", "accounts   ada and bob signed up",

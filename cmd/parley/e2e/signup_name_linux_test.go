@@ -32,7 +32,7 @@ func TestSignupProposesAName(t *testing.T) {
 	talk("third", nil, [2]string{askDoor, "1|Zoe Muller\r"}, [2]string{"Enter signs up as zoe.muller;", ""},
 		[2]string{askDoor, "\r"},
 		[2]string{"Enter signs up as zoe.muller2;", ""}, [2]string{askDoor, "1|zm\r"},
-		[2]string{"leave for now", "\\quit\r"})
+		[2]string{"quit, stay signed in", "\\quit\r"})
 	people := r.bob("people", "--json")
 	for name, display := range map[string]string{"zoe.muller2": "Zoë Müller", "taro": "山田太郎", "zm": "Zoe Muller"} {
 		_, line, _ := strings.Cut(people, `"name":"`+name+`"`)

@@ -29,7 +29,7 @@ func ExplainFault(kind plan.FaultKind, victim string) (family, sentence string) 
 
 var faultFamilies = []faultFamily{
 	{"processes", map[plan.FaultKind]string{
-		"crash":           "@ crashes. It loses its memory, and restarts from its disk.",
+		"crash":           "@ crashes. It loses its memory and will restart from its disk.",
 		"crash-leader":    "The leader, @, crashes.",
 		"crash-loop":      "@ crashes again soon after each start.",
 		"crash-when":      "@ crashes in the middle of its work. It restarts from its disk.",
@@ -118,7 +118,7 @@ var faultFamilies = []faultFamily{
 		"client-die":        "The client of @ crashes at an exact step.",
 		"stream-reset":      "The connections of @ break.",
 		"client-cut":        "@ reaches only some of the servers.",
-		"client-stall":      "The client of @ stalls, and then goes on with what it knew before.",
+		"client-stall":      "The client of @ stalls, and then resumes with stale state.",
 		"client-slow":       "The network of @ is slow.",
 	}},
 	{"operators", map[plan.FaultKind]string{

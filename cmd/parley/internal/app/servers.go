@@ -108,7 +108,7 @@ func (a *App) whoseServers() string {
 	case FromLastLogin:
 		return "; they are those of the last login, and --server HOST:PORT names others"
 	case "":
-		return "; nobody has named any, so they are the usual ones on this machine: --server HOST:PORT names others"
+		return "; no server is configured. Start a local cluster with parleyd dev --sample, or pass --server HOST:PORT"
 	}
 	return ""
 }

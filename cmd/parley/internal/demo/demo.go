@@ -76,15 +76,15 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 }
 
 // twoCounts explains why the line "history" has two numbers.
-const twoCounts = "our own checker judged all operations, and Porcupine those on names and messages"
+const twoCounts = "Parley's checker verified all operations, and Porcupine verified those on accounts and messages"
 
 // whatNext goes to standard error, so that standard output has only the lines of the report.
 const whatNext = `what to try next:
-  chat in a browser:     parleyd dev --sample
+  chat in a browser:     go run ./cmd/parleyd dev --sample
   simulate failures:     go test ./sim -seed=4711
   break it yourself:     go run ./cmd/parleysim play
   set it up for a team:  docs/tutorial.md
-In the source folder, "go run ./cmd/parleyd" runs the server without installing it.`
+Run these in the source directory. If Parley is installed, the first is just  parleyd dev --sample`
 
 func (d *demo) say(l render.DemoJSON) error {
 	l.V = 1

@@ -45,10 +45,10 @@ Ctrl+C    leave
   \history NAME   what was said
   \rooms          where groups talk
   \help           all commands
-  Ctrl+D          leave for now`
+  Ctrl+D          quit, stay signed in`
 
 	// nextSteps is for those who come back.
-	nextSteps = `@NAME TEXT writes to NAME, \help shows all commands`
+	nextSteps = `@NAME TEXT writes to NAME, \help shows all commands, Ctrl+D quits`
 
 	// OneDevice explains why a second login is refused.
 	OneDevice = "This cluster allows one device at a time. Whoever runs it can allow several: parleyd set login-policy multi"

@@ -174,7 +174,7 @@ func (d *Dialogue) presence(name string, here bool) []Action {
 		d.absent = ""
 	case !here && !known:
 		d.absent = name
-		return d.hint("%s is away, and gets it on return", name)
+		return d.hint("%s is offline and will receive it later", name)
 	}
 	return nil
 }

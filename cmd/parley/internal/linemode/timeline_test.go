@@ -98,7 +98,7 @@ func TestOwnMessagesStandOnce(t *testing.T) {
 			"-- the queue of \"bob\" is full\n-- it takes messages again when some are read; the setting max-queue is its length, of which one sender gets a part\n-- not sent to bob: four",
 			"[@bob] "},
 		{typed{"five"}, `<send bob "five">`, "[@bob] "},
-		{sendDone{5, queued, nil}, "09:00 S[bob] five\n-- bob is away, and gets it on return", "[@bob] "},
+		{sendDone{5, queued, nil}, "09:00 S[bob] five\n-- bob is offline and will receive it later", "[@bob] "},
 		{typed{"six"}, `<send bob "six">`, "[@bob] "},
 		{sendDone{6, queued, nil}, "09:00 S[bob] six", "[@bob] "},
 	})

@@ -21,7 +21,7 @@ func Run(ctx context.Context, a *app.App, args []string) int {
 		root.SetArgs(separate(root, args, a.StdoutIsTerminal()))
 		cmd, err := root.ExecuteContextC(ctx)
 		if p, ok := errors.AsType[*problem.Error](err); ok {
-			p.Hint = cmp.Or(synonyms.Hint(cmd, "parley help --all"), p.Hint)
+			p.Hint = cmp.Or(serverCommandHint(args), synonyms.Hint(cmd, "parley help --all"), p.Hint)
 		}
 		return err
 	})

@@ -1,6 +1,10 @@
 package verbs
 
-import "parley/cmd/internal/suggest"
+import (
+	"slices"
+
+	"parley/cmd/internal/suggest"
+)
 
 // synonyms lists the names that people try for a command, often because other tools use them.
 var synonyms = suggest.Synonyms{
@@ -56,4 +60,12 @@ var synonyms = suggest.Synonyms{
 	"usergroup":      "group",
 	"watch":          "tail, listen, stream",
 	"whoami":         "account, auth status",
+}
+
+// serverCommandHint is for a user who has left out the d of parleyd.
+func serverCommandHint(args []string) string {
+	if len(args) == 0 || !slices.Contains([]string{"dev", "init", "serve"}, args[0]) {
+		return ""
+	}
+	return "did you mean parleyd " + args[0] + "? parleyd is the server, and parley is the client"
 }
