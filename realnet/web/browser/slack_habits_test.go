@@ -22,7 +22,8 @@ func TestSlackHabitsShowTheWay(t *testing.T) {
 	ada.sees("#title", "#general")
 
 	for command, way := range map[string]string{
-		"/MSG @bob": "Search or jump to", "/kick @bob": "Details", "/away": "/status", "/call": "isn’t available",
+		"/MSG @bob": "Use /dm", "/join ops": "Search or jump to", "/kick @bob": "Details", "/away": "/status",
+		"/call": "isn’t available",
 	} {
 		ada.say(command)
 		ada.sees("dialog p", way)

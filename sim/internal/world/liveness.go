@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -38,7 +39,8 @@ type living struct {
 	chunks  [plan.MaxMachines + 1]piece // the last of a snapshot that each has got …
 	pieces  uint64                      // … and how many there were
 
-	inherited [plan.MaxMachines + 1]raft.Index // see noteInherited
+	inherited [plan.MaxMachines + 1]raft.Index // the last entry that each has got from a far-off leader …
+	farTerm   raft.Term                        // … of this term
 }
 
 // debt is something to be reached, and since when nothing has been done about it.
@@ -337,19 +339,24 @@ func (l *living) fed(s *Server, in replica.Input) bool {
 	return true
 }
 
-// noteInherited counts it as a piece when the core gets more of the log of a newly elected exile. That leader cannot hand
-// over until the core has its log, which takes a slow round trip for each append if the plan allows only small ones.
+// noteInherited counts it as progress when a far-off leader extends a log in the core with entries of earlier terms. That
+// leader cannot hand over until the core has its log, which takes a slow round trip for each append if the plan allows
+// only small appends. Only one term of office counts, so repeated elections cannot postpone the deadline.
 func (w *World) noteInherited(s *Server, in replica.Input) {
+	l := w.living
 	p, ok := in.(replica.Peer)
-	if !ok {
+	if !ok || l.leader != 0 {
 		return
 	}
 	m := p.Message.Raft
-	if m == nil || len(m.Entries) == 0 || !w.exiles.holds(m.From) || w.server(m.From).FirstCommit == m.Term {
+	if m == nil || len(m.Entries) == 0 || w.exiles.how[m.From] != plan.FarOff || m.Entries[0].Term == m.Term {
 		return
 	}
-	if l, last := w.living, s.Status.Raft.Last.Index; last > l.inherited[s.ID] {
-		l.inherited[s.ID] = last
+	last := s.Status.Raft.Last
+	isAppended := last.Chain == m.Entries[len(m.Entries)-1].Chain && last.Index > l.inherited[s.ID]
+	if isAppended && cmp.Or(l.farTerm, m.Term) == m.Term {
+		l.farTerm = m.Term
+		l.inherited[s.ID] = last.Index
 		l.pieces++
 	}
 }

@@ -115,7 +115,8 @@ var podHints = []struct{ pattern, instead string }{
 	{`Start (?:it|the server) (?:once )?with `, "Set extraArgs, and {upgrade}: give the server "},
 	{`start (the servers|those) that are down`, "bring back the pods that are down or held"},
 	{`Start (the servers|those) that are down`, "Bring back the pods that are down or held"},
-	{`start the servers\b`, "bring back the pods"},
+	{`restart the servers one at a time`, "delete the pods one at a time"},
+	{`\bstart the servers\b`, "bring back the pods"},
 	{`: start it( first|, or choose another address)`, ": bring its pod back$1"},
 
 	// The machine and its disk.

@@ -74,17 +74,17 @@ func (f *devFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	if err := f.prepare(cmd, members); err != nil {
 		return err
 	}
-	running := f.alreadyRunning(cmd.Context(), members)
-	if len(running) == len(members) {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the cluster in %s is already running", f.data),
-			"use that cluster, or stop it with Ctrl+C in its terminal")
-	}
 	page, err := f.addresses.servePage(members)
 	if err != nil {
 		return err
 	}
 	defer page.close()
-	greeting := devGreeting{peers: f.peers, members: members, page: page, running: running}
+	running := f.alreadyRunning(cmd.Context(), members)
+	if len(running) == len(members) {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the cluster in %s is already running", f.data),
+			"use that cluster, or stop it with Ctrl+C in its terminal")
+	}
+	greeting := devGreeting{peers: f.peers, members: members, page: page}
 	greeting.invite, err = f.tellInvite(io, f.dir(members[0]))
 	if err != nil {
 		return err
@@ -136,6 +136,7 @@ func (f *devFlags) start(
 	for place, m := range members {
 		name := realnet.NodeName(m.ID)
 		if slices.Contains(running, name) {
+			fmt.Fprintf(d.log, "%s  is already running and keeps its flags. Stop it where you started it\n", name)
 			continue
 		}
 		if err := d.startChild(f.dir(m), name, f.addresses.flagsOf(place)); err != nil {

@@ -17,9 +17,8 @@ type devGreeting struct {
 	peers   string
 	members []realnet.Member
 	page    devPage
-	invite  []byte   // the code that a signup needs; nil: none
-	signIn  string   // to the sample; empty: there is none
-	running []string // the servers that dev has not started, and will not stop
+	invite  []byte // the code that a signup needs; nil: none
+	signIn  string // to the sample; empty: there is none
 }
 
 func (g devGreeting) link() string {
@@ -69,9 +68,6 @@ func (g devGreeting) forTerminal(children []*child) string {
 	}
 	for _, c := range children {
 		row("kill "+c.name, fmt.Sprint("kill -9 ", c.cmd.Process.Pid))
-	}
-	for _, name := range g.running {
-		row(name, "was already running, so stop it where you started it")
 	}
 	row("stop all", "Ctrl+C. Your data is kept. Pass --verbose to see the full log")
 	return b.String() + "\n"

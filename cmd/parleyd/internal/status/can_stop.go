@@ -123,7 +123,7 @@ const (
 	cannotStopHint = "fix that first, then check again. If it stops anyway, " +
 		"nobody can send messages until a majority is back, but nothing is lost"
 	slowDisksHint = "this check fails while another server's syncs take over a second. If the disks are always that slow, " +
-		"restart the servers one at a time, and wait before each restart until parleyd status says that the cluster can lose a server"
+		"restart the servers one at a time, and wait each time until parleyd status says that the cluster can lose a server"
 )
 
 // serverInQuestion comes after whom, which may have found the directory.

@@ -123,7 +123,7 @@ export class Suggestions {
   #enter() {
     const { active, options } = this.#list;
     const typed = this.#begun && this.#input.value.slice(this.#begun.start, this.#input.selectionEnd);
-    const isChoosing = this.#begun?.sign === '@' && options.length > 1;
+    const isChoosing = this.#begun?.sign === '@' && options.filter((o) => !o.weak).length > 1;
     if (active && (isChoosing || active.text.toLowerCase() !== typed?.toLowerCase())) return this.#take(active);
     this.close();
     return false;
