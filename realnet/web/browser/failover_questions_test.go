@@ -34,7 +34,7 @@ const watchQuestions = `((send, realFetch) => {
 	window.trap = { complaints: [] };
 	WebSocket.prototype.send = function (frame) {
 		const mine = trap, asked = JSON.parse(frame).calls?.find((call) => call.id && mine.question in call);
-		window.lastSocket = this;
+		if (this.onclose) window.lastSocket = this; // not the socket that asks a standby
 		if (mine.mode === 'between') return mine.held.push(() => this.send(frame));
 		if (this.isLost) return;
 		if (asked) mine.sent++;
@@ -69,7 +69,7 @@ func (p *tab) setTrap(question, mode string) {
 	p.is(`window.trap = { question: $[0], mode: $[1], sent: 0, held: [], complaints: [],
 		release() { this.mode = ''; this.held.forEach((send) => send()); return true; } }`, question, mode)
 	if mode == "between" {
-		p.is("lastSocket.onclose() ?? true")
+		p.until("lastSocket.onclose && (lastSocket.onclose() ?? true)") // on a busy machine it may have just closed
 	}
 }
 

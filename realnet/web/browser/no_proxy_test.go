@@ -35,6 +35,23 @@ func TestFailover(t *testing.T) {
 	})
 }
 
+// A tab that has navigated away has no feed, even if the browser keeps the page. It catches up when the user goes back.
+func TestCachedPageHasNoFeed(t *testing.T) {
+	tier.Nightly(t, "failover")
+	onlyIsolated(t)
+	o := beginOutage(startSite(t, onNames, false), browsers[0])
+	for i := range 4 { // the browser closes the socket itself about half of the time
+		check(t, o.cleo.window.navigate("about:blank"))
+		o.awaitFeeds(1)
+		text := fmt.Sprint("while away ", i)
+		o.ada.say(text)
+		o.ada.sees(".body", text)
+		_, _ = evaluate[bool](o.cleo, "history.back(), true") // may end with the blank page
+		o.cleo.sees(".body", text)
+		o.awaitFeeds(2)
+	}
+}
+
 // The times of TestFailover, as a table.
 func BenchmarkFailover(b *testing.B) {
 	onlyIsolated(b)

@@ -106,6 +106,7 @@ const ENDINGS = {
 /** @type {WebSocket | null} */
 let socket = null;
 let over = false; // the device is signed out
+let isCached = false; // the user has navigated away, and may come back
 let failures = 0;
 let timer = 0; // with a socket: watches it; without: connects
 /** @type {Watch | null} of the socket, or of the last one */
@@ -243,7 +244,7 @@ function checkSocket() {
 // reconnect first asks who is signed in: a script cannot see why a WebSocket is refused.
 // A suspected socket stays open meanwhile.
 async function reconnect() {
-  if (search || over) return;
+  if (search || over || isCached) return;
   search = new AbortController();
   const { signal } = search;
   if (watch) expectRush(watch, performance.now()); // the other pages may have the same reason to search
@@ -502,7 +503,19 @@ function acknowledge(marks = new Map()) {
   send({ acks: [{ sub: 1, n: feed.n, marks: [...marks].map(([conversation, seq]) => ({ conversation, seq })) }] });
   marks.clear();
 }
-addEventListener('pagehide', () => acknowledge());
+
+// A page in the back/forward cache is frozen. If its socket stayed open, the user would appear to be online.
+addEventListener('pagehide', ({ persisted }) => {
+  acknowledge();
+  if (!persisted || !watch) return;
+  isCached = true;
+  endSearch();
+  drop();
+});
+addEventListener('pageshow', () => {
+  if (isCached) failoverBegins(); // the time in the cache was no outage
+  isCached = false;
+});
 
 /**
  * call makes one attempt, and always gives a reply.
