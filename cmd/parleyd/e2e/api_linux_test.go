@@ -238,10 +238,11 @@ func TestAPIInANoisyRoom(t *testing.T) {
 			<-pace.C
 			c.ada.Say(t, "#ops", fmt.Sprint("build ", i, " has passed"))
 			if command == commands/2 && i == chatter/2 {
-				leader := c.leader()
-				if atBot := int(c.current.Load()); atBot != leader {
-					t.Fatalf("the leader is %s, but the bot's socket is at %s", name(leader), name(atBot))
-				}
+				leader := int(c.current.Load())
+				realnettest.Until(t, "the bot's server to lead", func() bool { // a busy machine may have had an election
+					outcome(t, "lead", name(leader), "--data", c.Dirs[leader])
+					return c.leader() == leader
+				})
 				c.Kill(leader)
 				c.pages[leader].Store("") // another test's server may get its port
 			}
