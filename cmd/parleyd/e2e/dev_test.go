@@ -126,6 +126,30 @@ func TestDevWithServersThatAlreadyRun(t *testing.T) {
 	}
 }
 
+// dev keeps running after its only child is killed, because the adopted servers still have a majority.
+func TestDevOutlivesItsChildren(t *testing.T) {
+	tier.Slow(t)
+	s := found(t, 3)
+	for i := range 2 {
+		s.start(i)
+		realnettest.Until(t, "the admin socket", func() bool { return adminsocket.IsOpen(t.Context(), s.Dirs[i]) })
+	}
+	d := startDev(t, filepath.Dir(s.Dirs[0]), s.Addresses)
+	realnettest.Until(t, "n3 to start", func() bool { return startedAs.MatchString(d.Log.String()) })
+	pid, err := strconv.Atoi(startedAs.FindStringSubmatch(d.Log.String())[2])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	d.AwaitText("n3  has ended")
+	s.leader()
+	if code := d.end(syscall.SIGINT); code != 0 {
+		t.Errorf("dev exits with %d:\n%s", code, d.Log.String())
+	}
+}
+
 // With --team a signup needs an invite, so dev suggests none without it.
 func TestDevTeamLeadsToTheInvite(t *testing.T) {
 	t.Parallel()

@@ -89,7 +89,7 @@ func (f *devFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	d := &dev{log: io.Out, ended: make(chan *child)}
+	d := &dev{adopted: len(running) > 0, log: io.Out, ended: make(chan *child)}
 	if !f.verbose {
 		d.summary = newDevSummary(io.Out, len(members))
 	}

@@ -19,6 +19,7 @@ import (
 // dev runs children and prints what they say.
 type dev struct {
 	children []*child
+	adopted  bool        // some servers were already running, and dev cannot stop them
 	log      io.Writer   // takes whole lines from several goroutines
 	summary  *devSummary // nil: the children's logs are printed whole
 	ended    chan *child
@@ -100,7 +101,7 @@ func (d *dev) awaitListening() bool {
 	return true
 }
 
-// watch runs until ctx ends or no child is left.
+// watch runs until ctx ends or no server is left. Adopted servers are assumed to keep running.
 func (d *dev) watch(ctx context.Context, ready string) error {
 	go func() { // ends with the children at the latest
 		if d.awaitListening() {
@@ -118,6 +119,10 @@ func (d *dev) watch(ctx context.Context, ready string) error {
 		}
 	}
 	d.stop()
+	if d.adopted {
+		<-ctx.Done() // they still need the web app's shared address
+		return nil
+	}
 	return &cli.Error{Code: cli.ExitNo, Err: errors.New("no server is left")}
 }
 

@@ -69,7 +69,11 @@ func (g devGreeting) forTerminal(children []*child) string {
 	for _, c := range children {
 		row("kill "+c.name, fmt.Sprint("kill -9 ", c.cmd.Process.Pid))
 	}
-	row("stop all", "Ctrl+C. Your data is kept. Pass --verbose to see the full log")
+	stop := "stop all"
+	if len(children) < len(g.members) {
+		stop = "stop these"
+	}
+	row(stop, "Ctrl+C. Your data is kept. Pass --verbose to see the full log")
 	return b.String() + "\n"
 }
 
