@@ -28,6 +28,7 @@ func startChromium(t testing.TB, path string) (func(testing.TB) profile, func())
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("no-proxy-server", true),
+		chromedp.Flag("enable-bfcache", true), // on by default, except in the headless shell
 		chromedp.Env(zoneAtNoon()), chromedp.Flag("lang", "en-US"), chromedp.Flag("host-resolver-rules", names),
 		chromedp.Flag("ignore-certificate-errors", isolated()))...)
 	chromium, _ := chromedp.NewContext(allocator)

@@ -57,7 +57,8 @@ func TestSlashCommands(t *testing.T) {
 	ada.hasScheduled("water the plants")
 	ada.say("/remind me in 3 hours to call Bob")
 	ada.say("/remind me in 4 hours -- to be read")
-	ada.hasScheduled("water the plants,call Bob,to be read")
+	ada.say("/remind me in 5 hours To Kill a Mockingbird")
+	ada.hasScheduled("water the plants,call Bob,to be read,To Kill a Mockingbird")
 
 	// A command that fails stays in the composer.
 	for _, command := range []string{"/dnd banana", "/invite @nobody", "/dm @nobody hello", "/topic"} {

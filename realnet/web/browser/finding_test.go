@@ -199,6 +199,11 @@ func TestComposerOffersNames(t *testing.T) {
 	ada.offers("*cy,cyrus")
 	ada.keys("\r") // chooses, although the name is complete
 	ada.composes("ask @cy ", "")
+	c.person(chat.Signup{Name: "jimbob"})
+	ada.draft("thanks @bob")
+	ada.offers("*bob,jimbob")
+	ada.keys("\r") // sends, because the other name matches only in the middle
+	ada.sees(".body", "thanks @bob")
 	bob.createRoom("#team-2", "ada")
 	ada.sees("#rooms", "team-2")
 	ada.draft("fixed in #2")

@@ -40,7 +40,9 @@ func TestCachedPageHasNoFeed(t *testing.T) {
 	tier.Nightly(t, "failover")
 	onlyIsolated(t)
 	o := beginOutage(startSite(t, onNames, false), browsers[0])
+	restored := 0
 	for i := range 4 { // the browser closes the socket itself about half of the time
+		value[bool](o.cleo, "window.stayedOpen = true")
 		check(t, o.cleo.window.navigate("about:blank"))
 		o.awaitFeeds(1)
 		text := fmt.Sprint("while away ", i)
@@ -49,6 +51,12 @@ func TestCachedPageHasNoFeed(t *testing.T) {
 		_, _ = evaluate[bool](o.cleo, "history.back(), true") // may end with the blank page
 		o.cleo.sees(".body", text)
 		o.awaitFeeds(2)
+		if value[bool](o.cleo, "window.stayedOpen === true") {
+			restored++
+		}
+	}
+	if restored == 0 {
+		t.Error("the browser reloaded the page every time, so its cache was not tested")
 	}
 }
 

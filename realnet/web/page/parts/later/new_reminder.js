@@ -25,7 +25,7 @@ function partsOf(line) {
   if (!text.trim() || readTime(at, context).error?.cause === 'unknown')
     throw new Error('Enter a description and a time, such as “water the plants in 2 hours”.');
   const hasFiller = rest.trimStart().startsWith(at) && !/\s--\s/.test(rest); // as in "tomorrow to call Bob"
-  return { to, at, text: hasFiller ? text.trim().replace(/^to\s+/i, '') : text.trim() };
+  return { to, at, text: hasFiller ? text.trim().replace(/^to\s+/, '') : text.trim() };
 }
 
 /**
