@@ -341,7 +341,7 @@ func (l *living) fed(s *Server, in replica.Input) bool {
 
 // noteInherited counts it as progress when a far-off leader extends a log in the core with entries of earlier terms. That
 // leader cannot hand over until the core has its log, which takes a slow round trip for each append if the plan allows
-// only small appends. Only one term of office counts, so repeated elections cannot postpone the deadline.
+// only small appends. Only one term counts, so repeated elections cannot postpone the deadline.
 func (w *World) noteInherited(s *Server, in replica.Input) {
 	l := w.living
 	p, ok := in.(replica.Peer)

@@ -9,6 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/replica"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/result"
 	"parley/sim/internal/timing"
@@ -54,6 +55,37 @@ func TestTheCoreLivesWithAnyExile(t *testing.T) {
 			if w.recover(); w.failure != nil {
 				t.Errorf("%s %s, all healed: %v", on, how, w.failure)
 			}
+		}
+	}
+}
+
+// A high-latency leader postpones the deadline only with new entries of earlier terms, and only during one term.
+func TestOnlyInheritedEntriesAreProgress(t *testing.T) {
+	w := start(calm(3))
+	w.living = &living{}
+	w.exiles.how[2] = plan.FarOff
+	s := w.server(1)
+	for _, step := range []struct {
+		what            string
+		from            raft.ID
+		term, entryTerm raft.Term
+		index           raft.Index
+		isProgress      bool
+	}{
+		{"an inherited entry", 2, 5, 4, 10, true},
+		{"the same entry again", 2, 5, 4, 10, false},
+		{"the next entry", 2, 5, 4, 11, true},
+		{"an entry from a nearby leader", 3, 5, 4, 12, false},
+		{"an entry of the leader's own term", 2, 5, 5, 13, false},
+		{"an inherited entry after another election", 2, 6, 5, 14, false},
+	} {
+		entry := raft.Entry{Index: step.index, Term: step.entryTerm, Chain: raft.Chain{byte(step.index)}}
+		s.Status.Raft.Last = raft.Mark{Index: entry.Index, Term: entry.Term, Chain: entry.Chain}
+		message := raft.Message{From: step.from, Term: step.term, Entries: []raft.Entry{entry}}
+		before := w.living.pieces
+		w.noteInherited(s, replica.Peer{Message: &replica.PeerMessage{Raft: &message}})
+		if got := w.living.pieces > before; got != step.isProgress {
+			t.Errorf("%s counts as progress: %t", step.what, got)
 		}
 	}
 }
