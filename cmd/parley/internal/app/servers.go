@@ -108,7 +108,7 @@ func (a *App) whoseServers() string {
 	case FromLastLogin:
 		return "; they are those of the last login, and --server HOST:PORT names others"
 	case "":
-		return "; no server is configured. Start a local cluster with parleyd dev --sample, or pass --server HOST:PORT"
+		return "; the default is the local cluster that parleyd dev starts. Pass --server HOST:PORT to use another"
 	}
 	return ""
 }

@@ -116,7 +116,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`start (the servers|those) that are down`, "bring back the pods that are down or held"},
 	{`Start (the servers|those) that are down`, "Bring back the pods that are down or held"},
 	{`restart the servers one at a time`, "delete the pods one at a time"},
-	{`\b(start) the servers\b`, "bring back the pods"},
+	{`\b(start) the servers\b`, "bring back the pods"}, // without the group, tests mistake this for a line-mode command
 	{`: start it( first|, or choose another address)`, ": bring its pod back$1"},
 
 	// The machine and its disk.

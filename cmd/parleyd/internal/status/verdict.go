@@ -175,7 +175,7 @@ func (v *View) replacementStep(cause health.Cause) string {
 	_, ids := v.findingsOf(cause)
 	for _, m := range v.Members {
 		if len(ids) == 1 && m.InsteadOf == realnet.NodeName(ids[0]) {
-			return fmt.Sprintf("If %s is permanently lost, wait for %s to finish replacing it", m.InsteadOf, m.ID)
+			return fmt.Sprintf("Wait for %s to finish replacing %s", m.ID, m.InsteadOf)
 		}
 	}
 	return "To replace a server that is permanently lost, see docs/operating/servers.md"

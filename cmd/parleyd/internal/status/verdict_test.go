@@ -102,7 +102,7 @@ func TestNextStepMentionsReplacement(t *testing.T) {
 		t.Errorf("n3 is missing: %s", next)
 	}
 	v.Members = append(v.Members, MemberView{ID: "n4", InsteadOf: "n3"})
-	if next := v.remedy(); !strings.Contains(next, "wait for n4 to finish replacing it") {
+	if next := v.remedy(); !strings.Contains(next, "Wait for n4 to finish replacing n3") {
 		t.Errorf("n4 is replacing n3: %s", next)
 	}
 }
