@@ -74,6 +74,7 @@ func TestLatePongPausesFrames(t *testing.T) {
 				<-until
 				paused <- fmt.Sprint("from ", from, " to ", time.Since(begin))
 			})
+			synctest.Wait() // the pause runs on its own goroutine
 			close(paused)
 			if got := <-paused; got != want {
 				t.Errorf("with a pong after %v, frames pause %q, want %q", pong, got, want)
