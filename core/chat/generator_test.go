@@ -153,7 +153,8 @@ func (g *generator) give(from DeviceID, cmd Command) {
 	}
 	if g.out.Result.Code != OK {
 		g.want(fmt.Sprintf("events and rows of a refused %T", cmd), len(g.out.Events)+len(g.out.Effects), 0)
-	} else if said, ok := SaidIn(cmd, from, g.at.Time, g.at.Date); ok {
+	}
+	if said, ok := SaidIn(cmd, from, g.at.Time, g.at.Date); ok { // the log contains rejected commands too
 		g.said[g.at.Index] = said
 	}
 	if msg := g.out.Edited; msg != nil {

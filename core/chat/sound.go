@@ -392,7 +392,8 @@ func (m *mender) fill(c *conversation, t *remainder) {
 	}
 	for seq := swept + 1; seq <= t.last; seq++ {
 		index := t.places[seq]
-		if index == 0 {
+		isGuess := index == 0
+		if isGuess {
 			index = m.free(max(before.Index, uint64(c.id)))
 			m.note(t, seq, index)
 		}
@@ -403,7 +404,7 @@ func (m *mender) fill(c *conversation, t *remainder) {
 				next = m.messages[t.places[seq+1]]
 			}
 			msg = m.again(c, Message{Index: index, Conversation: c.id, Seq: seq, Time: before.Time, Date: before.Date},
-				before.Chain, next, end)
+				isGuess, before.Chain, next, end)
 			m.messages[index] = msg
 		}
 		before = *msg
@@ -435,14 +436,17 @@ func (m *mender) free(index uint64) uint64 {
 }
 
 // again makes up a message, of what the log has of it, or of nothing. Who wrote it the chain can tell.
-func (m *mender) again(c *conversation, msg Message, before Chain, next *Message, end Chain) *Message {
+//
+// If the index is a guess, that entry may have been rejected or sent to another conversation, so its text is used only
+// if the chain confirms it.
+func (m *mender) again(c *conversation, msg Message, isGuess bool, before Chain, next *Message, end Chain) *Message {
 	m.remade = true
 	if msg.Seq <= m.threads[c.id].erased.through { // only the sweep will read it
 		msg.Chain = before.Next(msg.Seq, 0, "")
 		return &msg
 	}
 	said, known := m.left.Said[msg.Index]
-	if known {
+	if known && said.Send.ReplyTo < msg.Seq {
 		msg.Body = said.Send.Body
 		msg.ReplyTo = said.Send.ReplyTo
 		msg.Time = said.Time
@@ -459,7 +463,7 @@ func (m *mender) again(c *conversation, msg Message, before Chain, next *Message
 			ownsDevice := d != nil && d.owner == a
 			fitsNext := next != nil && next.Chain == msg.Chain.Next(next.Seq, next.Author, next.Body)
 			fitsEnd := next == nil && msg.Chain == end
-			if ownsDevice || fitsNext || fitsEnd {
+			if (ownsDevice && !isGuess) || fitsNext || fitsEnd {
 				return &msg
 			}
 		}

@@ -26,7 +26,28 @@ func (g *generator) salvaged(left []row.Row) (*generator, []Lost) {
 		w.put(row.Effect{Op: row.Insert, Row: r})
 	}
 	g.want("load", w.s.Load(w.store.hot()), nil)
+	g.wantNoForeignText(w.store)
 	return &generator{world: w, t: g.t, draw: g.draw, leader: testLeader{w: w, draw: g.draw}}, lost
+}
+
+// wantNoForeignText checks that text taken from the log is restored only to the message it belongs to.
+func (g *generator) wantNoForeignText(salvaged store) {
+	type number struct {
+		in  ConversationID
+		seq uint64
+	}
+	original := map[number]Message{}
+	for _, r := range g.store.rows(messageTable) {
+		msg, _ := MessageOf(r)
+		original[number{msg.Conversation, msg.Seq}] = msg
+	}
+	for _, r := range salvaged.rows(messageTable) {
+		msg, _ := MessageOf(r)
+		was, ok := original[number{msg.Conversation, msg.Seq}]
+		if ok && !slices.Contains([]string{"", lostBody, was.Body, g.said[was.Index].Send.Body}, msg.Body) {
+			g.t.Fatalf("message %d of conversation %d was %q, and is now %q", msg.Seq, msg.Conversation, was.Body, msg.Body)
+		}
+	}
 }
 
 // wantWholeBack demands that Sound changes nothing in a store without damage, but for some tables. It would give up

@@ -67,6 +67,33 @@ func soundRowsStand(rooms bool) func(*rapid.T) {
 	}
 }
 
+// When nothing records which entry sent a lost message, it must not get the text of another conversation.
+func TestSoundKeepsConversationsApart(t *testing.T) {
+	w := newWorld(t)
+	w.signup("ada", "bob", "eve")
+	left := Remains{Settings: w.s.Settings(), Said: map[uint64]Said{}}
+	for _, cmd := range []Send{{To: "bob", Body: "one"}, {To: "eve", Body: "secret"}, {To: "bob", Body: "two"},
+		{To: "bob", Body: "three"}} {
+		w.must(dev("ada"), cmd)
+		left.Said[w.at.Index] = Said{Device: dev("ada"), Send: cmd}
+	}
+	w.flush()
+	left.Applied = w.at.Index
+	left.Rows = slices.Concat(w.store.rows(accountTable), w.store.rows(deviceTable))
+	for _, r := range w.store.rows(messageTable) {
+		if msg, _ := MessageOf(r); msg.Body == "one" || msg.Body == "three" {
+			left.Rows = append(left.Rows, r)
+		}
+	}
+	rows, _ := Sound(left)
+	var bodies []string
+	for _, r := range stands(t, rows).sorted()[messageTable] {
+		msg, _ := MessageOf(r)
+		bodies = append(bodies, msg.Body)
+	}
+	equal(t, "the salvaged messages", strings.Join(bodies, ", "), "one, "+lostBody+", three")
+}
+
 // spoken is a world in which people have said something, and may leave.
 func spoken(t *rapid.T, leave, rooms bool) (*world, map[uint64]Said) {
 	w := newWorld(t, func(s *Settings) {
