@@ -50,7 +50,7 @@ func TestWallClocksJump(t *testing.T) {
 	w.finish(t)
 }
 
-// What clients see is the same whatever wall clocks show, unless they schedule something.
+// What clients see is the same whatever wall clocks show, unless they schedule something or search by date.
 func TestWallClocksDecideNothing(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
@@ -72,7 +72,7 @@ func TestWallClocksDecideNothing(t *testing.T) {
 	for _, f := range DiskFaults().Faults {                                                                                  // damage strikes bytes, and a date is some
 		without[f.Spec.Kind] = true
 	}
-	byTheDate := []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoLoseRight}
+	byTheDate := []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoLoseRight, "guest"} // guests search by date
 	for seed := range uint64(12) {
 		p := generate(seed, plan.Lite)
 		p.Knobs.SnapshotChunk = 0                  // how many pieces a snapshot has depends on the length of dates
