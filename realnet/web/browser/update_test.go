@@ -65,7 +65,9 @@ func (p *tab) opensEveryPart(text string) {
 		p.sees("[role=option]", "/dm")
 		p.write("textarea", draft)
 	}
-	p.until("[...document.getElementById('on-demand').content.children].every((link) => document.head.querySelector(`[href='${link.getAttribute('href')}']`))")
+	// The app never loads exports.js, which is for the console and for tests.
+	p.until(`[...document.getElementById('on-demand').content.children].map((link) => link.getAttribute('href'))
+		.every((href) => href.endsWith('/shared/exports.js') || document.head.querySelector('[href="' + href + '"]'))`)
 }
 
 // Tabs of 0.3, whose files are in no folders, go through a rolling upgrade behind a proxy. They load their parts during
