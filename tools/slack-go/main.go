@@ -36,7 +36,7 @@ func main() {
 			ok = err == nil // otherwise the event comes again
 		}
 		if ok {
-			socket.Ack(*e.Request)
+			_ = socket.Ack(*e.Request) // an unacknowledged event is delivered again
 		}
 	}
 }
