@@ -108,6 +108,9 @@ func (s *processes) run() error {
 		trouble = s.drill
 	}
 	if err := s.record(func() error { return s.untilAllIsDone(trouble) }); err != nil {
+		if errors.As(err, new(*waitError)) { // a wrong response may explain why the people never finished
+			return errors.Join(err, s.judge(s.ctx))
+		}
 		return err
 	}
 	s.printFigures(counts)
