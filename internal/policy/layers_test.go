@@ -27,6 +27,7 @@ func TestImportsFollowLayers(t *testing.T) {
 
 // The layer check reports planted imports that go up or sideways. The exceptions for tests apply only to tests.
 func TestLayersRejectPlantedImports(t *testing.T) {
+	module, _ := ours(t)
 	for _, c := range []struct {
 		name     string
 		planted  pkg
@@ -43,7 +44,7 @@ func TestLayersRejectPlantedImports(t *testing.T) {
 		{"core/raft", pkg{TestImports: []string{"parley/internal/tier"}}, false},
 		{"realnet", pkg{Imports: []string{"os", "parley/internal/host", "parley/realnet/wire"}}, false},
 	} {
-		if got := layerViolations("parley", c.name, c.planted); (len(got) > 0) != c.rejected {
+		if got := layerViolations(module, c.name, c.planted); (len(got) > 0) != c.rejected {
 			t.Errorf("%s with %+v: got %q, want rejected %t", c.name, c.planted, got, c.rejected)
 		}
 	}
