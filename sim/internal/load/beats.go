@@ -100,7 +100,7 @@ func (p *process) newBeat(current bool) *beat {
 }
 
 func (p *process) sendBeat(c *connection, beat *beat) {
-	if c.beatTicks != 0 {
+	if c.beatTicks != 0 && !p.frameFor(c).moved {
 		p.frameFor(c).beat = beat
 		c.lastBeat = beat
 	}

@@ -52,6 +52,7 @@ type frame struct {
 	beat     *beat
 	ended    bool // it closes the feed, with a reason
 	last     bool // the socket closes after it
+	moved    bool // its empty beat tells the page to reconnect immediately, and no later beat replaces it
 }
 
 type reply struct {
@@ -219,6 +220,7 @@ func (p *process) handOutToClients(out *replica.Output) {
 		case c == nil:
 		case closing.Moved:
 			p.sendBeat(c, &beat{})
+			p.frameFor(c).moved = true
 			p.frameFor(c).last = true
 		case closing.Why == replica.Resume && len(p.byID) > searchingPages:
 			p.frameFor(c).last = true
