@@ -114,7 +114,8 @@ func (w workplace) startControlPlane() {
 	w.await("kubectl get --raw /readyz")
 	const alone = " --kubeconfig=kubeconfig --leader-elect=false --secure-port=0"
 	w.start("kube-controller-manager --node-monitor-grace-period=10m" + alone)
-	w.start("kube-scheduler" + alone)
+	// By default, a pod whose wake-up the scheduler has missed waits five minutes, which is as long as the tests wait.
+	w.start("kube-scheduler --pod-max-in-unschedulable-pods-duration=20s" + alone)
 }
 
 // startKubernetes returns the only node of a new cluster. The control plane, DNS, the Ingress controller and kube-proxy
