@@ -157,13 +157,18 @@ func (m *Machine) timeQuorum() {
 }
 
 // timeFirstResponse notes whether a new leader has waited very long for its voters. They have already saved the term,
-// so that wait measures only the network.
-func (m *Machine) timeFirstResponse(from ID) {
-	if !m.cfg.Adaptive || m.election.transfer || !m.votedBy(from) {
+// so that wait measures only the network. Another server may complete the quorum just before a voter responds.
+func (m *Machine) timeFirstResponse(p *peer) {
+	if !m.cfg.Adaptive || m.election.transfer {
 		return
 	}
-	if wonAt := m.leading.clockAt; m.now-wonAt > longestRoundTrip && m.quorumHeard() == wonAt {
-		m.leading.remote = true
+	l := &m.leading
+	wonAt := l.clockAt
+	if m.now-wonAt > longestRoundTrip && m.quorumHeard() == wonAt {
+		l.waited = true
+	}
+	if l.waited && m.votedBy(p.id) && p.heard == wonAt {
+		l.remote = true
 	}
 }
 
@@ -175,6 +180,7 @@ func (m *Machine) timeFirstResponse(from ID) {
 func (m *Machine) handOverIfRemote(out *Output) {
 	if l := &m.leading; l.remote && m.hard.Commit >= l.first && l.transfer.to == 0 {
 		l.remote = false
+		l.waited = false
 		m.transfer(0, out)
 	}
 }
@@ -330,7 +336,7 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.add(uint64(d.lag.term), uint64(d.lag.commit), uint64(d.lag.since))
 	h.add(uint64(d.stalls.count))
 	h.times(d.stalls.took, d.stalls.at, d.stalls.steadyAt)
-	h.bools(m.leading.transfer.declined, m.leading.remote)
+	h.bools(m.leading.transfer.declined, m.leading.remote, m.leading.waited)
 	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {
 		m.leading.peers[i].latency.hash(h)

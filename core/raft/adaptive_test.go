@@ -265,6 +265,35 @@ func TestUnheardFollowerIsStuck(t *testing.T) {
 	}
 }
 
+// A remote winner hands over whether the first response comes from the server that elected it or from the other one.
+func TestRemoteWinnerHandsOverAfterAnyResponse(t *testing.T) {
+	for _, isVoterFirst := range []bool{true, false} {
+		w := production(3, allAdaptive)
+		remote := w.nodes[0]
+		remote.far = 1200 * time.Millisecond
+		w.cut[[2]ID{2, 3}] = true // so that the others can win only by a transfer
+		w.cut[[2]ID{3, 2}] = true
+		w.crash(w.nodes[1])
+		w.crash(w.nodes[2])
+		w.work(3 * time.Second)
+		w.propose(remote, 1)
+		w.start(w.nodes[1])
+		w.start(w.nodes[2])
+		for remote.m.leading.transfer.to == 0 && w.now < 2*time.Minute {
+			for _, n := range w.nodes[1:] {
+				n.far = 0
+				if remote.m.role == Leader && remote.m.votedBy(n.id) != isVoterFirst {
+					n.far = 100 * time.Millisecond
+				}
+			}
+			w.run(w.now + 10*time.Millisecond)
+		}
+		if remote.m.leading.transfer.to == 0 || w.fail != nil {
+			t.Errorf("voter first: %t; n1 has not begun to hand over: %s; %v", isVoterFirst, w.roles(), w.fail)
+		}
+	}
+}
+
 // A server that wins although it is very far from the others hands over, unless all of them are that far apart.
 func TestRemoteWinnerHandsOver(t *testing.T) {
 	const oneWay = 1200 * time.Millisecond

@@ -26,7 +26,8 @@ type leading struct {
 	transfer transfer
 	timing   timing
 	gray     bool          // the disk hangs, and leadership was offered away
-	remote   bool          // the quorum's first responses were slow, and the handover is still to come
+	waited   bool          // the quorum's first responses were slow
+	remote   bool          // a voter's was too, and the handover is still to come
 	leaveAt  time.Duration // a leader that is to go does not try again to hand over before
 }
 
@@ -237,7 +238,7 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 	p.flow.noteEcho(m.now, msg.Round)
 	m.leading.transfer.noteResponse(msg)
 	m.timeAck(p, msg)
-	m.timeFirstResponse(msg.From)
+	m.timeFirstResponse(p)
 	m.timeQuorum()
 	m.noteSilence(m.now - m.quorumHeard())
 	p.heard = m.now
