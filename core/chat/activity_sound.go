@@ -36,9 +36,10 @@ func (m *mender) activities(rows []row.Row) {
 	}
 }
 
-// standing gives the message of an entry if its conversation stands, or else nil.
+// standing gives the message of an entry if its conversation stands, or else nil. It ignores guessed indexes, because
+// a row that names such an entry may belong to a message in another conversation.
 func (m *mender) standing(index uint64) *Message {
-	if msg := m.messages[index]; msg != nil && m.s.threadOf(msg.Conversation) != nil {
+	if msg := m.messages[index]; msg != nil && !m.guessed[index] && m.s.threadOf(msg.Conversation) != nil {
 		return msg
 	}
 	return nil

@@ -151,7 +151,7 @@ func Reached(rows []row.Row) (at uint64) {
 // gathered sorts the remains, and notes what they say of conversations.
 func gathered(left Remains) *mender {
 	m := &mender{s: New(left.Settings), left: left, threads: map[ConversationID]*remainder{},
-		messages: map[uint64]*Message{}, made: map[uint64]bool{},
+		messages: map[uint64]*Message{}, made: map[uint64]bool{}, guessed: map[uint64]bool{},
 		feeds: map[UID]map[uint64]row.Row{}, by: map[*row.Table][]row.Row{}}
 	for _, r := range left.Rows {
 		m.by[r.Table] = append(m.by[r.Table], r)
@@ -181,6 +181,7 @@ type mender struct {
 	broken   []*account // whose feeds are not whole
 	cold     []row.Row
 	made     map[uint64]bool // the entries that made messages, as far as anything says so
+	guessed  map[uint64]bool // the indexes that were made up for messages whose entries nothing records
 	lastFile uint64          // the last entry that has changed a file
 	remade   bool            // some message had lost its row
 }
@@ -392,9 +393,9 @@ func (m *mender) fill(c *conversation, t *remainder) {
 	}
 	for seq := swept + 1; seq <= t.last; seq++ {
 		index := t.places[seq]
-		isGuess := index == 0
-		if isGuess {
+		if index == 0 {
 			index = m.free(max(before.Index, uint64(c.id)))
+			m.guessed[index] = true
 			m.note(t, seq, index)
 		}
 		msg := m.messages[index]
@@ -404,7 +405,7 @@ func (m *mender) fill(c *conversation, t *remainder) {
 				next = m.messages[t.places[seq+1]]
 			}
 			msg = m.again(c, Message{Index: index, Conversation: c.id, Seq: seq, Time: before.Time, Date: before.Date},
-				isGuess, before.Chain, next, end)
+				before.Chain, next, end)
 			m.messages[index] = msg
 		}
 		before = *msg
@@ -437,21 +438,24 @@ func (m *mender) free(index uint64) uint64 {
 
 // again makes up a message, of what the log has of it, or of nothing. Who wrote it the chain can tell.
 //
-// If the index is a guess, that entry may have been rejected or sent to another conversation, so its text is used only
-// if the chain confirms it.
-func (m *mender) again(c *conversation, msg Message, isGuess bool, before Chain, next *Message, end Chain) *Message {
+// If the index is a guess, that entry may have been rejected or sent to another conversation, so only its text is used,
+// and only if the chain confirms it.
+func (m *mender) again(c *conversation, msg Message, before Chain, next *Message, end Chain) *Message {
 	m.remade = true
 	if msg.Seq <= m.threads[c.id].erased.through { // only the sweep will read it
 		msg.Chain = before.Next(msg.Seq, 0, "")
 		return &msg
 	}
 	said, known := m.left.Said[msg.Index]
-	if known && said.Send.ReplyTo < msg.Seq {
-		msg.Body = said.Send.Body
+	isGuess := m.guessed[msg.Index]
+	if known && !isGuess {
 		msg.ReplyTo = said.Send.ReplyTo
 		msg.Time = said.Time
 		msg.Date = said.Date
 		msg.Placement = said.Send.Placement
+	}
+	if known {
+		msg.Body = said.Send.Body
 		authors := c.members[:]
 		if IsRoom(authors[0].name) || IsGroup(authors[0].name) {
 			authors = m.s.accounts

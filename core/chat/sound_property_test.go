@@ -47,6 +47,9 @@ func (g *generator) wantNoForeignText(salvaged store) {
 		if ok && !slices.Contains([]string{"", lostBody, was.Body, g.said[was.Index].Send.Body}, msg.Body) {
 			g.t.Fatalf("message %d of conversation %d was %q, and is now %q", msg.Seq, msg.Conversation, was.Body, msg.Body)
 		}
+		if ok && msg.ReplyTo != 0 {
+			g.want("the message that a salvaged message replies to", msg.ReplyTo, was.ReplyTo)
+		}
 	}
 }
 

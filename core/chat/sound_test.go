@@ -75,7 +75,7 @@ func TestSoundKeepsConversationsApart(t *testing.T) {
 	for _, cmd := range []Send{{To: "bob", Body: "one"}, {To: "eve", Body: "secret"}, {To: "bob", Body: "two"},
 		{To: "bob", Body: "three"}} {
 		w.must(dev("ada"), cmd)
-		left.Said[w.at.Index] = Said{Device: dev("ada"), Send: cmd}
+		left.Said[w.at.Index] = Said{Device: dev("ada"), Send: cmd, Date: -1}
 	}
 	w.flush()
 	left.Applied = w.at.Index
@@ -90,6 +90,7 @@ func TestSoundKeepsConversationsApart(t *testing.T) {
 	for _, r := range stands(t, rows).sorted()[messageTable] {
 		msg, _ := MessageOf(r)
 		bodies = append(bodies, msg.Body)
+		equal(t, "the date comes from the log", msg.Date == -1, false)
 	}
 	equal(t, "the salvaged messages", strings.Join(bodies, ", "), "one, "+lostBody+", three")
 }
