@@ -156,8 +156,8 @@ func (m *Machine) timeQuorum() {
 	}
 }
 
-// timeFirstResponse notes whether a new leader has waited very long for its voters. They have already saved the term,
-// so that wait measures only the network. Another server may complete the quorum just before a voter responds.
+// timeFirstResponse notes whether a new leader has waited very long for the servers that elected it. They have already
+// saved the term, so that wait measures only the network. Another server may complete the quorum a moment earlier.
 func (m *Machine) timeFirstResponse(p *peer) {
 	if !m.cfg.Adaptive || m.election.transfer {
 		return
@@ -167,7 +167,8 @@ func (m *Machine) timeFirstResponse(p *peer) {
 	if m.now-wonAt > longestRoundTrip && m.quorumHeard() == wonAt {
 		l.waited = true
 	}
-	if l.waited && m.votedBy(p.id) && p.heard == wonAt {
+	isRecent := m.now-wonAt < longestQuorumWait*m.cfg.Base // a later first response ends an outage
+	if l.waited && isRecent && m.votedBy(p.id) && p.heard == wonAt {
 		l.remote = true
 	}
 }

@@ -27,7 +27,7 @@ type leading struct {
 	timing   timing
 	gray     bool          // the disk hangs, and leadership was offered away
 	waited   bool          // the quorum's first responses were slow
-	remote   bool          // a voter's was too, and the handover is still to come
+	remote   bool          // so was that of a server that elected it, and the handover is still to come
 	leaveAt  time.Duration // a leader that is to go does not try again to hand over before
 }
 

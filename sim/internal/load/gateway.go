@@ -52,7 +52,7 @@ type frame struct {
 	beat     *beat
 	ended    bool // it closes the feed, with a reason
 	last     bool // the socket closes after it
-	moved    bool // its empty beat tells the page to reconnect immediately, and no later beat replaces it
+	moved    bool // its empty heartbeat tells the page to reconnect immediately, and no later one replaces it
 }
 
 type reply struct {
