@@ -135,6 +135,7 @@ func TestDevOutlivesItsChildren(t *testing.T) {
 		realnettest.Until(t, "the admin socket", func() bool { return adminsocket.IsOpen(t.Context(), s.Dirs[i]) })
 	}
 	d := startDev(t, filepath.Dir(s.Dirs[0]), s.Addresses)
+	d.AwaitText("chat with  parley")
 	realnettest.Until(t, "n3 to start", func() bool { return startedAs.MatchString(d.Log.String()) })
 	pid, err := strconv.Atoi(startedAs.FindStringSubmatch(d.Log.String())[2])
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -34,6 +35,16 @@ type child struct {
 	listening chan struct{} // closed when it said so
 	done      chan struct{} // closed when it has ended, and err says how
 	err       error
+}
+
+// failedToStart is for a child that has exited.
+func (c *child) failedToStart() bool {
+	select {
+	case <-c.listening:
+		return false
+	default:
+		return true
+	}
 }
 
 func (d *dev) startChild(dir, name string, flags []string) error {
@@ -119,7 +130,7 @@ func (d *dev) watch(ctx context.Context, ready string) error {
 		}
 	}
 	d.stop()
-	if d.adopted {
+	if d.adopted && !slices.ContainsFunc(d.children, (*child).failedToStart) {
 		<-ctx.Done() // they still need the web app's shared address
 		return nil
 	}
