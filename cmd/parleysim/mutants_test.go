@@ -108,6 +108,34 @@ func TestTheSuiteIsWellFormed(t *testing.T) {
 	}
 }
 
+// Each fallback test exists in the packages that are tested for it. Otherwise go test would run nothing and pass.
+func TestFallbacksExist(t *testing.T) {
+	all, err := loadMutants("../../sim/mutants", parseMutant)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range all {
+		m := &all[i]
+		for name := range strings.FieldsSeq(strings.ReplaceAll(m.fallback, ",", " ")) {
+			if !slices.ContainsFunc(m.testArgs(), func(dir string) bool { return definesTest(t, dir, name) }) {
+				t.Errorf("%s: %s is not in %v: name its package in the field tests", m.id, name, m.testArgs())
+			}
+		}
+	}
+}
+
+func definesTest(t *testing.T, dir, name string) bool {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join("../..", dir, "*_test.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.ContainsFunc(files, func(file string) bool {
+		source, err := os.ReadFile(file)
+		return err == nil && strings.Contains(string(source), "func "+name+"(")
+	})
+}
+
 // All planted bugs apply to the code as it is. Otherwise a change would break them unnoticed until the night.
 func TestPatchesApply(t *testing.T) {
 	git := tier.Tool(t, "git")
