@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -275,17 +276,18 @@ func TestReleasedBackup(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.NightlyUnlessNewest(t)
 		r.promised(t, dataOpens)
-		whole := func(what, out string) {
+		whole := func(what, out string, mayHaveNotices bool) {
 			t.Helper()
 			for _, want := range r.backupRows {
-				if !strings.Contains(out, " "+want+",") {
+				hasNotices := mayHaveNotices && messageRows(" "+want) > 0 && messageRows(out) > messageRows(" "+want)
+				if !strings.Contains(out, " "+want+",") && !hasNotices {
 					t.Errorf("%s: want %q in\n%s", what, want, out)
 				}
 			}
 		}
 		backup := filepath.Join(r.unpack(t), "backup.parley")
 		out := today.operate(t, "backup", "verify", backup)
-		whole("the backup", out)
+		whole("the backup", out, false)
 		if !strings.Contains(out, "verified") {
 			t.Errorf("the backup is not verified:\n%s", out)
 		}
@@ -298,6 +300,17 @@ func TestReleasedBackup(t *testing.T) {
 		for i := range s.Dirs {
 			s.Stop(i, syscall.SIGTERM)
 		}
-		whole("the new cluster's backup", today.operate(t, "backup", "create", backup+".again", "--data", s.Dirs[0]))
+		// Scheduled items follow the real date. The cluster holds those that are due, and sends their authors a notice.
+		hasScheduled := strings.Contains(out, " scheduled ")
+		out = today.operate(t, "backup", "create", backup+".again", "--data", s.Dirs[0])
+		whole("the new cluster's backup", out, hasScheduled)
 	})
+}
+
+// messageRows returns the number of messages in a list of row counts, or 0.
+func messageRows(counts string) int {
+	_, rest, _ := strings.Cut(counts, " message ")
+	digits, _, _ := strings.Cut(rest, ",")
+	n, _ := strconv.Atoi(digits) // 0 after an error
+	return n
 }
