@@ -41,6 +41,7 @@ func TestLayoutIsErased(t *testing.T) {
 		g.carry(Send{To: "#fire", Body: "a\nb"}, 2, OK)
 		g.flush()
 		equal(t, "rows before", len(g.store.rows(layoutTable)), 1)
+		equal(t, "the first line of the attachments", LayoutOf(g.store.rows(layoutTable)[0]).AttachmentsLine, 2)
 		if eraseAuthor {
 			g.operated(EraseUser{"digest", bot}, OK)
 		} else {
