@@ -292,6 +292,7 @@ func TestReleasedBackup(t *testing.T) {
 			t.Errorf("the backup is not verified:\n%s", out)
 		}
 		s := found(t, today, 3, "backup restore "+backup)
+		whole("the restored server", today.operate(t, "backup", "create", backup+".restored", "--data", s.Dirs[0]), false)
 		s.startAll(today)
 		s.level(today, 3)
 		if s.accounts() != r.accounts {
