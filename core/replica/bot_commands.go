@@ -20,6 +20,9 @@ func (q Post) needsNoRead(m *Machine) bool {
 	if q.Command == nil || q.CheckOnly || m.chat.Level() < chat.Upkeep {
 		return false
 	}
+	if m.knowsSafeguards() && m.chat.Level() < chat.LevelOf(q.Command) { // the level may have been raised elsewhere
+		return false
+	}
 	known, stored := m.chat.Posted(q.Hash, q.Key)
 	return known.Code == chat.OK && stored == 0
 }

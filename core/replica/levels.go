@@ -84,6 +84,9 @@ func (m *Machine) knowsUpkeep() bool { return m.levels.of(m.cfg.Raft.ID) >= chat
 // knowsEveryday is the same for level Everyday.
 func (m *Machine) knowsEveryday() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Everyday }
 
+// knowsSafeguards is the same for level Safeguards.
+func (m *Machine) knowsSafeguards() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Safeguards }
+
 // mayOpen refuses data of a later version, before anything is done with it.
 func (m *Machine) mayOpen(rec *Recovered) error {
 	level := chat.StoredLevel(rec.Hot)
@@ -203,11 +206,16 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 		return false // operate looks again, once the state is known to be the present one
 	}
 	if (c.Command != nil && level > lastOnDemand) || chat.InfoOf(c.Command).Background {
-		// Only a leader that has applied its log knows that the level is missing.
-		if m.leads() && m.ready {
+		// Only a leader that has applied its log, and has not been deposed, knows that the level is missing.
+		switch {
+		case !m.leads() || !m.ready:
+			return false
+		case m.knowsSafeguards():
+			m.confirm(m.now, waiting{call: *c, until: m.now + m.cfg.HoldCalls}, string(OlderServer))
+		default:
 			m.refuseBelow(level, c, out)
 		}
-		return m.leads() && m.ready
+		return true
 	}
 	if c.Command != nil && m.role.Leader == 0 && m.knowsTeams() {
 		// This server may be cut off, and the level in force elsewhere. The command waits for a leader like any other,
@@ -225,6 +233,16 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	}
 	m.refuseFor(c, Busy, busyAfter, out)
 	return true
+}
+
+// recheckLevel continues with a command whose level was missing, once a read index has confirmed that the state is
+// current.
+func (m *Machine) recheckLevel(now time.Duration, w *waiting, out *Output) {
+	if level := needs(&w.call); m.leads() && level > m.chat.Level() {
+		m.refuseBelow(level, &w.call, out)
+		return
+	}
+	m.admit(now, held{call: w.call, until: w.until}, out)
 }
 
 // refuseBelow answers a call whose level is not in force, and that must not raise it, because that cannot be undone: a

@@ -54,12 +54,16 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 // confirmed goes on once a read index says that this state is not an old one.
 func (m *Machine) confirmed(now time.Duration, w waiting, refusal string, out *Output) {
 	c := &w.call
+	if refusal == string(OlderServer) {
+		m.recheckLevel(now, &w, out)
+		return
+	}
 	if refusal == string(WrongEpoch) {
 		if m.refuseLost(c, true, out) || m.lacks(c, out) {
 			return
 		}
 		// The command may have been applied meanwhile. A second entry would put its text back into the log, even after an erasure.
-		if r, ok := m.known(&w); ok && m.levels.of(m.cfg.Raft.ID) >= chat.Safeguards {
+		if r, ok := m.known(&w); ok && m.knowsSafeguards() {
 			m.reply(c, r, out)
 		} else {
 			m.identify(now, &w, out)

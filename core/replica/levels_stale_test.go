@@ -1,0 +1,76 @@
+package replica_test
+
+import (
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+)
+
+// A leader that was frozen during an upgrade must not report that the new level is missing, because clients treat that
+// error as final.
+func TestDeposedLeaderDoesNotReportMissingLevel(t *testing.T) {
+	emoji := chat.RemoveEmoji{Name: "party"}
+	for name, prepare := range map[string]func(*replica.Call){
+		"command of a device": func(call *replica.Call) {
+			call.DSeq = 2
+			call.Through = 1
+			call.Command = emoji
+		},
+		"command of a bot": func(call *replica.Call) {
+			*call = replica.Call{Conn: 9, ID: 1, Query: replica.Post{Hash: hookHash, Key: chat.PostKey{1}, Command: emoji}}
+		},
+		"command of an operator": func(call *replica.Call) {
+			*call = replica.Call{Conn: 9, ID: 1, Query: replica.Operate{Command: emoji}}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newTrio(t, 0)
+			people := c.signup(1)
+			frozen := people.leader
+			for id := range raft.ID(3) {
+				c.tell(id+1, chat.NewestLevel)
+			}
+			c.shellAsks(frozen, replica.Require{Level: chat.Upkeep})
+			c.wait(time.Second)
+			c.shellAsks(frozen, replica.Operate{Command: chat.CreateBot{Name: "ci", Hash: hookHash}})
+			frozenAt := c.now
+			c.upgradeWithout(frozen)
+
+			call := people.calls[0]
+			prepare(&call)
+			var out replica.Output
+			c.machines[frozen].Step(frozenAt, replica.Calls{List: []replica.Call{call}}, &out) // its clock stood still
+			replies := out.Replies
+			c.loses = nil
+			for i := 0; len(replies) == 0 && i < 3000; i++ {
+				c.now += 5 * time.Millisecond
+				c.step(i%3, replica.Tick{})
+				replies = c.replies
+			}
+			if len(replies) != 1 || replies[0].Code == string(replica.OlderServer) {
+				t.Errorf("replies: %+v", replies)
+			}
+		})
+	}
+}
+
+// upgradeWithout lets the other two replicas elect a leader and raise the level to the newest.
+func (c *trio) upgradeWithout(frozen int) {
+	c.b.Helper()
+	c.loses = func(m *replica.PeerMessage) bool { return int(m.To) == frozen+1 }
+	other := (frozen + 1) % 3
+	for range 1000 {
+		c.now += 10 * time.Millisecond
+		c.step(other, replica.Tick{})
+		c.step((frozen+2)%3, replica.Tick{})
+		c.step(other, replica.Calls{List: []replica.Call{{Conn: 99, ID: uint64(c.now),
+			Query: replica.Require{Level: chat.NewestLevel}}}})
+		if len(c.replies) == 1 && c.replies[0].Code == "" {
+			return
+		}
+	}
+	c.b.Fatal("the level was not raised")
+}
