@@ -108,6 +108,16 @@ func TestScheduledItemFollowsItsUserGroup(t *testing.T) {
 	}
 }
 
+// A reminder for a room follows a renamed user group, as a scheduled message does.
+func TestReminderFollowsItsUserGroup(t *testing.T) {
+	w := withSchedules(t)
+	w.userGroup("pager", "bob")
+	id := w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "@pager go"})
+	w.operated(ChangeUserGroup{Op: RenameUserGroup, Name: "pager", NewName: "oncall"}, OK)
+	w.fire(id)
+	equal(t, "mentions", w.summary("bob", ops).Mentions, 1)
+}
+
 // If a text cannot follow its user group, the writer is told immediately.
 func TestScheduledItemLosesItsUserGroup(t *testing.T) {
 	w := withSchedules(t, "max-body", "12")

@@ -1,6 +1,7 @@
 package replica_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -63,4 +64,23 @@ func TestAnswerFromALaterSnapshotIsIgnored(t *testing.T) {
 	clear(answer.Rows.Sets)
 	a.step(answer)
 	a.wantNotified("")
+}
+
+// If a feed's event refers to a message that the store has lost, the replica stops instead of pushing an empty message.
+func TestFeedStopsAtMissingMessage(t *testing.T) {
+	a := start(t, nil)
+	ada := a.signup(1, "ada")
+	a.do(ada, chat.Send{To: "ada", Body: "lost"})
+	a.settle()
+	var held []replica.Fetch
+	a.held = &held
+	a.step(replica.Attach{Conn: 5, Sub: 1, Device: ada.dev, Token: ada.tok})
+	a.held = nil
+	messages := a.perform(&replica.Output{Fetches: held})[0].(replica.Fetched)
+	clear(messages.Rows.Sets)
+	var out replica.Output
+	a.m.Step(a.now, messages, &out)
+	if len(out.Pushes) != 0 || !strings.Contains(out.Fatal, "a message that is not there") {
+		t.Errorf("%d pushes, and the fatal error is %q", len(out.Pushes), out.Fatal)
+	}
 }
