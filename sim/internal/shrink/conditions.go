@@ -32,8 +32,12 @@ func (s *shrinker) resetKnobs() {
 	for n := 0; n < s.plan().Spares; n++ {
 		s.reset(func(p *plan.Plan) { p.Spares = n })
 	}
+	plain := plan.PlainKnobs()
+	if s.plan().Has(plan.OldImage) { // without a survey, that fault may roll back a majority, which no seed does
+		plain.SurveyWait = s.plan().Knobs.SurveyWait
+	}
 	all := *s.plan()
-	all.Knobs = plan.PlainKnobs()
+	all.Knobs = plain
 	all.Network = plan.PlainNetwork()
 	all.Multi = false
 	all.Password = false
@@ -44,7 +48,7 @@ func (s *shrinker) resetKnobs() {
 		s.reset(func(p *plan.Plan) { p.Password = false })
 		s.reset(func(p *plan.Plan) { p.Older = nil })
 		resetFields(s, func(p *plan.Plan) *plan.Network { return &p.Network }, plan.PlainNetwork())
-		resetFields(s, func(p *plan.Plan) *plan.Knobs { return &p.Knobs }, plan.PlainKnobs())
+		resetFields(s, func(p *plan.Plan) *plan.Knobs { return &p.Knobs }, plain)
 		resetFields(s, func(p *plan.Plan) *chat.Sizes { return &p.Knobs.Sizes }, chat.Sizes{})
 	}
 }

@@ -80,6 +80,27 @@ func TestAPlantedBugIsMadeSmall(t *testing.T) {
 	}
 }
 
+// Shrinking must not let a rollback strike a majority, because the plan would then fail without any bug.
+func TestRollbackStaysLimitedToAMinority(t *testing.T) {
+	p := simtest.Calm(3)
+	p.Knobs.SurveyWait = plan.Span(200 * time.Millisecond)
+	p.Faults = []plan.Fault{{ID: 1, At: p.Chaos / 2, Kind: plan.OldImage, On: "n1"}}
+	s := search(p)
+	s.Try = func(trials []Candidate, _ func(result.Result) bool) (out []result.Result) {
+		for _, trial := range trials {
+			r := result.Result{Plan: trial.Plan}
+			if trial.Plan.Has(plan.OldImage) {
+				r.Failure = &result.Failure{Checker: "crash"}
+			}
+			out = append(out, r)
+		}
+		return out
+	}
+	if shrunk := s.Run().Now.Plan; shrunk.Knobs.SurveyWait == 0 || shrunk.Voters != 1 {
+		t.Errorf("want one voter and a survey:\n%s", shrunk.Encode())
+	}
+}
+
 // The search ends where the caller wants it to, with what it has.
 func TestAMinimizerCanBeStopped(t *testing.T) {
 	p := simtest.Planted()
