@@ -147,42 +147,13 @@ func (m *Machine) timeVote(msg *Message) {
 	}
 }
 
-// timeQuorum measures a leader's wait for its quorum. A wait that outlasts the timeout counts as the timeout.
-func (m *Machine) timeQuorum() {
+// timeQuorum measures a leader's wait for its quorum when that wait has ended or expired. Measuring it earlier would
+// let a minority's responses keep extending the timeout. A wait that outlasts the timeout counts as the timeout.
+func (m *Machine) timeQuorum(lastHeard time.Duration) {
 	if m.cfg.Adaptive {
-		silence := m.now - m.quorumHeard()
+		silence := m.now - lastHeard
 		m.delays.quorum.note(m.now, min(silence, m.quorumPatience()))
 		m.ignoreOutage(silence)
-	}
-}
-
-// timeFirstResponse notes whether a new leader has waited very long for the servers that elected it. They have already
-// saved the term, so that wait measures only the network. Another server may complete the quorum a moment earlier.
-func (m *Machine) timeFirstResponse(p *peer) {
-	if !m.cfg.Adaptive || m.election.transfer {
-		return
-	}
-	l := &m.leading
-	wonAt := l.clockAt
-	if m.now-wonAt > longestRoundTrip && m.quorumHeard() == wonAt {
-		l.waited = true
-	}
-	isRecent := m.now-wonAt < longestQuorumWait*m.cfg.Base // a later first response ends an outage
-	if l.waited && isRecent && m.votedBy(p.id) && p.heard == wonAt {
-		l.remote = true
-	}
-}
-
-// handOverIfRemote offers leadership to another voter if this leader is very far from its quorum. Such a server can win
-// because it has the longest log, and adaptive timeouts would then keep it in office.
-//
-// Heavy packet loss, or links that are all this slow, can cause a needless handover. A leader that was chosen by a
-// transfer stays, so leadership doesn't keep moving.
-func (m *Machine) handOverIfRemote(out *Output) {
-	if l := &m.leading; l.remote && m.hard.Commit >= l.first && l.transfer.to == 0 {
-		l.remote = false
-		l.waited = false
-		m.transfer(0, out)
 	}
 }
 
@@ -219,7 +190,8 @@ func (m *Machine) timeAck(p *peer, msg *Message) {
 
 // transferWait is how long a successor has to catch up, and then again to start its campaign.
 func (m *Machine) transferWait(to ID) time.Duration {
-	return min(max(m.cfg.Base, 2*m.peer(to).latency.estimate(m.now)), longestSaveWait*m.cfg.Base)
+	latency := max(m.peer(to).latency.estimate(m.now), m.leading.distance.slowTrip)
+	return min(max(m.cfg.Base, 2*latency), longestSaveWait*m.cfg.Base)
 }
 
 // watchCampaign follows a TimeoutNow to a slow successor with a read round. Only a successor that
@@ -337,7 +309,8 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.add(uint64(d.lag.term), uint64(d.lag.commit), uint64(d.lag.since))
 	h.add(uint64(d.stalls.count))
 	h.times(d.stalls.took, d.stalls.at, d.stalls.steadyAt)
-	h.bools(m.leading.transfer.declined, m.leading.remote, m.leading.waited)
+	h.bools(m.leading.transfer.declined)
+	m.leading.distance.hash(h)
 	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {
 		m.leading.peers[i].latency.hash(h)

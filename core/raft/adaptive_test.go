@@ -265,6 +265,29 @@ func TestUnheardFollowerIsStuck(t *testing.T) {
 	}
 }
 
+// Responses from a minority don't extend the time for which a leader waits for its quorum.
+func TestMinorityDoesNotExtendQuorumWait(t *testing.T) {
+	w := newWorld(3, 5)
+	w.calm = true
+	w.production = true
+	w.adaptive = allAdaptive
+	for _, n := range w.nodes {
+		w.start(n)
+	}
+	w.run(time.Second)
+	leader := w.nodes[0]
+	if w.leader() != leader {
+		t.Fatalf("n1 has not won: %s", w.roles())
+	}
+	for _, n := range w.nodes[2:] {
+		n.paused = never
+	}
+	w.run(w.now + 2*time.Second)
+	if leader.m.role == Leader || w.fail != nil {
+		t.Errorf("n1 should have stepped down: %s; %v", w.roles(), w.fail)
+	}
+}
+
 // A remote winner hands over whether the first response comes from the server that elected it or from the other one.
 func TestRemoteWinnerHandsOverAfterAnyResponse(t *testing.T) {
 	for _, isVoterFirst := range []bool{true, false} {
@@ -290,6 +313,43 @@ func TestRemoteWinnerHandsOverAfterAnyResponse(t *testing.T) {
 		}
 		if remote.m.leading.transfer.to == 0 || w.fail != nil {
 			t.Errorf("voter first: %t; n1 has not begun to hand over: %s; %v", isVoterFirst, w.roles(), w.fail)
+		}
+	}
+}
+
+// A leader whose links slow down gradually hands over, even if it was chosen by a transfer. If all links slow down, its
+// successor stays.
+func TestLeaderHandsOverWhenItBecomesRemote(t *testing.T) {
+	for _, isOnlyLeaderFar := range []bool{true, false} {
+		w := production(3, allAdaptive)
+		w.step(w.nodes[0], Transfer{To: 2})
+		w.work(3 * time.Second)
+		first := w.leader()
+		if first != w.nodes[1] {
+			t.Fatalf("n2 has not taken over: %s", w.roles())
+		}
+		slowDown := func(oneWay time.Duration) {
+			if isOnlyLeaderFar {
+				first.far = oneWay
+			} else {
+				w.distance = oneWay
+			}
+		}
+		term := w.savedTerm()
+		for oneWay := time.Duration(0); oneWay < 1500*time.Millisecond; oneWay += 25 * time.Millisecond {
+			slowDown(oneWay)
+			w.work(time.Second)
+			if oneWay < 950*time.Millisecond && w.savedTerm() != term {
+				t.Fatalf("an election at %v one way: %s", oneWay, w.roles())
+			}
+		}
+		w.work(time.Minute)
+		if isOnlyLeaderFar && w.leader() == first {
+			t.Errorf("a nearby server should lead: %s", w.roles())
+		}
+		if committed, elections := w.work(2 * time.Minute); committed < 110 || elections > 0 || w.fail != nil {
+			t.Errorf("only the leader is far: %t; %d commits and %d elections in two minutes; %v",
+				isOnlyLeaderFar, committed, elections, w.fail)
 		}
 	}
 }

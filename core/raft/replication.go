@@ -25,9 +25,8 @@ type leading struct {
 	roundAt  time.Duration // the next round begins then at the latest; 0: no read hurries it
 	transfer transfer
 	timing   timing
+	distance distance
 	gray     bool          // the disk hangs, and leadership was offered away
-	waited   bool          // the quorum's first responses were slow
-	remote   bool          // so was that of a server that elected it, and the handover is still to come
 	leaveAt  time.Duration // a leader that is to go does not try again to hand over before
 }
 
@@ -69,7 +68,7 @@ func (m *Machine) lead() {
 	m.election.contact = false
 	l := &m.leading
 	*l = leading{peers: l.peers, reads: l.reads[:0], first: m.log.last.Index + 1,
-		clock: m.log.last.Time, clockAt: m.now}
+		clock: m.log.last.Time, clockAt: m.now, distance: m.initialDistance()}
 	for i := range l.peers {
 		l.peers[i] = peer{id: l.peers[i].id, next: l.first, heard: m.now, sent: m.now}
 	}
@@ -125,7 +124,7 @@ func (m *Machine) propose(data [][]byte) Placed {
 // tickLeader does what a leader does by the clock.
 func (m *Machine) tickLeader(out *Output) {
 	if m.now >= m.quorumHeard()+m.quorumPatience() {
-		m.timeQuorum()
+		m.timeQuorum(m.quorumHeard())
 		m.follow(m.hard.Term, 0, out) // check-quorum (Raft dissertation §6.2)
 		return
 	}
@@ -238,10 +237,12 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 	p.flow.noteEcho(m.now, msg.Round)
 	m.leading.transfer.noteResponse(msg)
 	m.timeAck(p, msg)
-	m.timeFirstResponse(p)
-	m.timeQuorum()
-	m.noteSilence(m.now - m.quorumHeard())
+	lastHeard := m.quorumHeard()
 	p.heard = m.now
+	if m.cfg.Adaptive && m.quorumHeard() > lastHeard {
+		m.timeQuorum(lastHeard)
+	}
+	m.noteSilence(m.now - lastHeard)
 	p.echo = max(p.echo, msg.Round)
 	p.full = msg.Full
 	if msg.Reject {
