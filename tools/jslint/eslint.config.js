@@ -12,5 +12,5 @@ export default [
   { files: ['realnet/web/page/start.js'], languageOptions: { sourceType: 'script', ecmaVersion: 2017 }, rules: { 'no-unused-vars': ['error', { caughtErrorsIgnorePattern: '^_' }] } },
   { files: ['realnet/web/page/chat/update.js'], languageOptions: { globals: { Start: 'readonly' } } },
   { files: ['realnet/web/page/net/outbox.js'], languageOptions: { sourceType: 'script' } },
-  { files: ['realnet/web/page/net/{connection,sender}.js', 'realnet/web/page/parts/upload/queue.js'], languageOptions: { globals: { Outbox: 'readonly' } } },
+  { files: ['realnet/web/page/net/{connection,sender,survival}.js', 'realnet/web/page/parts/upload/queue.js'], languageOptions: { globals: { Outbox: 'readonly' } } },
 ];

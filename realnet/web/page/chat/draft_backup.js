@@ -4,8 +4,8 @@
 /** @import { Conversation } from './conversations.js' */
 /** @import { Draft } from './drafts.js' */
 import { position, remember, remembered } from '../lib/state.js';
-import { hasSurvived } from '../net/connection.js';
 import { post, readBox, textsIn } from '../net/sender.js';
+import { hasSurvived } from '../net/survival.js';
 import { NO_CONVERSATION, joined } from './conversations.js';
 import { encodeTargets, hasID, joinDrafts, loadDraft, saveDraft } from './drafts.js';
 

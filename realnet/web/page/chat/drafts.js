@@ -3,8 +3,9 @@
 /** @import { Conversation, Message } from './conversations.js' */
 import { toast } from '../lib/dom.js';
 import { accountKey, emit, on, position, state, store, stored } from '../lib/state.js';
-import { ask, askAhead, askNow, hasSurvived, survivalQuery } from '../net/connection.js';
+import { ask, askAhead, askNow } from '../net/connection.js';
 import { readBox, textsIn } from '../net/sender.js';
+import { hasSurvived, survivalQuery } from '../net/survival.js';
 import { textOf } from './attachments.js';
 import { NO_CONVERSATION, joined, threadMessages } from './conversations.js';
 import { titleOf } from './people.js';

@@ -4,9 +4,9 @@
 /** @import { Conversation } from './conversations.js' */
 import { $, button, confirm, el, reconcile, speak, toast } from '../lib/dom.js';
 import { emit, isRoom, on, state } from '../lib/state.js';
-import { hasSurvived } from '../net/connection.js';
 import { explain } from '../net/refusals.js';
 import { rename, resend, setNotice, textsIn, withdraw } from '../net/sender.js';
+import { hasSurvived } from '../net/survival.js';
 import { joined } from './conversations.js';
 import { titleOf } from './people.js';
 

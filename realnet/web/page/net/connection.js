@@ -561,39 +561,6 @@ export const ask = (query) => repeat(query, (code) => isLoss(code) || isOverload
 export const askNow = (query) => repeat(query, newPatience());
 
 /**
- * @type {Map<string, Promise<boolean>>} the answers of hasSurvived.
- *   They stay true to the end, as a restore or a rollback loads the page anew
- */
-const survivors = new Map();
-
-/** @param {Anchor} at */
-export const survivalQuery = ({ epoch, index, check }) =>
-  /** @type {{whoami: {}}} */ ({ whoami: {}, epoch, anchor: index, check });
-
-/**
- * hasSurvived says whether the cluster still has its log up to a position.
- * If not, the ids and numbers that the page knew there may have gone to other conversations and messages.
- * @param {Anchor} at
- */
-export async function hasSurvived(at) {
-  if (!Outbox.survived(at, state.hello)) return false;
-  if (at.epoch !== state.hello.epoch) at = Outbox.anchorIn(state.hello.epoch, at);
-  const key = JSON.stringify(at);
-  const answer =
-    survivors.get(key) ??
-    ask(survivalQuery(at)).then(
-      () => true,
-      (/** @type {Refusal} */ error) => {
-        if (error.code === 'E_OTHER_HISTORY') return false;
-        survivors.delete(key);
-        throw error;
-      },
-    );
-  survivors.set(key, answer);
-  return answer;
-}
-
-/**
  * @template {keyof Answers} Q
  * @param {Pick<Sent.CallWhat, Q>} query
  * @param {(code: string) => boolean} goOn

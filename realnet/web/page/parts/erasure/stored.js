@@ -7,9 +7,10 @@
 /** @import { Draft } from '../../chat/drafts.js' */
 import { supports } from '../../lib/capabilities.js';
 import { accountKey, on, sleep, state, store, stored } from '../../lib/state.js';
-import { ask, hasSurvived } from '../../net/connection.js';
+import { ask } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { update } from '../../net/sender.js';
+import { hasSurvived } from '../../net/survival.js';
 import { textOf } from '../../chat/attachments.js';
 import { pushedMessage, threadMessages } from '../../chat/conversations.js';
 import { encodeTargets, fetchAgain, hasID } from '../../chat/drafts.js';

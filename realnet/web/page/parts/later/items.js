@@ -5,8 +5,9 @@
 import { supports } from '../../lib/capabilities.js';
 import { toast } from '../../lib/dom.js';
 import { isGroup, isRoom, on, sleep, state } from '../../lib/state.js';
-import { afterRush, ask, hasSurvived } from '../../net/connection.js';
+import { afterRush, ask } from '../../net/connection.js';
 import { aboutMessage, readBox, runNow, update } from '../../net/sender.js';
+import { hasSurvived } from '../../net/survival.js';
 import { askAbout, othersIn } from '../../chat/people.js';
 import { dueText, whenOf, whenText } from './time_field.js';
 
