@@ -157,6 +157,37 @@ func (m *Machine) timeQuorum(lastHeard time.Duration) {
 	}
 }
 
+// timeFirstResponse notes whether a new leader has waited very long for the servers that elected it. They have already
+// saved the term, so that wait measures only the network. Another server may complete the quorum a moment earlier.
+func (m *Machine) timeFirstResponse(p *peer) {
+	if !m.cfg.Adaptive || m.election.transfer {
+		return
+	}
+	l := &m.leading
+	wonAt := l.clockAt
+	if m.now-wonAt > longestRoundTrip && m.quorumHeard() == wonAt {
+		l.waited = true
+	}
+	isRecent := m.now-wonAt < longestQuorumWait*m.cfg.Base // a later first response ends an outage
+	if l.waited && isRecent && m.votedBy(p.id) && p.heard == wonAt {
+		l.remote = true
+	}
+}
+
+// handOverIfRemote offers leadership to another voter if this leader is very far from its quorum. Such a server can win
+// because it has the longest log, and adaptive timeouts would then keep it in office.
+//
+// Heavy packet loss, or links that are all this slow, can cause a needless handover. A leader that was chosen by a
+// transfer stays, so leadership doesn't keep moving. We don't repeat the measurement later in the term, because
+// retransmissions and full links cause equally slow round trips within the supported range.
+func (m *Machine) handOverIfRemote(out *Output) {
+	if l := &m.leading; l.remote && m.hard.Commit >= l.first && l.transfer.to == 0 {
+		l.remote = false
+		l.waited = false
+		m.transfer(0, out)
+	}
+}
+
 // grownQuorumWait is the lower bound of quorumPatience.
 func (m *Machine) grownQuorumWait() time.Duration {
 	return min(3*m.delays.quorum.value(m.now), longestQuorumWait*m.cfg.Base)
@@ -190,8 +221,7 @@ func (m *Machine) timeAck(p *peer, msg *Message) {
 
 // transferWait is how long a successor has to catch up, and then again to start its campaign.
 func (m *Machine) transferWait(to ID) time.Duration {
-	latency := max(m.peer(to).latency.estimate(m.now), m.leading.distance.slowTrip)
-	return min(max(m.cfg.Base, 2*latency), longestSaveWait*m.cfg.Base)
+	return min(max(m.cfg.Base, 2*m.peer(to).latency.estimate(m.now)), longestSaveWait*m.cfg.Base)
 }
 
 // watchCampaign follows a TimeoutNow to a slow successor with a read round. Only a successor that
@@ -309,8 +339,7 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.add(uint64(d.lag.term), uint64(d.lag.commit), uint64(d.lag.since))
 	h.add(uint64(d.stalls.count))
 	h.times(d.stalls.took, d.stalls.at, d.stalls.steadyAt)
-	h.bools(m.leading.transfer.declined)
-	m.leading.distance.hash(h)
+	h.bools(m.leading.transfer.declined, m.leading.remote, m.leading.waited)
 	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {
 		m.leading.peers[i].latency.hash(h)

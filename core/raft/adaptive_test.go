@@ -8,8 +8,10 @@ import (
 const allAdaptive = 1<<16 - 1
 
 // production starts three healthy servers with production's settings, and returns when n1 leads.
-func production(seed uint64, adaptive uint16) *world {
-	w := newWorld(seed, 3)
+func production(seed uint64, adaptive uint16) *world { return productionOf(3, seed, adaptive) }
+
+func productionOf(servers int, seed uint64, adaptive uint16) *world {
+	w := newWorld(seed, servers)
 	w.calm = true
 	w.production = true
 	w.adaptive = adaptive
@@ -265,16 +267,43 @@ func TestUnheardFollowerIsStuck(t *testing.T) {
 	}
 }
 
+// loseAndRetransmit makes each link an ordered stream, on which a lost packet also delays the messages behind it.
+func (w *world) loseAndRetransmit(lossInMille uint64) {
+	blockedUntil := map[[2]ID]time.Duration{}
+	w.linkDelay = func(from, to ID) time.Duration {
+		leaves := w.now
+		for losses := 0; losses < 2 && w.chance(lossInMille); losses++ {
+			leaves += 2*w.distance + 200*time.Millisecond
+		}
+		link := [2]ID{from, to}
+		blockedUntil[link] = max(blockedUntil[link], leaves)
+		return blockedUntil[link] - w.now
+	}
+}
+
+// At the longest supported round trip and the highest supported packet loss, the leader stays for minutes.
+func TestLeaderStaysOnDistantLossyLinks(t *testing.T) {
+	for _, servers := range []int{3, 5} {
+		w := productionOf(servers, 3, allAdaptive)
+		w.distance = 480 * time.Millisecond
+		w.loseAndRetransmit(100)
+		w.work(time.Minute)
+		term := w.savedTerm()
+		for range 1800 { // more messages mean more retransmissions
+			if l := w.leader(); l != nil {
+				w.propose(l, 1)
+			}
+			w.run(w.now + 100*time.Millisecond)
+		}
+		if elections := w.savedTerm() - term; elections > 0 || w.committed() < 1800 || w.fail != nil {
+			t.Errorf("%d servers: %d commits and %d elections; %v", servers, w.committed(), elections, w.fail)
+		}
+	}
+}
+
 // Responses from a minority don't extend the time for which a leader waits for its quorum.
 func TestMinorityDoesNotExtendQuorumWait(t *testing.T) {
-	w := newWorld(3, 5)
-	w.calm = true
-	w.production = true
-	w.adaptive = allAdaptive
-	for _, n := range w.nodes {
-		w.start(n)
-	}
-	w.run(time.Second)
+	w := productionOf(5, 3, allAdaptive)
 	leader := w.nodes[0]
 	if w.leader() != leader {
 		t.Fatalf("n1 has not won: %s", w.roles())
@@ -313,43 +342,6 @@ func TestRemoteWinnerHandsOverAfterAnyResponse(t *testing.T) {
 		}
 		if remote.m.leading.transfer.to == 0 || w.fail != nil {
 			t.Errorf("voter first: %t; n1 has not begun to hand over: %s; %v", isVoterFirst, w.roles(), w.fail)
-		}
-	}
-}
-
-// A leader whose links slow down gradually hands over, even if it was chosen by a transfer. If all links slow down, its
-// successor stays.
-func TestLeaderHandsOverWhenItBecomesRemote(t *testing.T) {
-	for _, isOnlyLeaderFar := range []bool{true, false} {
-		w := production(3, allAdaptive)
-		w.step(w.nodes[0], Transfer{To: 2})
-		w.work(3 * time.Second)
-		first := w.leader()
-		if first != w.nodes[1] {
-			t.Fatalf("n2 has not taken over: %s", w.roles())
-		}
-		slowDown := func(oneWay time.Duration) {
-			if isOnlyLeaderFar {
-				first.far = oneWay
-			} else {
-				w.distance = oneWay
-			}
-		}
-		term := w.savedTerm()
-		for oneWay := time.Duration(0); oneWay < 1500*time.Millisecond; oneWay += 25 * time.Millisecond {
-			slowDown(oneWay)
-			w.work(time.Second)
-			if oneWay < 950*time.Millisecond && w.savedTerm() != term {
-				t.Fatalf("an election at %v one way: %s", oneWay, w.roles())
-			}
-		}
-		w.work(time.Minute)
-		if isOnlyLeaderFar && w.leader() == first {
-			t.Errorf("a nearby server should lead: %s", w.roles())
-		}
-		if committed, elections := w.work(2 * time.Minute); committed < 110 || elections > 0 || w.fail != nil {
-			t.Errorf("only the leader is far: %t; %d commits and %d elections in two minutes; %v",
-				isOnlyLeaderFar, committed, elections, w.fail)
 		}
 	}
 }

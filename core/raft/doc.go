@@ -40,7 +40,6 @@
 // show one protocol each, from all sides. save.go is about durability, log.go about the log in
 // memory. check.go has what is always true of one server. patience.go and adaptive.go have the timeouts.
 // flow.go paces appends on thin links, and leader_link.go watches the link from the follower's end.
-// distance.go makes a leader hand over when it is very far from its quorum.
 // machine.go ties them together.
 //
 // Every Step ends in settle, which looks at the state alone and does what follows from it: commit,

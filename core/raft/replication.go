@@ -25,8 +25,9 @@ type leading struct {
 	roundAt  time.Duration // the next round begins then at the latest; 0: no read hurries it
 	transfer transfer
 	timing   timing
-	distance distance
 	gray     bool          // the disk hangs, and leadership was offered away
+	waited   bool          // the quorum's first responses were slow
+	remote   bool          // so was that of a server that elected it, and the handover is still to come
 	leaveAt  time.Duration // a leader that is to go does not try again to hand over before
 }
 
@@ -68,7 +69,7 @@ func (m *Machine) lead() {
 	m.election.contact = false
 	l := &m.leading
 	*l = leading{peers: l.peers, reads: l.reads[:0], first: m.log.last.Index + 1,
-		clock: m.log.last.Time, clockAt: m.now, distance: m.initialDistance()}
+		clock: m.log.last.Time, clockAt: m.now}
 	for i := range l.peers {
 		l.peers[i] = peer{id: l.peers[i].id, next: l.first, heard: m.now, sent: m.now}
 	}
@@ -237,6 +238,7 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 	p.flow.noteEcho(m.now, msg.Round)
 	m.leading.transfer.noteResponse(msg)
 	m.timeAck(p, msg)
+	m.timeFirstResponse(p)
 	lastHeard := m.quorumHeard()
 	p.heard = m.now
 	if m.cfg.Adaptive && m.quorumHeard() > lastHeard {

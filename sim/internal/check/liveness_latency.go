@@ -80,8 +80,7 @@ func (k *Checks) ackTime(s *view.Server, follower raft.ID) time.Duration {
 // transferWait is how long a leader may wait for its successor to catch up, and then again for the
 // successor's campaign.
 func (k *Checks) transferWait(s *view.Server) time.Duration {
-	roundTrip := min(k.facts[s.ID].leading.distance.slowest, timing.LongestSaveWait)
-	return max(timing.ElectionBase, 2*k.ackTime(s, s.Status.Raft.Transfer), 2*roundTrip)
+	return max(timing.ElectionBase, 2*k.ackTime(s, s.Status.Raft.Transfer))
 }
 
 // abandonsSilent demands that a leader does not wait for a successor that has stopped responding, however slow it was.
@@ -122,6 +121,9 @@ func (k *Checks) timeQuorum(step view.Step) {
 				l.quorumAt = a.at
 			}
 		}
+	}
+	if s.Adaptive && was.Kind == raft.Leader && l.quorumAt <= l.wonAt && now-l.wonAt > 2*time.Second {
+		l.remote = true
 	}
 	if was.Kind == raft.Leader || was.Kind == raft.Candidate {
 		l.quorum.note(now, min(now-l.quorumAt, timing.LongestQuorumWait))

@@ -21,6 +21,7 @@ type leaderFacts struct {
 	term     raft.Term // that it leads, or led last
 	first    raft.Index
 	wonAt    time.Duration
+	remote   bool                                // its first quorum took over two seconds, so it may hand over once
 	answers  [plan.MaxMachines + 1]lastAnswer    // by peer, in that term
 	ready    [plan.MaxMachines + 1]time.Duration // by learner: when it said so, if that was its last word
 	transfer raft.ID                             // under way after the last step
@@ -38,7 +39,6 @@ type leaderFacts struct {
 	hang     hangFacts
 	clocks   clockLatency
 	reads    readLatency
-	distance distanceFacts
 
 	// Raft's clock moves only with its own inputs, so it may judge who answers as of the last one.
 	raftAt   time.Duration
@@ -52,7 +52,6 @@ type leaderFacts struct {
 type lastAnswer struct {
 	at      time.Duration
 	saved   raft.Index
-	echo    uint64 // the highest read round
 	full    bool
 	probing bool // it has rejected entries since its last acknowledgement, or its link has broken
 }
@@ -77,7 +76,7 @@ func (k *Checks) hears(step view.Step) {
 		l.term = t
 		l.first = k.facts[s.ID].last + 1
 		l.wonAt = k.w.LocalTime(s)
-		l.distance.won(l.wonAt, l.toldFor == t)
+		l.remote = false
 		l.tried = 0
 		clear(l.acks[:])
 		clear(l.answers[:])
@@ -86,10 +85,8 @@ func (k *Checks) hears(step view.Step) {
 			l.leader = 0 // it has not just failed, or is back
 		}
 	}
-	defer k.timeRequests(s) // the output follows the input
 	if s.Leads() != 0 {
-		defer k.timeAppends(s)
-		defer k.timeEchoes(s)
+		defer k.timeAppends(s) // the output follows the input
 	}
 	if down, ok := in.(replica.PeerDown); ok {
 		l.answers[down.Peer].probing = true
@@ -126,7 +123,6 @@ func (k *Checks) hears(step view.Step) {
 		l.acks[m.From].responded(m, now, silence)
 		a.at = now
 		a.full = m.Full
-		a.echo = max(a.echo, m.Round)
 		if !m.Reject {
 			a.saved = max(a.saved, m.Index)
 			a.probing = false
@@ -198,8 +194,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 		if to == l.leader {
 			why = "that one has just failed as leader"
 		}
-	case l.distance.justifiesHandover():
-		l.distance.slow = 0
+	case l.remote && l.toldFor != l.term:
+		l.remote = false
 	case leaves:
 		why = "that one is to be removed as well"
 	default:
