@@ -210,7 +210,7 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 		switch {
 		case !m.leads() || !m.ready:
 			return false
-		case m.knowsSafeguards():
+		case m.knowsSafeguards() && chat.InfoOf(c.Command).From.Any(chat.FromClients):
 			m.confirm(m.now, waiting{call: *c, until: m.now + m.cfg.HoldCalls}, string(OlderServer))
 		default:
 			m.refuseBelow(level, c, out)

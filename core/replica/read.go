@@ -27,7 +27,7 @@ type pendingRead struct {
 	query   *Call    // a query, or …
 	attach  *Attach  // … a feed that may have seen another history, or …
 	waiting *waiting // … a command at the door, with
-	refusal string   // what it will be told; empty: its password is to be checked
+	refusal string   // what it will be told, unless the current state disagrees; empty: its password is to be checked
 
 	forNotifier bool // none of these: see notifyHost.ConfirmLead
 }
