@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -148,6 +149,25 @@ func TestDevOutlivesItsChildren(t *testing.T) {
 	s.leader()
 	if code := d.end(syscall.SIGINT); code != 0 {
 		t.Errorf("dev exits with %d:\n%s", code, d.Log.String())
+	}
+}
+
+// dev exits if its only child cannot start, although an adopted server is still running.
+func TestDevExitsIfItsChildFailsToStart(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := found(t, 2)
+	taken, err := net.Listen("tcp", s.Addresses[1])
+	wantNil(t, err)
+	defer taken.Close()
+	s.start(0)
+	realnettest.Until(t, "n1's admin socket", func() bool { return adminsocket.IsOpen(t.Context(), s.Dirs[0]) })
+	d := startDev(t, filepath.Dir(s.Dirs[0]), s.Addresses)
+	d.AwaitText("n1  is already running")
+	d.AwaitText("n2  has ended")
+	d.AwaitText("a server failed to start")
+	if code := d.Wait(); code != cli.ExitNo || !adminsocket.IsOpen(t.Context(), s.Dirs[0]) {
+		t.Errorf("dev exits with %d, want %d with n1 still running:\n%s", code, cli.ExitNo, d.Log.String())
 	}
 }
 

@@ -130,11 +130,15 @@ func (d *dev) watch(ctx context.Context, ready string) error {
 		}
 	}
 	d.stop()
-	if d.adopted && !slices.ContainsFunc(d.children, (*child).failedToStart) {
-		<-ctx.Done() // they still need the web app's shared address
-		return nil
+	switch {
+	case !d.adopted:
+		return &cli.Error{Code: cli.ExitNo, Err: errors.New("no server is left")}
+	case slices.ContainsFunc(d.children, (*child).failedToStart):
+		return cli.Fail(cli.ExitNo, errors.New("a server failed to start"),
+			"fix the error above and run parleyd dev again. The servers that were already running were not stopped")
 	}
-	return &cli.Error{Code: cli.ExitNo, Err: errors.New("no server is left")}
+	<-ctx.Done() // the adopted servers still need the web app's shared address
+	return nil
 }
 
 func (d *dev) startCommand(c *child) string {

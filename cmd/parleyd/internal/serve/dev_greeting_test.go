@@ -1,0 +1,28 @@
+//go:build slow || nightly
+
+package serve
+
+import (
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/realnet"
+)
+
+// Ctrl+C does not stop adopted servers, so the greeting says "stop all" only if dev has started every server.
+func TestDevGreetingSaysWhatStops(t *testing.T) {
+	g := devGreeting{members: make([]realnet.Member, 3)}
+	c := &child{name: "n1", cmd: &exec.Cmd{Process: &os.Process{Pid: 7}}}
+	for started, want := range map[int]string{
+		1: "stop these     Ctrl+C",
+		2: "stop these     Ctrl+C",
+		3: "stop all       Ctrl+C",
+	} {
+		if got := g.forTerminal(slices.Repeat([]*child{c}, started)); !strings.Contains(got, want) {
+			t.Errorf("dev has started %d of 3 servers, and the greeting is missing %q:%s", started, want, got)
+		}
+	}
+}
