@@ -95,6 +95,51 @@ func TestSoundKeepsConversationsApart(t *testing.T) {
 	equal(t, "the salvaged messages", strings.Join(bodies, ", "), "one, "+lostBody+", three")
 }
 
+// A lost message may be given the index of a message in another conversation. Reports and mentions of that index are
+// dropped, so that they don't point at the wrong message.
+func TestSoundDropsRowsOfGuessedIndexes(t *testing.T) {
+	w := withLimits(t)
+	w.send("ada", "eve", "first")
+	w.inRoom("ada", "#a", CreateRoom, InviteMember)
+	w.send("ada", "eve", "before")
+	inRoom := w.send("ada", "#a", "@bob lost")
+	guessed := w.at.Index
+	direct := w.send("ada", "eve", "lost")
+	w.send("ada", "eve", "after")
+	kept := w.send("ada", "#a", "@bob kept")
+	keptIndex := w.at.Index
+	for _, sent := range []Result{inRoom, kept} {
+		w.must(dev("bob"), ReportMessage{In: Where{Name: "#a"}, Seq: sent.Seq})
+	}
+	left := slices.Concat(w.store.rows(accountTable), w.store.rows(reportTable), w.store.rows(mentionTable))
+	for _, r := range w.store.rows(messageTable) {
+		if msg, _ := MessageOf(r); !strings.HasSuffix(msg.Body, "lost") {
+			left = append(left, r)
+		}
+	}
+	rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index, Rows: left})
+	salvaged := stands(t, rows)
+	isMisplaced := slices.ContainsFunc(salvaged.rows(messageTable), func(r row.Row) bool {
+		msg, _ := MessageOf(r)
+		return msg.Index == guessed && msg.Conversation == direct.Conversation
+	})
+	equal(t, "the lost direct message has the index of the lost room message", isMisplaced, true)
+
+	for _, table := range []*row.Table{reportTable, mentionTable} {
+		column := slices.IndexFunc(table.Columns, func(c row.Column) bool { return c.Name == "message" })
+		indexes := func(st store) (list []uint64) {
+			for _, r := range st.rows(table) {
+				list = append(list, uint64(r.Values[column].Int))
+			}
+			return list
+		}
+		t.Run(table.Name, func(t *testing.T) {
+			equal(t, "before", fmt.Sprint(indexes(w.store)), fmt.Sprint([]uint64{guessed, keptIndex}))
+			equal(t, "after", fmt.Sprint(indexes(salvaged)), fmt.Sprint([]uint64{keptIndex}))
+		})
+	}
+}
+
 // spoken is a world in which people have said something, and may leave.
 func spoken(t *rapid.T, leave, rooms bool) (*world, map[uint64]Said) {
 	w := newWorld(t, func(s *Settings) {
