@@ -26,8 +26,17 @@ func peopleFeature() world.Feature {
 		Ops: []world.Operation{
 			{Kind: doGroup, Do: atLevelTeams(talkInGroup)},
 			{Kind: doPresence, Do: atLevelTeams(showPresence)},
-			{Kind: doGuest, Do: atLevelTeams(beGuest)},
+			{Kind: doGuest, Do: atLevelTeams(guests{searchByDate: true}.act)},
 		},
+	}
+}
+
+// GuestsWithoutDates is the guest operation without the date filter in its searches, for comparing runs whose wall
+// clocks differ. It replaces the usual operation when it is appended to Features.
+func GuestsWithoutDates() world.Feature {
+	return world.Feature{
+		Name: "guests without dates",
+		Ops:  []world.Operation{{Kind: doGuest, Do: atLevelTeams(guests{}.act)}},
 	}
 }
 
@@ -66,10 +75,13 @@ func showPresence(c *world.Client, r *plan.Roll, op plan.Op) {
 		Title: fmt.Sprint("t", op.ID), Status: pick(r, "", "🎉 away")})
 }
 
-func beGuest(c *world.Client, r *plan.Roll, op plan.Op) {
+// guests performs doGuest.
+type guests struct{ searchByDate bool }
+
+func (g guests) act(c *world.Client, r *plan.Roll, op plan.Op) {
 	switch a := account(c); {
 	case a != nil && a.Guest():
-		probeAsGuest(c, r, op)
+		g.probe(c, r, op)
 	case r.UpTo(2) == 0 && hostGuest(c, r):
 	case r.UpTo(3) > 0:
 		if set := (chat.SetRole{Name: world.AccountName(op.To), Guest: true}); isAdmin(c) && op.To != c.Account {
@@ -107,9 +119,9 @@ func hostGuest(c *world.Client, r *plan.Roll) bool {
 	return false
 }
 
-// probeAsGuest asks about any conversation and anybody. Then the guest leaves #general, tries what it may not do, or is
+// probe asks about any conversation and anybody. Then the guest leaves #general, tries what it may not do, or is
 // made a member again.
-func probeAsGuest(c *world.Client, r *plan.Roll, op plan.Op) {
+func (g guests) probe(c *world.Client, r *plan.Roll, op plan.Op) {
 	v := pick(r, conversations(c)...)
 	other := world.AccountName(op.To)
 	in := chat.Where{Name: address(c, r, v)}
@@ -118,9 +130,12 @@ func probeAsGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 			replica.ListPeople{}, replica.List{},
 			replica.ListMembers{Room: in}, replica.History{With: other}, replica.Whoami{}, replica.Typing{In: in}))
 	}
-	c.AskAside(r, replica.Search{Words: fmt.Sprint("m", r.Next()), In: pick(r, "", "", in.Name),
-		From:  pick(r, "", "", other),
-		Since: pick[int64](r, 0, timing.WallClockStart+2000), Until: pick[int64](r, 0, 0, timing.WallClockStart+6000)})
+	q := replica.Search{Words: fmt.Sprint("m", r.Next()), In: pick(r, "", "", in.Name), From: pick(r, "", "", other)}
+	if g.searchByDate {
+		q.Since = pick[int64](r, 0, timing.WallClockStart+2000)
+		q.Until = pick[int64](r, 0, 0, timing.WallClockStart+6000)
+	}
+	c.AskAside(r, q)
 	general, _ := model(c).Find(account(c), chat.Where{Name: chat.General}, chatmodel.Now)
 	switch kind := r.UpTo(6); {
 	case kind == 0:

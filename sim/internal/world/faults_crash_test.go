@@ -54,8 +54,11 @@ func TestWallClocksJump(t *testing.T) {
 func TestWallClocksDecideNothing(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
+	features := append(slices.Clone(Features), GuestsWithoutDates)
 	seen := func(p plan.Plan) string {
-		r := run(p)
+		w := New(p, Config{Features: features})
+		w.Live()
+		r := w.Result()
 		if r.Failure != nil {
 			t.Errorf("seed %d: %v", p.Seed, r.Failure)
 		}
@@ -72,7 +75,7 @@ func TestWallClocksDecideNothing(t *testing.T) {
 	for _, f := range DiskFaults().Faults {                                                                                  // damage strikes bytes, and a date is some
 		without[f.Spec.Kind] = true
 	}
-	byTheDate := []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoLoseRight, "guest"} // guests search by date
+	byTheDate := []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoLoseRight}
 	for seed := range uint64(12) {
 		p := generate(seed, plan.Lite)
 		p.Knobs.SnapshotChunk = 0                  // how many pieces a snapshot has depends on the length of dates

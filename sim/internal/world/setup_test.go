@@ -8,10 +8,11 @@ import (
 	"parley/sim/plan"
 )
 
-// Features and Calm are set by workload_test.go, because package workload imports this one.
+// These are set by workload_test.go, because package workload imports this one.
 var (
-	Features []Feature
-	Calm     func(seed uint64) plan.Plan
+	Features           []Feature
+	GuestsWithoutDates Feature
+	Calm               func(seed uint64) plan.Plan
 )
 
 func calm(seed uint64) plan.Plan { return Calm(seed) }
