@@ -36,6 +36,17 @@ func TestTypedReminders(t *testing.T) {
 	ada.clicks("on friday at 4:30pm", "Set reminder")
 	ada.until(scheduledItems + ".some((item) => item.body === 'leave' && new Date(item.due).getHours() === 16)")
 
+	ada.is(remind, "/remind #general to check the deploy")
+	ada.hasValue("text", "check the deploy")
+	ada.look("reminder-without-time")
+	ada.clicks("in 1 hour", "Set reminder")
+	ada.sees("#toast", "The reminder for #general is set")
+	ada.until(scheduledItems + ".some((item) => item.body === 'check the deploy' && item.to === '#general')")
+	ada.is(remind, "/remind me #general needs a topic")
+	ada.write("[name=text]", "#general needs a topic in 2 hours")
+	ada.click("Set reminder")
+	ada.until(scheduledItems + ".some((item) => item.body === '#general needs a topic' && !item.to)")
+
 	ada.is(remind, "/remind #nowhere to leave tomorrow")
 	ada.sees("dialog .error", "You cannot post in #nowhere")
 	ada.write("[name=text]", "water the plants in 1.5 hours")

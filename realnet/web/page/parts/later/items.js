@@ -120,7 +120,8 @@ export const manage = (item, op, due) =>
 /** tellScheduled is for what the cluster has accepted. @param {Sent.Schedule} schedule */
 function tellScheduled(schedule) {
   const when = whenOf(schedule);
-  const what = schedule.kind === 'SCHEDULED_KIND_MESSAGE' ? 'Your message is scheduled' : 'The reminder is set';
+  const reminder = schedule.to?.startsWith('#') ? `The reminder for ${schedule.to} is set` : 'The reminder is set';
+  const what = schedule.kind === 'SCHEDULED_KIND_MESSAGE' ? 'Your message is scheduled' : reminder;
   toast(when.repeat ? `${what}. ${whenText(when)}.` : `${what} for ${dueText(when.due)}.`);
 }
 

@@ -16,9 +16,15 @@ const HINT = 'Enter a time here, or in the text: “water the plants in 2 hours�
 /** @param {string} line */
 const withoutCommand = (line) => line.replace(/^\s*\/remind(?!\S)/i, '').trim();
 
+/** @param {string} line */
+function splitRecipient(line) {
+  const [, to = '', rest = ''] = withoutCommand(line).match(/^(?:me\s+|([#@]\S+)\s+)?([\s\S]*)$/i) ?? [];
+  return { to, rest };
+}
+
 /** partsOf throws unless it finds a text and a time, although that time may still be refused. @param {string} line */
 function partsOf(line) {
-  const [, to = '', rest = ''] = withoutCommand(line).match(/^(?:me\s+|([#@]\S+)\s+)?([\s\S]*)$/i) ?? [];
+  const { to, rest } = splitRecipient(line);
   const context = hereAndNow();
   const { at, text, doubt } = splitReminder(rest, context);
   if (doubt) throw doubt;
@@ -49,6 +55,7 @@ class ReminderForm {
     el('option', 'Only me'),
     this.#targets.map((c) => el('option', titleOf(c))),
   );
+  #isAddressed = false; // a recipient was moved out of the text, so a name that now begins the text stays there
   #text;
   #time;
   #node;
@@ -69,20 +76,29 @@ class ReminderForm {
     this.#text.focus();
   }
 
+  #line = () => (this.#isAddressed ? 'me ' : '') + this.#text.value;
+
   // preview says what will be set if the user enters no separate time.
   #preview() {
     try {
-      const { to, text, ...when } = parseReminder(this.#text.value);
+      const { to, text, ...when } = parseReminder(this.#line());
       return `${whenText(when)}${to && `, for ${to}`}: “${text}”`;
     } catch {
       return HINT;
     }
   }
 
-  // spread moves the time and the recipient from the text into their own fields.
+  // spread moves the time and the recipient from the text into their own fields. The recipient moves even if the
+  // time is missing.
   async #spread() {
-    const { to, at, text } = partsOf(this.#text.value);
+    const line = this.#line();
+    const { to, rest } = splitRecipient(line);
     if (to) this.#whom.selectedIndex = await this.#optionFor(to);
+    if (!this.#isAddressed && rest !== withoutCommand(line)) {
+      this.#isAddressed = true;
+      this.#text.value = rest.replace(/^to\s+/, '');
+    }
+    const { at, text } = partsOf(line);
     this.#text.value = text;
     this.#time.type(at);
   }
