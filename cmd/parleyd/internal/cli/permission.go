@@ -37,8 +37,8 @@ func explainPermission(err error) error {
 		return &Error{exit.Code, fmt.Errorf("%s may not enter the current directory: %w", who, err),
 			"change to a folder that this user may use, such as with cd /tmp, or give a whole path to one"}
 	case (named || (exit.Hint == "" && strings.Contains(err.Error(), " /"))) && !namesRemedy.MatchString(exit.Hint):
-		return &Error{exit.Code, err,
-			who + " may not use that path, or a folder above it. Choose a place that this user may use, such as /tmp"}
+		return &Error{exit.Code, err, who + " may not use that path, or a folder above it. " +
+			"Make this user its owner with chown, or choose a place that this user may use"}
 	}
 	return err
 }

@@ -53,9 +53,12 @@ func (v *View) printPages(w io.Writer) {
 // printPagesBriefly has one line for the URLs, and one for the servers' own addresses if they have any.
 func (v *View) printPagesBriefly(w io.Writer) {
 	var urls sharedTexts
-	var own []string
+	var own, plain []string
 	for _, p := range v.Pages {
 		urls.add(p.Server, p.URL)
+		if strings.HasPrefix(p.URL, "http://") {
+			plain = append(plain, p.Server)
+		}
 		if cmp.Or(p.Address, p.URL) != p.URL {
 			own = append(own, p.Server+" "+p.Address)
 		}
@@ -69,6 +72,10 @@ func (v *View) printPagesBriefly(w io.Writer) {
 	}
 	if len(own) > 0 {
 		fmt.Fprintln(w, "  through", strings.Join(own, "   "))
+	}
+	if len(plain) > 0 && len(plain) < len(v.Pages) {
+		fmt.Fprintf(w, "  HTTPS is not set up on %s. New servers don't inherit --web-url, --web-cert or --web-key.\n",
+			strings.Join(plain, ", "))
 	}
 }
 

@@ -30,3 +30,18 @@ func TestStatusShowsPages(t *testing.T) {
 		}
 	}
 }
+
+// At a terminal, status names the servers without HTTPS if the others have it.
+func TestStatusNamesServersWithoutHTTPS(t *testing.T) {
+	t.Parallel()
+	for first, wantsNote := range map[string]bool{"https://chat.example": true, "http://127.0.0.1:12001": false} {
+		members := []*wire.MemberStatus{{Id: 1}, {Id: 2}}
+		screen, _ := printed(judgeReplies(map[uint64]*wire.StatusReply{
+			1: {Id: 1, Members: members, Page: first},
+			2: {Id: 2, Members: members, Page: "http://127.0.0.1:12002"},
+		}), true)
+		if strings.Contains(screen, "HTTPS is not set up on n2.") != wantsNote {
+			t.Errorf("n1 serves %s:\n%s", first, screen)
+		}
+	}
+}
