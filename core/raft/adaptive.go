@@ -63,6 +63,7 @@ type stopwatch struct {
 	request uint64 // an index or the id of a read; 0: stopped
 	since   time.Duration
 	latest  time.Duration // the last measurement
+	partial bool          // the running measurement omits a silence, so it is only a lower bound
 }
 
 // estimate is the latency to expect. One fast request ends a slow period. The factor allows for a save that has to wait
@@ -77,8 +78,11 @@ func (s *stopwatch) start(now time.Duration, request uint64) {
 }
 
 func (s *stopwatch) finish(now time.Duration) {
-	s.latest = now - s.since
-	s.note(now, s.latest)
+	took := now - s.since
+	if !s.partial || took > s.latest {
+		s.latest = took
+	}
+	s.note(now, took)
 	s.cancel()
 }
 
@@ -87,6 +91,7 @@ func (s *stopwatch) cancel() { *s = stopwatch{peak: s.peak, latest: s.latest} }
 func (s *stopwatch) hash(h *hasher) {
 	h.add(s.request)
 	h.times(s.took, s.at, s.since, s.latest)
+	h.bools(s.partial)
 }
 
 // delays are a server's measurements. They stay zero without Config.Adaptive.
@@ -209,6 +214,7 @@ func (m *Machine) timeAck(p *peer, msg *Message) {
 	}
 	if p.latency.request != 0 && silence >= mostPatience*m.cfg.Base {
 		p.latency.since = min(p.latency.since+silence, m.now)
+		p.latency.partial = true
 	}
 	switch {
 	case p.latency.request == 0:

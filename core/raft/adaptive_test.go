@@ -276,7 +276,7 @@ func (w *world) loseAndRetransmit(lossInMille uint64) {
 			leaves += 2*w.distance + 200*time.Millisecond
 		}
 		link := [2]ID{from, to}
-		blockedUntil[link] = max(blockedUntil[link], leaves)
+		blockedUntil[link] = max(blockedUntil[link]+1, leaves)
 		return blockedUntil[link] - w.now
 	}
 }
@@ -298,6 +298,34 @@ func TestLeaderStaysOnDistantLossyLinks(t *testing.T) {
 		if elections := w.savedTerm() - term; elections > 0 || w.committed() < 1800 || w.fail != nil {
 			t.Errorf("%d servers: %d commits and %d elections; %v", servers, w.committed(), elections, w.fail)
 		}
+	}
+}
+
+// A stalled link must not make a follower's disk look fast, or leadership would circulate among equally slow servers.
+func TestStalledLinkDoesNotHideSlowDisk(t *testing.T) {
+	w := production(3, allAdaptive)
+	for _, n := range w.nodes {
+		n.sync = 2 * time.Second
+	}
+	w.work(time.Minute)
+	leader := w.leader()
+	var stalledUntil time.Duration
+	w.linkDelay = func(from, _ ID) time.Duration {
+		if from != leader.id && w.now < stalledUntil {
+			stalledUntil++ // keeps the order
+			return stalledUntil - w.now
+		}
+		return time.Millisecond
+	}
+	w.run(w.now + 5*time.Second)
+	for _, stallMs := range []time.Duration{120, 300, 800, 1900} { // gradually, so that the leader stays
+		w.propose(leader, 1)
+		stalledUntil = w.now + stallMs*time.Millisecond
+		w.run(w.now + 3*time.Second)
+	}
+	latency := leader.m.leading.peers[0].latency.estimate(leader.m.now)
+	if w.leader() != leader || latency < time.Second || w.fail != nil {
+		t.Errorf("the leader expects a save to take %v: %s; %v", latency, w.roles(), w.fail)
 	}
 }
 

@@ -34,7 +34,7 @@ type world struct {
 	calm          bool          // the second phase: no more accidents
 	snapshotRound bool          // give SnapshotReceived a Term
 
-	linkDelay func(from, to ID) time.Duration // added to the delay of the next message on a link; nil: none
+	linkDelay func(from, to ID) time.Duration // replaces the random delay of a message; nil: none
 
 	ghost     []Mark              // committed, ghost[i] is index i; written once
 	ghostTerm []Term              // in which it was committed
@@ -362,7 +362,7 @@ func (w *world) send(n *node, msg Message) {
 		to := w.nodes[msg.To-1]
 		from := n
 		if w.linkDelay != nil {
-			late += w.linkDelay(from.id, to.id)
+			late = w.linkDelay(from.id, to.id)
 		}
 		w.at(late+w.distance+from.far+to.far, event{do: func() {
 			if !w.cut[[2]ID{from.id, to.id}] {
