@@ -40,6 +40,7 @@ const (
 type leaderConn struct {
 	mu     sync.Mutex
 	cc     *grpc.ClientConn // to whom the last command was forwarded; nil: none was
+	leader *peer            // at the other end of cc
 	dialed memberTarget
 }
 
@@ -119,6 +120,9 @@ func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, 
 	if l.cc != nil && l.dialed == to {
 		return l.cc, nil
 	}
+	if p.member.Err() != nil {
+		return nil, errNoMember
+	}
 	cc, err := transport.DialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) {
 		return p.dialLeader(ctx, to)
 	})
@@ -129,15 +133,18 @@ func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, 
 		_ = l.cc.Close()
 	}
 	l.cc = cc
+	l.leader = p
 	l.dialed = to
 	return cc, nil
 }
 
-func (l *leaderConn) close() {
+// hangUp closes the connection if it leads to p. It is called when p leaves the cluster or this server stops.
+func (l *leaderConn) hangUp(p *peer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.cc != nil {
+	if l.cc != nil && l.leader == p {
 		_ = l.cc.Close()
+		l.cc = nil
 	}
 }
 

@@ -78,6 +78,8 @@ func (p *peer) start(done *sync.WaitGroup) {
 	done.Go(func() {
 		<-p.member.Done()
 		p.files.hangUp(nil)
+		p.server.gatewayConn.hangUp(p)
+		p.server.forwarderConn.hangUp(p)
 	})
 }
 

@@ -427,8 +427,6 @@ func (s *Server) Serve(ctx context.Context) error {
 		}
 		hangUp()
 		helpers.Wait()
-		s.gatewayConn.close()
-		s.forwarderConn.close()
 		s.streams.Wait()
 		failed := s.store.Close()
 		l.porter.closed()
