@@ -126,6 +126,9 @@ func (d *degradedRun) endure() (err error) {
 	if d.incident == allRestart || d.incident == disksFull { // a failed write reopens the store
 		adaptWithin += d.timeToStart()
 	}
+	if d.incident == disksFull && slices.ContainsFunc(d.members(), func(v *server) bool { return !d.runs(v) }) {
+		adaptWithin += waitForSilentPeer // a server that reopens its store counts as starting
+	}
 	if err := d.requireSteady(adaptWithin); err != nil || (!d.dnsDown && !d.cutClients) {
 		return err
 	}

@@ -105,6 +105,8 @@ const (
 	healthyDelay = time.Millisecond // of links and syncs
 	// healthyFailover is how long one election may take on healthy hardware, including failure detection.
 	healthyFailover = 500 * time.Millisecond
+	// waitForSilentPeer is the documented pause when a server starts while another is unreachable.
+	waitForSilentPeer = 10 * time.Second
 	// leastWindow is how many bytes TCP sends per round trip without window scaling.
 	leastWindow = 64 << 10
 )
