@@ -301,6 +301,19 @@ func TestLeaderStaysOnDistantLossyLinks(t *testing.T) {
 	}
 }
 
+// On slow disks an election stops writes for many seconds, so an occasional retransmission must not cause one.
+func TestLeaderWithSlowDisksWaitsForRetransmissions(t *testing.T) {
+	w := production(3, allAdaptive)
+	w.loseAndRetransmit(10)
+	for _, n := range w.nodes {
+		n.sync = 5 * time.Second
+	}
+	w.work(time.Minute)
+	if committed, elections := w.work(5 * time.Minute); committed < 280 || elections > 0 || w.fail != nil {
+		t.Errorf("%d commits and %d elections in five minutes; %v", committed, elections, w.fail)
+	}
+}
+
 // A stalled link must not make a follower's disk look fast, or leadership would circulate among equally slow servers.
 func TestStalledLinkDoesNotHideSlowDisk(t *testing.T) {
 	w := production(3, allAdaptive)

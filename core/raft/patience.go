@@ -87,7 +87,7 @@ func (m *Machine) quorumPatience() time.Duration {
 	if m.noSpare {
 		return max(mostPatience*m.cfg.Base, m.grownQuorumWait())
 	}
-	return max(m.patience(&m.silence), m.grownQuorumWait())
+	return max(m.patience(&m.silence), m.grownQuorumWait(), m.slowDiskQuorumWait())
 }
 
 // patience is how long to wait now.
