@@ -16,10 +16,10 @@ const HINT = 'Enter a time here, or in the text: â€œwater the plants in 2 hoursâ
 /** @param {string} line */
 const withoutCommand = (line) => line.replace(/^\s*\/remind(?!\S)/i, '').trim();
 
-/** @param {string} line */
+/** splitRecipient finds a leading "me", "#room" or "@name". to is empty for "me". @param {string} line */
 function splitRecipient(line) {
-  const [, to = '', rest = ''] = withoutCommand(line).match(/^(?:me\s+|([#@]\S+)\s+)?([\s\S]*)$/i) ?? [];
-  return { to, rest };
+  const [, name = '', rest = ''] = withoutCommand(line).match(/^(?:(me|[#@]\S+)(?:\s+|$))?([\s\S]*)$/i) ?? [];
+  return { name, to: /^me$/i.test(name) ? '' : name, rest };
 }
 
 /** partsOf throws unless it finds a text and a time, although that time may still be refused. @param {string} line */
@@ -55,7 +55,9 @@ class ReminderForm {
     el('option', 'Only me'),
     this.#targets.map((c) => el('option', titleOf(c))),
   );
-  #isAddressed = false; // a recipient was moved out of the text, so a name that now begins the text stays there
+  /** @type {string | null} a name that followed the recipient and so belongs to the text; null: none was moved */
+  #keptName = null;
+  #isRecipientUnknown = false; // the user has been asked to correct the name
   #text;
   #time;
   #node;
@@ -76,7 +78,11 @@ class ReminderForm {
     this.#text.focus();
   }
 
-  #line = () => (this.#isAddressed ? 'me ' : '') + this.#text.value;
+  // line is the text in a form that parseReminder reads correctly.
+  #line() {
+    const { value } = this.#text;
+    return splitRecipient(value).name === this.#keptName ? `me ${value}` : value;
+  }
 
   // preview says what will be set if the user enters no separate time.
   #preview() {
@@ -88,16 +94,22 @@ class ReminderForm {
     }
   }
 
-  // spread moves the time and the recipient from the text into their own fields. The recipient moves even if the
-  // time is missing.
-  async #spread() {
+  // moveRecipient moves a leading name from the text into its own field.
+  async #moveRecipient() {
+    const { name, to, rest } = splitRecipient(this.#text.value);
+    this.#isRecipientUnknown = false;
+    if (!name || name === this.#keptName) return;
+    this.#isRecipientUnknown = true;
+    this.#whom.selectedIndex = to ? await this.#optionFor(to) : 0;
+    this.#isRecipientUnknown = false;
+    this.#text.value = rest;
+    this.#keptName = splitRecipient(rest).name;
+  }
+
+  // moveTime does the same for the time.
+  #moveTime() {
     const line = this.#line();
-    const { to, rest } = splitRecipient(line);
-    if (to) this.#whom.selectedIndex = await this.#optionFor(to);
-    if (!this.#isAddressed && rest !== withoutCommand(line)) {
-      this.#isAddressed = true;
-      this.#text.value = rest.replace(/^to\s+/, '');
-    }
+    if (this.#keptName !== null) this.#text.value = this.#text.value.replace(/^to\s+/, ''); // if there is no time
     const { at, text } = partsOf(line);
     this.#text.value = text;
     this.#time.type(at);
@@ -116,7 +128,8 @@ class ReminderForm {
 
   // submit says whether the reminder was set.
   async submit() {
-    if (this.#time.isEmpty()) await this.#spread();
+    if (this.#time.isEmpty() || this.#isRecipientUnknown) await this.#moveRecipient();
+    if (this.#time.isEmpty()) this.#moveTime();
     const when = this.#time.value();
     const target = this.#targets[this.#whom.selectedIndex - 1];
     const typed = this.#text.value.trim();
