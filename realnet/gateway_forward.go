@@ -39,7 +39,7 @@ const (
 // leaderConn is a connection on which a server forwards commands.
 type leaderConn struct {
 	mu     sync.Mutex
-	cc     *grpc.ClientConn // to whom the last command was forwarded; nil: none was
+	cc     *grpc.ClientConn // to whom the last command was forwarded; nil: there is none now
 	leader *peer            // at the other end of cc
 	dialed memberTarget
 }
@@ -140,11 +140,15 @@ func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, 
 
 // hangUp closes the connection if it leads to p. It is called when p leaves the cluster or this server stops.
 func (l *leaderConn) hangUp(p *peer) {
+	var cc *grpc.ClientConn
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.cc != nil && l.leader == p {
-		_ = l.cc.Close()
+	if l.leader == p {
+		cc = l.cc
 		l.cc = nil
+	}
+	l.mu.Unlock()
+	if cc != nil {
+		_ = cc.Close() // takes seconds on a stalled connection, so it must not block forwarding
 	}
 }
 
