@@ -38,7 +38,7 @@ func explainPermission(err error) error {
 			"change to a folder that this user may use, such as with cd /tmp, or give a whole path to one"}
 	case (named || (exit.Hint == "" && strings.Contains(err.Error(), " /"))) && !namesRemedy.MatchString(exit.Hint):
 		return &Error{exit.Code, err, who + " may not use that path, or a folder above it. " +
-			"Make this user its owner with chown, or choose a place that this user may use"}
+			"Choose a place that this user may use. If the command reads a file, copy the file there"}
 	}
 	return err
 }

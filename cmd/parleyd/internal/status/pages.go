@@ -32,6 +32,9 @@ func (v *View) findPages(replies map[uint64]*wire.StatusReply) {
 
 // printPages counts another port as no problem: the page works there.
 func (v *View) printPages(w io.Writer) {
+	if v.onScreen {
+		defer v.printMissingHTTPS(w)
+	}
 	if v.onScreen && !slices.ContainsFunc(v.Pages, func(p pageView) bool { return p.Taken != "" }) {
 		v.printPagesBriefly(w)
 		return
@@ -53,12 +56,9 @@ func (v *View) printPages(w io.Writer) {
 // printPagesBriefly has one line for the URLs, and one for the servers' own addresses if they have any.
 func (v *View) printPagesBriefly(w io.Writer) {
 	var urls sharedTexts
-	var own, plain []string
+	var own []string
 	for _, p := range v.Pages {
 		urls.add(p.Server, p.URL)
-		if strings.HasPrefix(p.URL, "http://") {
-			plain = append(plain, p.Server)
-		}
 		if cmp.Or(p.Address, p.URL) != p.URL {
 			own = append(own, p.Server+" "+p.Address)
 		}
@@ -73,8 +73,18 @@ func (v *View) printPagesBriefly(w io.Writer) {
 	if len(own) > 0 {
 		fmt.Fprintln(w, "  through", strings.Join(own, "   "))
 	}
+}
+
+// printMissingHTTPS names the servers that have no HTTPS although others do.
+func (v *View) printMissingHTTPS(w io.Writer) {
+	var plain []string
+	for _, p := range v.Pages {
+		if strings.HasPrefix(p.URL, "http://") {
+			plain = append(plain, p.Server)
+		}
+	}
 	if len(plain) > 0 && len(plain) < len(v.Pages) {
-		fmt.Fprintf(w, "  HTTPS is not set up on %s. New servers don't inherit --web-url, --web-cert or --web-key.\n",
+		fmt.Fprintf(w, "  HTTPS is not set up on %s. Each server needs its own --web flags: see docs/operating/https.md.\n",
 			strings.Join(plain, ", "))
 	}
 }
