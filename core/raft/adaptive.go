@@ -21,7 +21,7 @@ import (
 //     campaigns nor grants pre-votes. A candidate keeps accepting late votes until a quorum grants it pre-votes for the
 //     next term, and each election without a winner doubles the next round.
 //   - A leader waits for its quorum three times as long as the longest recent wait, including waits that expired.
-//     On slow disks it waits at least as long as a save takes, up to the longest timeout in patience.go.
+//     While it commits on slow disks, it waits at least as long as a save takes, up to the longest timeout in patience.go.
 //   - A leader with a slow save hands over only when another voter has already saved later entries and is much faster,
 //     or when the save exceeds longestSaveWait. If all disks are slow, a new leader would not help.
 //   - A leadership transfer waits twice as long as the successor needs to save entries, but is aborted early if the
@@ -194,13 +194,13 @@ func (m *Machine) handOverIfRemote(out *Output) {
 	}
 }
 
-// grownQuorumWait is the lower bound of quorumPatience.
+// grownQuorumWait is a lower bound of quorumPatience.
 func (m *Machine) grownQuorumWait() time.Duration {
 	return min(3*m.delays.quorum.value(m.now), longestQuorumWait*m.cfg.Base)
 }
 
 // slowDiskQuorumWait is another lower bound. An election takes several saves, so on slow disks it costs much more than
-// waiting for a retransmission.
+// waiting for a retransmission. The bound lapses a few seconds after the last write.
 func (m *Machine) slowDiskQuorumWait() time.Duration {
 	if !m.cfg.Adaptive {
 		return 0

@@ -342,7 +342,7 @@ func TestStalledLinkDoesNotHideSlowDisk(t *testing.T) {
 	}
 }
 
-// Responses from a minority don't extend the time for which a leader waits for its quorum.
+// Responses from a minority don't extend a leader's wait for its quorum beyond the 1.6 s of patience.go.
 func TestMinorityDoesNotExtendQuorumWait(t *testing.T) {
 	w := productionOf(5, 3, allAdaptive)
 	leader := w.nodes[0]
