@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/crowd"
@@ -26,12 +27,26 @@ func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	w.Checks.Looked("notifications")
 	began := w.leadersDate() // a silence that ends meanwhile leaves less than the limit
 	owed := func() string { return w.Checks.NotificationOwed(chatmodel.Now, except, began, w.leadersDate()) }
+	logged := len(w.Checks.Log)
 	for end := w.now + limit; w.failure == nil && !w.atlas.excused() &&
 		owed() != ""; w.run(w.now + 100*time.Millisecond) {
-		if w.now > end {
+		if w.now > end && w.now > end+timeForScheduled(w.Checks.Log[logged:]) {
 			w.fail("notifications", notHanded+"\n%s\nthat is %v after %s", owed(), limit, since)
 		}
 	}
+}
+
+// timeForScheduled allows for the scheduled messages and notices among the entries. A device gets one notification per
+// second, so each of them can delay the others by that long.
+func timeForScheduled(entries []raft.Entry) (extra time.Duration) {
+	for i := range entries {
+		request, _ := replica.DecodeRequest(entries[i].Data) // other kinds of entries have no command
+		switch request.Command.(type) {
+		case chat.Fire, chat.TellWriter:
+			extra += time.Second
+		}
+	}
+	return extra
 }
 
 func (w *World) leadersDate() int64 {
