@@ -154,6 +154,22 @@ func TestUploadMovesToAnotherServer(t *testing.T) {
 	})
 }
 
+// An upload that leaves a server goes to one that has just responded, not to the next in the list.
+func TestUploadSkipsASecondFailedServer(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	f, c := withFile(t, func(ctx context.Context, s *fakeServer, _ int, _ int64) error {
+		if s == s.cluster.servers[2] {
+			return nil
+		}
+		s.cluster.files.cutOff.Store(s.cluster.servers[1], true)
+		return failures["is cut off"](ctx, s)
+	})
+	if _, err := c.Upload(t.Context(), f.upload()); err != nil || len(f.keys) != 2 {
+		t.Errorf("%d attempts, want 2; error %v", len(f.keys), err)
+	}
+}
+
 // A download goes on from where it was.
 func TestDownloadResumesAtAnotherServer(t *testing.T) {
 	tier.Slow(t)

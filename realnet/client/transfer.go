@@ -43,6 +43,9 @@ type transfer struct {
 	progress func(int64) // may be nil
 	furthest int64       // that any attempt has come
 	left     int         // servers, because they were silent
+
+	// responsive is the server that responded first when the transfer last looked for another. It is tried next.
+	responsive atomic.Pointer[string]
 }
 
 // attempt is a transfer at one server.
@@ -68,7 +71,10 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 	var waited time.Duration
 	for round := 1; ; round++ {
 		var failures []error
-		for _, address := range inspect(t.client, (*Client).fileServers) {
+		for untried := inspect(t.client, (*Client).fileServers); len(untried) > 0; {
+			next := t.chooseNext(untried)
+			address := untried[next]
+			untried = slices.Delete(untried, next, next+1)
 			before := t.furthest
 			idle, err := t.at(ctx, address, try)
 			if final, ok := errors.AsType[finalError](err); ok || err == nil {
@@ -91,6 +97,14 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			return err
 		}
 	}
+}
+
+// chooseNext returns the index of the server to try. Trying a second silent server would cost several more seconds.
+func (t *transfer) chooseNext(untried []string) int {
+	if address := t.responsive.Swap(nil); address != nil {
+		return max(0, slices.Index(untried, *address))
+	}
+	return 0
 }
 
 // at makes one attempt. idle is the time that it has cost without moving bytes.
@@ -266,7 +280,9 @@ func (a *attempt) anotherIsWell(ctx context.Context, within time.Duration) bool 
 	for _, address := range without(inspect(a.client, (*Client).fileServers), a.target.Address) {
 		asking.Go(func() {
 			if s := a.client.serverStatus(ctx, address); s.Err == nil && s.Leader != 0 {
-				found.Store(true)
+				if !found.Swap(true) {
+					a.responsive.Store(&address)
+				}
 				cancel()
 			}
 		})
