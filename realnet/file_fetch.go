@@ -19,6 +19,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/disk"
 	"parley/internal/host"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/fingerprint"
@@ -135,7 +136,7 @@ func (c cutter) at(deadline time.Time) error {
 
 // fileConn is the connection on which a server fetches files from one peer.
 type fileConn struct {
-	mu     sync.Mutex
+	mu     disk.Mutex       // closing cc can take seconds
 	cc     *grpc.ClientConn // nil: there is none now
 	dialed memberTarget
 

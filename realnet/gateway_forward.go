@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/disk"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/socket"
@@ -38,7 +39,7 @@ const (
 
 // leaderConn is a connection on which a server forwards commands.
 type leaderConn struct {
-	mu     sync.Mutex
+	mu     disk.Mutex       // replacing cc can take seconds
 	cc     *grpc.ClientConn // to whom the last command was forwarded; nil: there is none now
 	leader *peer            // at the other end of cc
 	dialed memberTarget

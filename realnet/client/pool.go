@@ -103,13 +103,14 @@ func (p *Pool) Close() {
 		o.stop()
 	}
 	p.mu.Lock()
-	for _, list := range p.conns {
-		for _, c := range list {
-			_ = c.cc.Close()
-		}
-	}
+	conns := p.conns
 	p.conns = nil // whoever comes late dials no more
 	p.mu.Unlock()
+	for _, list := range conns {
+		for _, c := range list {
+			_ = c.cc.Close() // takes seconds on a stalled connection
+		}
+	}
 	p.running.Wait()
 }
 
