@@ -168,7 +168,7 @@ func (p *person) generalAfter(seq uint64) iter.Seq[chat.Message] {
 
 // deliver posts to one server after another, until one decides. It must do so with the given status.
 func (p *person) deliver(text string, want int) {
-	for within := firstAttempt; ; within += firstAttempt / 4 {
+	for within := firstAttempt; ; within += within / 4 {
 		webs := *p.webs.Load()
 		if p.attempt(webs[p.random.IntN(len(webs))], text, within, want) || !p.think(pollEvery) {
 			return
