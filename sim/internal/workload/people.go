@@ -32,12 +32,9 @@ func peopleFeature() world.Feature {
 }
 
 // GuestsWithoutDates is the guest operation without the date filter in its searches, for comparing runs whose wall
-// clocks differ. It replaces the usual operation when it is appended to Features.
-func GuestsWithoutDates() world.Feature {
-	return world.Feature{
-		Name: "guests without dates",
-		Ops:  []world.Operation{{Kind: doGuest, Do: atLevelTeams(guests{}.act)}},
-	}
+// clocks differ. A feature that contains it replaces the usual operation when it is appended to Features.
+func GuestsWithoutDates() world.Operation {
+	return world.Operation{Kind: doGuest, Do: atLevelTeams(guests{}.act)}
 }
 
 // drawGroup names the first three accounts in any order, with or without the caller, and now and then a further one.

@@ -54,7 +54,7 @@ func TestWallClocksJump(t *testing.T) {
 func TestWallClocksDecideNothing(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
-	features := append(slices.Clone(Features), GuestsWithoutDates)
+	features := append(slices.Clone(Features), Feature{Name: "guests without dates", Ops: []Operation{GuestsWithoutDates}})
 	seen := func(p plan.Plan) string {
 		w := New(p, Config{Features: features})
 		w.Live()

@@ -11,7 +11,7 @@ import (
 // These are set by workload_test.go, because package workload imports this one.
 var (
 	Features           []Feature
-	GuestsWithoutDates Feature
+	GuestsWithoutDates Operation
 	Calm               func(seed uint64) plan.Plan
 )
 
