@@ -21,7 +21,8 @@ import (
 //     campaigns nor grants pre-votes. A candidate keeps accepting late votes until a quorum grants it pre-votes for the
 //     next term, and each election without a winner doubles the next round.
 //   - A leader waits for its quorum three times as long as the longest recent wait, including waits that expired.
-//     While it commits on slow disks, it waits at least as long as a save takes, up to the longest timeout in patience.go.
+//     While it commits on slow disks, it waits at least as long as a save takes, up to the longest timeout in
+//     patience.go.
 //   - A leader with a slow save hands over only when another voter has already saved later entries and is much faster,
 //     or when the save exceeds longestSaveWait. If all disks are slow, a new leader would not help.
 //   - A leadership transfer waits twice as long as the successor needs to save entries, but is aborted early if the

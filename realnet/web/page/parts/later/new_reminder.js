@@ -97,9 +97,9 @@ class ReminderForm {
   // moveRecipient moves a leading name from the text into its own field.
   async #moveRecipient() {
     const { name, to, rest } = splitRecipient(this.#text.value);
-    this.#isRecipientUnknown = false;
-    if (!name || name === this.#keptName) return;
-    this.#isRecipientUnknown = true;
+    const isRecipient = name !== '' && name !== this.#keptName;
+    this.#isRecipientUnknown = isRecipient; // remains set if the lookup throws
+    if (!isRecipient) return;
     this.#whom.selectedIndex = to ? await this.#optionFor(to) : 0;
     this.#isRecipientUnknown = false;
     this.#text.value = rest;
@@ -109,7 +109,8 @@ class ReminderForm {
   // moveTime does the same for the time.
   #moveTime() {
     const line = this.#line();
-    if (this.#keptName !== null) this.#text.value = this.#text.value.replace(/^to\s+/, ''); // if there is no time
+    // partsOf throws if there is no time, and the form then shows the text without the "to" of "me to call Bob".
+    if (this.#keptName !== null) this.#text.value = this.#text.value.replace(/^to\s+/, '');
     const { at, text } = partsOf(line);
     this.#text.value = text;
     this.#time.type(at);
