@@ -11,8 +11,8 @@ import (
 // by the rules of that level for ever: so an old log gives the same rows in every later version.
 // docs/reference/compatibility.md says what that means for whoever runs a cluster, CONTRIBUTING.md how to add a level.
 //
-// A level is closed once a release knows it, and release 0.6 knows all up to Everyday. So a new command, field, table,
-// setting, event or rule needs a level above Everyday: see TestReleasedLevelsAreClosed in realnet/released.
+// A level is closed once a release knows it, and release 0.7 knows all up to Safeguards. A new command, field, table,
+// setting, event or rule needs a level above Safeguards: see TestReleasedLevelsAreClosed in realnet/released.
 const (
 	// FirstLevel is known to every program there is.
 	FirstLevel uint8 = 1

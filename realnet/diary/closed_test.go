@@ -15,8 +15,8 @@ import (
 
 // The newest format that a release writes, and that release's feature level.
 const (
-	releasedFormat format = 8
-	releasedLevel         = chat.Everyday
+	releasedFormat format = 9
+	releasedLevel         = chat.Safeguards
 )
 
 // firstDescribed is the oldest format with a golden file.

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"reflect"
+	"strings"
 	"time"
 
 	"parley/core/replica"
@@ -24,11 +25,11 @@ type reader struct {
 
 func newReader(r io.Reader) (*reader, error) {
 	b := bufio.NewReader(r)
-	line := make([]byte, len(newest.title()))
-	_, err := io.ReadFull(b, line)
-	for f := newest; f > 0 && err == nil; f-- {
-		if string(line) == f.title() {
-			return &reader{b, f}, nil
+	line, _ := b.Peek(len(newest.title())) // after an error, the line is too short to match
+	for f := newest; f > 0; f-- {
+		if strings.HasPrefix(string(line), f.title()) {
+			_, err := b.Discard(len(f.title()))
+			return &reader{b, f}, err
 		}
 	}
 	return nil, fmt.Errorf("this is not an input log that this program can read: it begins with %q, want %q", line, newest.title())

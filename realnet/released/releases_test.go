@@ -78,6 +78,20 @@ func named(name string) (r release) {
 			logs:   []inputLog{{5892, 10}, {22896, 87}},
 			people: peopleOf06, commandCount: 261, flagCount: 2784, programs: programsOf06, warning: "yan, zoe",
 			scheduledFiles: 12, exported: `{"read":92,"imported":92,"files":{"imported":6},"user_groups":1,"emoji":2}`}
+	case "0.7":
+		r = release{port: 26200, servers: []int{1, 2, 4}, accounts: 100,
+			backupRows: []string{"account 105", "message 108", "room 24", "file 13", "program 11",
+				"choice 6", "room_option 2",
+				"import_note 7", "shared_mention 1", "provider_link 5", "second_factor 2", "passkey 1",
+				"refused_address 1",
+				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3",
+				"bot_option 6", "bot_delivery 1", "provider_standing 5", "scheduled 17", "user_group 3", "mentioned 6",
+				"message_layout_key 5", "mentioned_key 4", "unread_thread 3", "scheduled_interval 6",
+				"sidebar_section 5", "sidebar_conversation 2", "call_url 1", "missed_mention 1",
+				"mail_relay 1", "email 11"},
+			logs:   []inputLog{{2922, 10}, {23669, 98}},
+			people: peopleOf06, commandCount: 261, flagCount: 2784, programs: programsOf06, warning: "yan, zoe",
+			scheduledFiles: 12, exported: `{"read":108,"imported":108,"files":{"imported":6},"user_groups":3,"emoji":2}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}

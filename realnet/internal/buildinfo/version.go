@@ -14,7 +14,7 @@ import (
 )
 
 // nextRelease is the release that this source leads to. Builds without a git tag are named after it.
-const nextRelease = "v0.7.0"
+const nextRelease = "v0.8.0"
 
 // Version tells this program from other builds. realnet.BuildVersion describes its form.
 func Version() string { return buildVersion() }

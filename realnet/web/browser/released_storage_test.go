@@ -25,7 +25,7 @@ import (
 func TestReleasedBrowserStorage(t *testing.T) {
 	tier.Nightly(t, "promises")
 	needBrowser(t)
-	lockAddresses := map[string]string{"0.5": "127.0.0.1:26160", "0.6": "127.0.0.1:26180"}
+	lockAddresses := map[string]string{"0.5": "127.0.0.1:26160", "0.6": "127.0.0.1:26180", "0.7": "127.0.0.1:26200"}
 	eachRelease(t, chat.Continuity, func(t *testing.T, r proctest.Release) {
 		checkStoredBrowser(t, startStoredServers(t, r, lockAddresses[r.Name]))
 	})
