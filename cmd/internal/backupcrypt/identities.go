@@ -13,25 +13,25 @@ import (
 	"parley/internal/textfile"
 )
 
-// Magic begins every encrypted file.
+// Magic is the prefix of every age-encrypted file.
 const Magic = "age-encryption.org/"
 
 // IsEncrypted reports whether a file that begins with these bytes is encrypted.
 func IsEncrypted(start []byte) bool { return bytes.HasPrefix(start, []byte(Magic)) }
 
-// Why an encrypted file does not open.
+// Errors for an encrypted file that can't be decrypted with the supplied keys.
 var (
 	ErrNoKey    = errors.New("it is encrypted, and needs --identity FILE")
 	errWrongKey = errors.New("it is encrypted for another key than --identity has")
 )
 
-// LacksKey reports whether err says that the right key was not given.
+// LacksKey reports whether decryption failed because no key, or the wrong key, was supplied.
 func LacksKey(err error) bool { return errors.Is(err, ErrNoKey) || errors.Is(err, errWrongKey) }
 
-// Identities are secret keys.
+// Identities is a set of age secret keys.
 type Identities []age.Identity
 
-// ReadIdentities reads a file that age-keygen has written, also after an editor has saved it in another encoding.
+// ReadIdentities parses a key file written by age-keygen, even if an editor has saved it in another encoding.
 func ReadIdentities(r io.Reader) (keys Identities, err error) {
 	data, err := io.ReadAll(io.LimitReader(r, 64<<10))
 	if err != nil {
@@ -65,7 +65,7 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 	return keys, nil
 }
 
-// explainIdentity says what is wrong with a line that is no secret key.
+// explainIdentity describes why line is not a valid secret key.
 func explainIdentity(line string) string {
 	switch {
 	case IsSecret(line) && strings.ContainsAny(line, " \t\"'=:,;\\"):
@@ -76,9 +76,10 @@ func explainIdentity(line string) string {
 	return "is no secret key of age, or is mistyped"
 }
 
-// Decrypt returns the bytes of an encrypted file. The reader fails where the file is damaged or cut short.
+// Decrypt returns a reader of the plaintext of r. The reader fails when it reaches corrupt or truncated data.
 func (keys Identities) Decrypt(r io.Reader) (io.Reader, error) {
-	plain, err := age.Decrypt(r, slices.Clone(keys)...) // age sorts them
+	// The keys are cloned because age sorts them in place.
+	plain, err := age.Decrypt(r, slices.Clone(keys)...)
 	return plain, keys.explain(err)
 }
 

@@ -17,21 +17,21 @@ import (
 	"filippo.io/age"
 )
 
-// Setting is the name of the cluster's setting that has the recipients of scheduled backups.
+// Setting is the name of the cluster setting that lists the recipients of scheduled backups.
 const Setting = "backup-recipient"
 
-// LostKeyWarning is what everybody who encrypts a backup must know.
+// LostKeyWarning is shown to users who turn on backup encryption.
 const LostKeyWarning = "warning: if you lose the secret key, you lose these backups: nobody can restore them. Keep it in two places, away from the servers"
 
-// Recipients are public keys. The secret key of any one decrypts what is encrypted for them.
+// Recipients is a set of age public keys. Data encrypted for the set can be decrypted with any one matching secret key.
 type Recipients struct {
-	text      string // sorted, with commas
+	text      string // the keys, sorted and comma-separated
 	keys      []age.Recipient
-	emptySize int64 // of an encrypted empty file
+	emptySize int64 // size of an encrypted empty file
 }
 
-// ParseRecipients reads keys with commas or spaces between them, or the text of a recipients file with its comments.
-// It takes only X25519 keys, which every version of age knows.
+// ParseRecipients parses public keys separated by commas or spaces, or the contents of a recipients file, including
+// comments. It accepts only X25519 keys, which every version of age supports.
 func ParseRecipients(text string) (*Recipients, error) {
 	if IsSecret(text) {
 		return nil, errors.New(
@@ -69,12 +69,13 @@ var (
 	comment    = regexp.MustCompile(`(^|[\s,])#[^\r\n]*`)
 	separators = strings.NewReplacer(",", " ", ";", " ", `"`, " ", "'", " ")
 
-	// A key in the comment behind another key may be meant too. Its owner would learn only at a restore
-	// that it was skipped.
+	// keyInTrailingComment matches a key in a comment that follows another key, as when lines were joined. That key was
+	// probably meant as a recipient, and its owner would not discover that it was skipped until a restore.
 	joinedLines = regexp.MustCompile(`(^|[\r\n])[^#\r\n]*age1[^#\r\n]*#[^\r\n]*age1\w{58}`)
 )
 
-// explainRecipient says what somebody has given in place of a public key. word is the part of text that is none.
+// explainRecipient returns an error that describes what the user passed instead of a public key. word is the part of
+// text that failed to parse.
 func explainRecipient(text, word string) error {
 	const form = "A public key begins with age1 and has 62 characters: age-keygen -y FILE prints it"
 	_, statErr := os.Stat(word)
@@ -91,10 +92,10 @@ func explainRecipient(text, word string) error {
 	return errors.New("a key is mistyped, or of another kind. " + form)
 }
 
-// IsSecret reports whether a text has a secret key in it.
+// IsSecret reports whether text contains an age secret key.
 func IsSecret(text string) bool { return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-1") }
 
-// String returns the keys sorted, with commas between them. It is empty for nil.
+// String returns the keys, sorted and comma-separated, or "" if r is nil.
 func (r *Recipients) String() string {
 	if r == nil {
 		return ""
@@ -102,14 +103,15 @@ func (r *Recipients) String() string {
 	return r.text
 }
 
-// Hash returns a hash that only somebody who knows the recipients can compute. Encrypted files do not reveal them.
+// Hash returns an HMAC of data, keyed with the recipients. Encrypted files don't reveal their recipients, so access to
+// the files is not enough to compute it.
 func (r *Recipients) Hash(data []byte) [sha256.Size]byte {
 	mac := hmac.New(sha256.New, []byte(r.text))
 	mac.Write(data)
 	return [sha256.Size]byte(mac.Sum(nil))
 }
 
-// Fingerprint tells sets of recipients apart without revealing them. It is empty for nil.
+// Fingerprint identifies the set of recipients without revealing the keys. It returns "" if r is nil.
 func (r *Recipients) Fingerprint() string {
 	if r == nil {
 		return ""
@@ -117,7 +119,8 @@ func (r *Recipients) Fingerprint() string {
 	return fmt.Sprintf("%.8x", r.Hash(nil))
 }
 
-// Encrypt writes to w, encrypted, what write produces. If write fails, the output has no valid end.
+// Encrypt encrypts the output of write and writes it to w. If write fails, the final chunk is omitted, so the output
+// can't be mistaken for a complete file.
 func (r *Recipients) Encrypt(w io.Writer, write func(io.Writer) error) error {
 	plain, err := age.Encrypt(w, r.keys...)
 	if err != nil {
@@ -129,14 +132,14 @@ func (r *Recipients) Encrypt(w io.Writer, write func(io.Writer) error) error {
 	return plain.Close()
 }
 
-// EncryptReader returns the encrypted form of what plain has.
+// EncryptReader returns a reader of the encrypted contents of plain.
 func (r *Recipients) EncryptReader(plain io.Reader) (io.Reader, error) {
 	return age.EncryptReader(plain, r.keys...)
 }
 
-// Size returns how long so many bytes are once they are encrypted. A bucket must know that before the upload.
+// Size returns the ciphertext size for a plaintext of the given size. Bucket uploads need the size in advance.
 func (r *Recipients) Size(plain int64) int64 {
-	// see age-encryption.org/v1
+	// The chunk and authentication tag sizes are specified at age-encryption.org/v1.
 	const (
 		chunk = 64 << 10
 		tag   = 16
