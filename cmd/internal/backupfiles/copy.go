@@ -16,27 +16,28 @@ import (
 	"parley/realnet/progress"
 )
 
-// Missing is a file of which no good copy could be had.
+// Missing is an attachment for which no source had a valid copy.
 type Missing struct {
 	chat.File
 	Why string
 }
 
-// Target takes the bytes of one file. It must keep nothing if r fails.
+// Target stores the contents of one attachment. If reading r fails, it must not keep any partial data.
 type Target func(ctx context.Context, f chat.File, r io.Reader) error
 
-// Discard is the Target for files that are only checked.
+// Discard is a Target that reads the attachment and drops it. It is used to verify attachments without copying them.
 func Discard(_ context.Context, _ chat.File, r io.Reader) error {
 	_, err := io.Copy(io.Discard, r)
 	return err
 }
 
-// atOnce files are copied at a time, because most of the time of a small one is spent waiting for a sync
-// or a round trip.
+// copyConcurrency is the number of attachments copied in parallel. Copying a small file mostly waits for an fsync or a
+// network round trip.
 const atOnce = 4
 
-// Copy gives to each file from the first source that has a good copy, and returns those that none has, by id. An error
-// of to ends it. what names the work on a progress line.
+// Copy copies each attachment to the target from the first source that has a valid copy. It returns the attachments
+// that no source could supply, sorted by ID, and stops at the first error from the target. what is the label for the
+// progress line.
 func Copy(ctx context.Context, what string, files []chat.File, from Sources, to Target) ([]Missing, error) {
 	m, end := startMeter(ctx, what, files)
 	defer end()
@@ -69,9 +70,9 @@ func sorted(list []Missing) []Missing {
 	return list
 }
 
-// Stream lets write open files one after another, and returns those that could not be had. A stream cannot take bytes
-// back, so open checks each file before it gives it, and gives nil for one that is missing. A file from another machine
-// waits in scratch.
+// Stream calls write with a function that opens attachments one at a time, and returns the attachments that no source
+// could supply. Bytes written to a stream can't be retracted, so open verifies each attachment in full before returning
+// it, and returns nil for a missing one. Remote attachments are spooled to the scratch directory.
 func Stream(
 	ctx context.Context, files []chat.File, from Sources, scratch string,
 	write func(open func(chat.File) (io.ReadCloser, error)) error,
@@ -95,8 +96,8 @@ func Stream(
 	return missing, err
 }
 
-// hold reads r to its end, and gives a file with the same bytes: the one that raw has open, or else a temporary one
-// without a name.
+// verifyAndReopen reads the verifying reader r to EOF and returns a file with the same contents. If raw is a local
+// file, that file is reopened. Otherwise the data is spooled to an unlinked temporary file.
 func hold(raw io.ReadCloser, r io.Reader, scratch string) (*os.File, error) {
 	if local, is := raw.(*os.File); is {
 		if _, err := io.Copy(io.Discard, r); err != nil {
@@ -108,7 +109,8 @@ func hold(raw io.ReadCloser, r io.Reader, scratch string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = os.Remove(f.Name()) // or else it goes with scratch
+	// If unlinking fails, the file is deleted later with the scratch directory.
+	_ = os.Remove(f.Name())
 	if _, err = io.Copy(f, r); err == nil {
 		_, err = f.Seek(0, io.SeekStart)
 	}
@@ -123,7 +125,7 @@ type readCloser struct {
 	io.Closer
 }
 
-// Bytes is the size of all files together.
+// Bytes returns the total size of files.
 func Bytes(files []chat.File) (n int64) {
 	for _, f := range files {
 		n += f.Size
@@ -131,7 +133,8 @@ func Bytes(files []chat.File) (n int64) {
 	return n
 }
 
-// meter shows how many bytes were copied. It counts by itself, because the reader of a backup also adds to the line.
+// progressMeter reports the bytes copied on the progress line. It keeps its own total because the backup reader also
+// adds to that line.
 type meter struct {
 	line *progress.Line
 	done atomic.Int64

@@ -19,13 +19,14 @@ import (
 	"parley/internal/disk"
 )
 
-// Encrypted backups share encrypted copies of their files. Such a copy is named by the file's id and a hash that
-// depends on the recipients. So new recipients get new copies, and whoever keeps the folder cannot recognize a file by
-// its SHA-256.
+// encryptedSuffix ends the name of an encrypted attachment copy, which encrypted backups share. The name consists of
+// the attachment's ID and a hash keyed with the recipients. Changing the recipients therefore creates new copies, and
+// the storage provider can't recognise a file by its SHA-256.
 
 const encryptedSuffix = ".age"
 
-// copyOf returns the key and size that f has in the folder.
+// storedForm returns f with the key and size under which it is stored in the folder. They differ from the original only
+// if the folder is encrypted.
 func (d Folder) copyOf(f chat.File) chat.File {
 	if d.Recipients != nil {
 		f.Sum = d.Recipients.Hash([]byte(f.Key().String()))
@@ -34,7 +35,7 @@ func (d Folder) copyOf(f chat.File) chat.File {
 	return f
 }
 
-// put stores a copy of f.
+// put stores a copy of f. If the copy is encrypted, its CRC is added to known.
 func (d Folder) put(ctx context.Context, f chat.File, r io.Reader, known *crcTable) error {
 	if d.Recipients == nil {
 		return d.Place.Put(ctx, nameOf(FolderName, f.Key()), f.Size, r)
@@ -53,8 +54,8 @@ func (d Folder) put(ctx context.Context, f chat.File, r io.Reader, known *crcTab
 	return err
 }
 
-// fullReader fills each buffer. The chunks of age are 16 bytes too long for whole pages, and writing
-// parts of pages is slow.
+// fullReader fills the whole buffer on each read. age's chunks are 16 bytes longer than a multiple of the page size,
+// and writing partial pages is slow.
 type fullReader struct{ io.Reader }
 
 func (r fullReader) Read(p []byte) (n int, err error) {
@@ -64,8 +65,8 @@ func (r fullReader) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// crcTable has the checksums that encrypted copies may have. A copy has none if its server crashed before
-// it wrote the manifest.
+// crcTable holds the acceptable CRCs of each encrypted copy. A copy has no entry if its server crashed before writing
+// the manifest.
 type crcTable struct {
 	adding sync.Mutex
 	of     map[chat.FileKey][]uint32
@@ -100,7 +101,7 @@ func (d Folder) readCRCs(ctx context.Context, have listing) (*crcTable, error) {
 			return nil, err
 		}
 		for _, f := range m.Files {
-			key, _ := chat.ParseFileKey(f.Key) // decodeManifest has checked it
+			key, _ := chat.ParseFileKey(f.Key) // validated by decodeManifest
 			known.add(key, f.CRCs...)
 		}
 	}
@@ -118,7 +119,7 @@ func (d Folder) writeManifest(ctx context.Context, name string, files []chat.Fil
 	return d.Place.Put(ctx, name+ManifestSuffix, int64(len(text)), bytes.NewReader(text))
 }
 
-// matches reports whether an encrypted copy can be read, and has one of the checksums.
+// matchesCRC reports whether an encrypted copy is readable and its CRC is one of crcs.
 func (d Folder) matches(ctx context.Context, name string, crcs []uint32) bool {
 	r, err := d.Place.Get(ctx, name)
 	if err != nil {
@@ -152,9 +153,10 @@ func (d Folder) dropRewritten(ctx context.Context, bad keySet, have listing) err
 	return nil
 }
 
-// CheckKeys fails if the place has backups, and all of them need other keys.
+// CheckKeys returns an error if the folder contains backups and keys can decrypt none of them.
 func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err error) {
-	entries, _ := d.Place.List(ctx, "") // the search for each file reports that
+	// A listing error is reported later, by the lookup of each attachment.
+	entries, _ := d.Place.List(ctx, "")
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Name, ".backup") {
 			continue
@@ -172,8 +174,8 @@ func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err
 	return err
 }
 
-// EncryptedInFolder is InFolder for encrypted copies. It finds them by their ids, because it does not
-// know all recipients.
+// EncryptedInFolder is like InFolder, but for encrypted copies. It looks them up by attachment ID, because computing
+// the full name would require knowing all the recipients.
 func EncryptedInFolder(name string, p place.Place, folder string, keys backupcrypt.Identities) Source {
 	s := &encryptedSource{place: p, folder: folder, keys: keys, listed: map[string]bool{},
 		names: map[chat.FileID][]string{}}
@@ -185,11 +187,13 @@ type encryptedSource struct {
 	folder string
 	keys   backupcrypt.Identities
 
-	mu     disk.Mutex      // is held during a listing
-	listed map[string]bool // the subfolders that names covers
+	mu     disk.Mutex      // held while listing
+	listed map[string]bool // subfolders already indexed in names
 	names  map[chat.FileID][]string
 
-	failed   error // the latest failure of a listing: a dead bucket must not cost a wait for each file
+	// listErr caches the last listing error for remoteBackoff, so that an unreachable bucket doesn't cost one timeout
+	// per attachment.
+	failed   error
 	failedAt time.Time
 }
 
@@ -217,7 +221,8 @@ func (s *encryptedSource) candidates(ctx context.Context, f chat.File) ([]string
 	return s.names[f.ID], nil
 }
 
-// get reads a copy twice if the id has several: they may be for other keys, or of another cluster's file.
+// get opens the decrypted copy of f. If several copies have its ID, some may be encrypted for other keys or belong to
+// another cluster, so get verifies each candidate and then reopens the first valid one.
 func (s *encryptedSource) get(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 	names, err := s.candidates(ctx, f)
 	if err != nil {

@@ -18,20 +18,23 @@ import (
 	"parley/core/chat"
 )
 
-// Scheduled backups have their files in one folder beside them. A file stays as long as any NAME.backup there lists it,
-// whichever server made that. Servers that share the place have no locks, so each first says what it will do, and then
-// looks what the others said:
+// Scheduled backups store their attachments in one shared folder next to the backup files. An attachment is kept as
+// long as any NAME.backup there references it, regardless of which server wrote that backup.
+//
+// Servers that share the storage have no locks. Instead, each writes an intent file (a "note") and then reads those of
+// the others. A "claim" lists attachments that a new backup needs, and a "notice" lists attachments that are about to
+// be deleted:
 //
 //	Add                                    Sweep
-//	1. write a claim with all its files    1. find the files that no claim or backup names
-//	2. give up if a notice names one       2. write a notice with them
-//	3. copy those that are not there       3. read the claims again, and then the backups
-//	4. publish the backup                  4. remove the files that are still not named
+//	1. write a claim with all its files    1. find the files that no claim or backup references
+//	2. abort if a notice lists any         2. write a notice that lists them
+//	3. copy the files that are absent      3. reread the claims, and then the backups
+//	4. publish the backup                  4. delete the files that are still unreferenced
 //	5. remove the claim                    5. remove the notice
 //
-// If the claim was written first, Sweep finds it or the backup. Otherwise Add finds the notice, or sees that the file
-// is gone. A crash leaves a claim, a notice or unnamed files, but never a backup without its files. The same server's
-// next run clears them.
+// If the claim was written first, Sweep sees either the claim or the backup. Otherwise Add sees the notice, or finds
+// that the file is gone. A crash can leave a claim, a notice or unreferenced files, but never a backup without its
+// attachments. The same server's next run cleans them up.
 const (
 	FolderName   = "parley-files"
 	notesFolder  = FolderName + "/in-progress"
@@ -39,35 +42,39 @@ const (
 	noticeSuffix = "removing"
 )
 
-// Folder is a place with scheduled backups, as one server uses it.
+// Folder is one server's view of the directory or bucket that holds scheduled backups.
 type Folder struct {
 	Place place.Place
-	Owner string // begins the names of this server's backups
+	Owner string // name prefix of this server's backups
 
-	// reports whether there is room for so many more bytes now; nil: there always is
-	Fits    func(size int64) bool
-	Recheck func([]chat.File) []chat.File // chooses the copies that Add and Lacking read; nil: none
-	// reports whether the server that wrote a claim or a notice has left for good; may be nil
+	// Fits reports whether there is currently space for size more bytes. If it is nil, space is unlimited.
+	Fits func(size int64) bool
+	// Recheck selects the existing copies that Add and Lacking read to detect corruption. If it is nil, none are read.
+	Recheck func([]chat.File) []chat.File
+	// Removed reports whether the server that wrote a claim or notice was removed from the cluster. It may be nil.
 	Removed func(note string) bool
 
-	Recipients *backupcrypt.Recipients // for whom Add encrypts; nil: it does not
-	Manifest   Manifest                // of the encrypted backup that Add publishes, without recipients and files
+	// Recipients are the keys for which Add encrypts. If it is nil, Add doesn't encrypt.
+	Recipients *backupcrypt.Recipients
+	// Manifest describes the encrypted backup that Add publishes. Add fills in the recipients and files.
+	Manifest Manifest
 }
 
-// nameOf is where a file is in a folder of files. Servers have the same layout.
+// attachmentPath returns the path of an attachment within folder. Servers use the same layout in their data
+// directories.
 func nameOf(folder string, key chat.FileKey) string {
 	return path.Join(folder, fmt.Sprintf("%02x", uint8(key.ID)), key.String())
 }
 
-// InFolder is the files in a folder of p: FolderName, or a server's.
+// InFolder returns a Source that reads from a folder of p, which is either FolderName or a server's attachment folder.
 func InFolder(name string, p place.Place, folder string) Source {
 	return Source{name, func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 		return p.Get(ctx, nameOf(folder, f.Key()))
 	}}
 }
 
-// Add copies the files that the folder lacks, and has publish make the backup with that name, which must list them. It
-// returns the files that it could not copy.
+// Add copies the attachments that are absent from the folder and then calls publish, which must create the named backup
+// with references to them. It returns the attachments that it could not copy.
 func (d Folder) Add(
 	ctx context.Context, name string, files []chat.File, from Sources, publish func() error,
 ) ([]Missing, error) {
@@ -97,16 +104,18 @@ func (d Folder) Add(
 	}
 	missing, err := d.fill(ctx, name, files, from)
 	if err != nil {
-		return nil, err // the claim stays, so the next attempt need not copy everything again
+		// Keep the claim, so that the next attempt doesn't have to copy everything again.
+		return nil, err
 	}
 	if err := publish(); err != nil {
 		return nil, err
 	}
-	_ = d.Place.Remove(ctx, path.Join(notesFolder, claim)) // or else Sweep does
+	// If this fails, Sweep removes the claim.
+	_ = d.Place.Remove(ctx, path.Join(notesFolder, claim))
 	return missing, nil
 }
 
-// fill is step 3 of Add. For an encrypted backup it ends with the manifest.
+// copyMissing performs step 3 of Add. For an encrypted backup, it also writes the manifest.
 func (d Folder) fill(ctx context.Context, name string, files []chat.File, from Sources) ([]Missing, error) {
 	have, err := d.list(ctx)
 	if err != nil {
@@ -130,7 +139,7 @@ func (d Folder) fill(ctx context.Context, name string, files []chat.File, from S
 		c := d.copyOf(f)
 		return have.has(c) && !decayed[c.Key()]
 	})
-	if d.Recipients != nil { // an unencrypted backup may have the last copy
+	if d.Recipients != nil { // an unencrypted backup may hold the only remaining copy
 		from = append(slices.Clip(from), InFolder(FolderName, d.Place, FolderName))
 	}
 	missing, err := d.copyWhatFits(ctx, wanted, from, known)
@@ -165,7 +174,7 @@ func (d Folder) copyWhatFits(
 	missing, err := Copy(ctx, "copying the files", fitting, from, func(
 		ctx context.Context, f chat.File, r io.Reader,
 	) error {
-		if !fits(f, 0) { // others have written to the disk meanwhile
+		if !fits(f, 0) { // other writers may have used the space since the first check
 			return nil
 		}
 		return d.put(ctx, f, r, known)
@@ -173,7 +182,7 @@ func (d Folder) copyWhatFits(
 	return sorted(append(missing, large...)), err
 }
 
-// recheck reads the copies that Recheck chooses, and returns those that it cannot show to be good.
+// recheck reads the copies that Recheck selects and returns those that fail verification.
 func (d Folder) recheck(ctx context.Context, copies []chat.File, have listing, known *crcTable) (keySet, error) {
 	if d.Recheck == nil {
 		return nil, nil
@@ -194,7 +203,8 @@ func (d Folder) recheck(ctx context.Context, copies []chat.File, have listing, k
 	return bad, err
 }
 
-// Sweep removes the files that no backup names, and what crashes have left. The server must not be in Add.
+// Sweep deletes unreferenced attachments and anything left by crashes. It must not run concurrently with this server's
+// Add.
 func (d Folder) Sweep(ctx context.Context) (err error) {
 	if err := d.clearNotes(ctx, ""); err != nil {
 		return err
@@ -208,7 +218,7 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	for key := range have.sizes {
 		doomed[key] = true
 	}
-	var unsure error // why encrypted copies stay that may not be needed
+	var unsure error // why possibly unreferenced encrypted copies were kept
 	defer func() { err = errors.Join(err, unsure) }()
 	spare := func() error {
 		err := d.readNotes(ctx, claimSuffix, func(_ string, key chat.FileKey) error {
@@ -251,8 +261,8 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	return nil
 }
 
-// spareListed takes the files that a backup lists out of doomed. It leaves out the backups in read, and adds those that
-// it reads. unread names an encrypted backup whose list is not known, if there is one.
+// keepReferenced removes from doomed every attachment that a backup references. It skips the backups in read, and adds
+// the ones it reads to that set. If an encrypted backup has no usable manifest, its name is returned as unread.
 func (d Folder) spareListed(
 	ctx context.Context, doomed keySet, have listing, read map[place.Entry]bool,
 ) (unread string, err error) {
@@ -271,7 +281,7 @@ func (d Folder) spareListed(
 			read[e] = true
 			switch {
 			case errors.Is(err, fs.ErrNotExist):
-				again = true // it may have a new name
+				again = true // the backup may have been renamed
 			case errors.Is(err, ErrNoManifest):
 				unread = e.Name
 			case err != nil:
@@ -285,19 +295,21 @@ func (d Folder) spareListed(
 			}
 		}
 	}
-	// A copy from before the recipients changed may be the only one.
+	// If a referenced copy is absent, keep other copies with the same ID. One made before the recipients changed may be
+	// the only one left.
 	maps.DeleteFunc(doomed, func(key chat.FileKey, _ bool) bool { return lacking[key.ID] })
 	return unread, nil
 }
 
-// Shortfall is what a folder lacks of one backup's files. Those that were lost before the backup do not count.
+// Shortfall summarises the attachments of one backup that are missing or corrupt in the folder. It excludes attachments
+// that were already lost when the backup was taken.
 type Shortfall struct {
 	Files, Bytes int64
-	Example      string // what is wrong with one of them
+	Example      string // description of one of the problems
 }
 
-// Lacking returns the shortfall of each backup that has one. It compares all sizes, and reads the copies
-// that Recheck chooses.
+// Lacking returns a Shortfall for each named backup with missing or corrupt attachments. It checks the size of every
+// copy, but reads only those that Recheck selects.
 func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortfall, error) {
 	have, err := d.list(ctx)
 	if err != nil {
@@ -324,7 +336,8 @@ func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortf
 	})
 }
 
-// findDamaged is recheck for the copies of some backups. It reads each once, and leaves out those without a checksum.
+// findCorrupt runs recheck on the copies that the named backups reference. It reads each copy once and skips encrypted
+// copies whose CRC is unknown.
 func (d Folder) findDamaged(ctx context.Context, names []string, have listing) (keySet, error) {
 	if d.Recheck == nil {
 		return nil, nil
@@ -348,7 +361,8 @@ func (d Folder) findDamaged(ctx context.Context, names []string, have listing) (
 	return bad, d.dropRewritten(ctx, bad, have)
 }
 
-// eachNeeded visits the copies that some backups need. A backup that has just been pruned needs none.
+// forEachReferenced calls visit for each copy that the named backups reference, except lost attachments. It skips a
+// backup that has just been pruned.
 func (d Folder) eachNeeded(ctx context.Context, names []string, visit func(name string, c chat.File)) error {
 	for _, name := range names {
 		copies, err := d.listOf(ctx, name)
@@ -364,17 +378,18 @@ func (d Folder) eachNeeded(ctx context.Context, names []string, visit func(name 
 	return nil
 }
 
-// HasFiles reports whether the folder is known to hold a copy of any file.
+// HasFiles reports whether the folder is known to contain at least one attachment.
 func (d Folder) HasFiles(ctx context.Context) bool {
 	have, _ := d.list(ctx)
 	return len(have.sizes) > 0
 }
 
-// listing is what the folder holds. Names that are no keys are somebody else's, and are left out.
+// folderListing indexes the contents of the attachment folder. Files whose names aren't attachment keys don't belong to
+// Parley and are ignored.
 type listing struct {
 	sizes     map[chat.FileKey]int64
 	encrypted keySet
-	drafts    map[chat.FileKey][]string // the names of unfinished copies
+	drafts    map[chat.FileKey][]string // paths of unfinished copies
 }
 
 func (l listing) name(key chat.FileKey) string {
@@ -389,7 +404,7 @@ func (l listing) has(f chat.File) bool {
 	return there && size == f.Size
 }
 
-// add notes a copy or a draft of one.
+// add records a finished or unfinished copy.
 func (l listing) add(folder, name string, size int64) {
 	whole := path.Join(folder, name)
 	if final, isDraft := place.Draft(name); isDraft {
@@ -400,7 +415,7 @@ func (l listing) add(folder, name string, size int64) {
 	}
 	bare, encrypted := strings.CutSuffix(whole, encryptedSuffix)
 	key, ok := chat.ParseFileKey(path.Base(bare))
-	if !ok || bare != nameOf(FolderName, key) { // a restore would not find it under this name
+	if !ok || bare != nameOf(FolderName, key) { // a restore would not find it at this path
 		return
 	}
 	l.sizes[key] = size
@@ -442,7 +457,7 @@ func (d Folder) readAll(ctx context.Context, name string) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// writeNote writes a claim or a notice: one key on each line.
+// writeNote writes a claim or a notice, with one key per line.
 func (d Folder) writeNote(ctx context.Context, name string, keys keySet) error {
 	var text bytes.Buffer
 	for key := range keys {
@@ -451,7 +466,7 @@ func (d Folder) writeNote(ctx context.Context, name string, keys keySet) error {
 	return d.Place.Put(ctx, path.Join(notesFolder, name), int64(text.Len()), &text)
 }
 
-// readNotes visits each key in the claims, or in the notices.
+// readNotes calls visit for each key in the claims or in the notices, depending on suffix.
 func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note string, key chat.FileKey) error) error {
 	entries, err := d.Place.List(ctx, notesFolder)
 	if err != nil {
@@ -463,7 +478,7 @@ func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note st
 		}
 		note := path.Join(notesFolder, e.Name)
 		text, err := d.readAll(ctx, note)
-		if errors.Is(err, fs.ErrNotExist) { // its work is done
+		if errors.Is(err, fs.ErrNotExist) { // its author finished and removed it
 			continue
 		} else if err != nil {
 			return err
@@ -479,7 +494,7 @@ func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note st
 	return nil
 }
 
-// clearNotes removes what this server's earlier runs and removed servers have left, but for keep.
+// clearNotes deletes the claims and notices left by this server's earlier runs and by removed servers, except for keep.
 func (d Folder) clearNotes(ctx context.Context, keep string) error {
 	entries, err := d.Place.List(ctx, notesFolder)
 	for _, e := range entries {

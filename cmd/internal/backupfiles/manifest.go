@@ -18,36 +18,37 @@ import (
 	"parley/realnet/backup"
 )
 
-// ManifestSuffix follows a backup's name in that of its manifest.
+// ManifestSuffix is appended to a backup's name to form the name of its manifest.
 const ManifestSuffix = ".manifest"
 
-// Manifest is what servers must know of an encrypted backup to check and prune it without the key. It is not encrypted,
-// and no restore needs it. It is stored as a line of JSON and a line with the SHA-256 of that, before the backup is
-// published.
+// Manifest holds the metadata that servers need to verify and prune an encrypted backup without the secret key. It is
+// unencrypted, and restores don't need it. It is written before the backup is published, as one line of JSON followed
+// by a line with the JSON's SHA-256.
 type Manifest struct {
 	Cluster    string    `json:"cluster"`
 	Node       string    `json:"node"`
 	Taken      time.Time `json:"taken"`
 	Index      uint64    `json:"index"`
-	Recipients string    `json:"recipients"` // their fingerprint
+	Recipients string    `json:"recipients"` // see Recipients.Fingerprint
 	Checksum
 	Files []manifestFile `json:"files"`
 }
 
-// manifestFile describes the encrypted copy of a file.
+// manifestFile describes the encrypted copy of an attachment.
 type manifestFile struct {
 	Key  string `json:"key"`
 	Size int64  `json:"size"`
 	Lost bool   `json:"lost,omitempty"`
-	// CRCs has the checksum of each good copy that was written. Servers may write one at the same time, and no two
-	// encryptions are equal.
+	// CRCs lists the checksum of every valid copy that was written. There can be several, because servers may write the
+	// same attachment concurrently and encryption is randomised.
 	CRCs []uint32 `json:"crc32c,omitempty"`
 }
 
-// Checksum describes the encrypted bytes that are written to it. It finds decay; age finds deliberate
-// changes when it decrypts.
+// Checksum is an io.Writer that summarises ciphertext. It detects accidental corruption only. Tampering is detected by
+// age during decryption.
 type Checksum struct {
-	Start []byte `json:"start"` // the first bytes, which are partly random, and so identify the file
+	// Start holds the first bytes of the file, which are partly random and therefore identify it.
+	Start []byte `json:"start"`
 	Size  int64  `json:"size"`
 	CRC   uint32 `json:"crc32c"`
 }
@@ -62,7 +63,7 @@ func (c *Checksum) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Compare reads r to its end, and returns ErrDamaged if it has other bytes.
+// Compare reads r to EOF and returns ErrDamaged if its size or CRC differs from c.
 func (c *Checksum) Compare(ctx context.Context, r io.Reader) error {
 	got, err := checksumOf(ctx, r)
 	if err == nil && (got.Size != c.Size || got.CRC != c.CRC) {
@@ -82,7 +83,7 @@ func checksumOf(ctx context.Context, r io.Reader) (c Checksum, err error) {
 	return c, ctx.Err()
 }
 
-// What can be wrong with an encrypted backup.
+// Errors from verifying an encrypted backup.
 var (
 	ErrDamaged    = errors.New("its checksum does not match: it is damaged")
 	ErrNoManifest = errors.New("it is encrypted, and the " + ManifestSuffix +
@@ -90,7 +91,7 @@ var (
 )
 
 func (m *Manifest) encode() []byte {
-	text, _ := json.Marshal(m) // plain data
+	text, _ := json.Marshal(m) // plain data can't fail to marshal
 	return withSum(text)
 }
 
@@ -121,7 +122,7 @@ func (d Folder) readManifest(ctx context.Context, name string) (*Manifest, error
 	return decodeManifest(data)
 }
 
-// withStart opens a backup, and gives use its first bytes and a reader of all of it.
+// withStart opens a backup and calls use with its first bytes and a reader of its entire contents.
 func (d Folder) withStart(ctx context.Context, name string, use func(start []byte, all io.Reader) error) error {
 	raw, err := d.Place.Get(ctx, name)
 	if err != nil {
@@ -136,7 +137,7 @@ func (d Folder) withStart(ctx context.Context, name string, use func(start []byt
 	return use(start, r)
 }
 
-// IsEncrypted reports whether the backup with that name is encrypted.
+// IsEncrypted reports whether the named backup is encrypted.
 func (d Folder) IsEncrypted(ctx context.Context, name string) (is bool, err error) {
 	err = d.withStart(ctx, name, func(start []byte, _ io.Reader) error {
 		is = backupcrypt.IsEncrypted(start)
@@ -145,7 +146,7 @@ func (d Folder) IsEncrypted(ctx context.Context, name string) (is bool, err erro
 	return is, err
 }
 
-// withManifest opens a backup, and gives use its manifest, or nil if it is not encrypted.
+// withManifest opens a backup and calls use with its manifest, which is nil if the backup is not encrypted.
 func (d Folder) withManifest(ctx context.Context, name string, use func(m *Manifest, all io.Reader) error) error {
 	return d.withStart(ctx, name, func(start []byte, all io.Reader) error {
 		if !backupcrypt.IsEncrypted(start) {
@@ -153,7 +154,8 @@ func (d Folder) withManifest(ctx context.Context, name string, use func(m *Manif
 		}
 		m, err := d.readManifest(ctx, name)
 		if err != nil {
-			if _, gone := d.IsEncrypted(ctx, name); gone != nil { // another server may just have pruned both
+			// Another server may have just pruned both the backup and its manifest.
+			if _, gone := d.IsEncrypted(ctx, name); gone != nil {
 				return gone
 			}
 			return err
@@ -165,8 +167,8 @@ func (d Folder) withManifest(ctx context.Context, name string, use func(m *Manif
 	})
 }
 
-// CheckEncrypted compares all bytes of a backup with its manifest, and returns that. It returns neither a manifest nor
-// an error for a backup that is not encrypted.
+// CheckEncrypted verifies an entire backup against its manifest and returns the manifest. It returns nil, nil if the
+// backup is not encrypted.
 func (d Folder) CheckEncrypted(ctx context.Context, name string) (found *Manifest, err error) {
 	err = d.withManifest(ctx, name, func(m *Manifest, all io.Reader) error {
 		found = m
@@ -178,7 +180,7 @@ func (d Folder) CheckEncrypted(ctx context.Context, name string) (found *Manifes
 	return found, err
 }
 
-// listOf returns the copies that a backup needs.
+// referencedCopies returns the attachment copies that a backup references.
 func (d Folder) listOf(ctx context.Context, name string) (copies []chat.File, err error) {
 	err = d.withManifest(ctx, name, func(m *Manifest, all io.Reader) (err error) {
 		if m == nil {
@@ -186,7 +188,7 @@ func (d Folder) listOf(ctx context.Context, name string) (copies []chat.File, er
 			return err
 		}
 		for _, f := range m.Files {
-			key, _ := chat.ParseFileKey(f.Key) // decodeManifest has checked it
+			key, _ := chat.ParseFileKey(f.Key) // validated by decodeManifest
 			c := chat.File{ID: key.ID, Sum: key.Sum, Size: f.Size, State: chat.FileStored}
 			if f.Lost {
 				c.State = chat.FileLost
@@ -198,7 +200,7 @@ func (d Folder) listOf(ctx context.Context, name string) (copies []chat.File, er
 	return copies, err
 }
 
-// IndexOf returns how far in the log a backup reaches, by its head or its manifest. It does not check the backup.
+// IndexOf returns the log index of a backup, taken from its manifest or its header. It does not verify the backup.
 func (d Folder) IndexOf(ctx context.Context, name string) (uint64, error) {
 	if m, err := d.readManifest(ctx, name); err == nil {
 		return m.Index, nil

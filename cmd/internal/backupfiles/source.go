@@ -18,30 +18,31 @@ import (
 	"parley/realnet/backup"
 )
 
-// Source is something that may have copies of files.
+// Source is a location that may hold copies of attachments.
 type Source struct {
-	Name string // for people
-	// Get gives a copy, which may be wrong, or fails with fs.ErrNotExist.
+	Name string // shown in error messages
+	// Get opens an unverified copy, or returns fs.ErrNotExist if the source has none.
 	Get func(context.Context, chat.File) (io.ReadCloser, error)
 }
 
-// Sources are asked in their order.
+// Sources is a list of sources, which are tried in order.
 type Sources []Source
 
-// InBackup is the files whose bytes a backup holds.
+// InBackup returns a Source for the attachments embedded in a backup.
 func InBackup(name string, b *backup.Backup) Source {
 	return Source{name, func(_ context.Context, f chat.File) (io.ReadCloser, error) {
 		r, err := b.OpenFile(f)
-		// age decrypts whole chunks for each read
+		// Use a large buffer, because age decrypts a whole chunk for every read.
 		return io.NopCloser(bufio.NewReaderSize(r, int(min(f.Size, 1<<20)))), err
 	}}
 }
 
-// NoCopy is why a file is missing if every source has answered, and none has it.
+// NoCopy is the Missing.Why value when every source responded and none has the attachment.
 const NoCopy = "no copy was found"
 
-// try has use read the file from each source in turn, until a copy is good. Otherwise it says why none is. The error is
-// one of use that no source has caused. r fails instead of completing a wrong file; raw is what the source gave.
+// readFirstValid calls use with the copy from each source in turn, until one is valid. If none is, why describes the
+// failures. err is set only for cancellation, or an error from use that the source did not cause. raw is the source's
+// own reader, and r wraps it and fails before completing a corrupt copy.
 func (sources Sources) try(
 	ctx context.Context, f chat.File, use func(raw io.ReadCloser, r io.Reader) error,
 ) (why string, err error) {
@@ -51,7 +52,7 @@ func (sources Sources) try(
 		if fault == nil {
 			r := newChecked(ctx, f, raw)
 			err := use(raw, r)
-			_ = raw.Close() // it was only read
+			_ = raw.Close() // opened read-only
 			if fault = r.fault; fault == nil {
 				return "", err
 			}
@@ -71,15 +72,15 @@ func (sources Sources) try(
 
 var errWrong = errors.New("the copy is damaged")
 
-// checked reads one file. It holds back the last bytes of a wrong one, so whoever knows the size never
-// has a whole wrong file.
+// verifyingReader checks the size and SHA-256 of an attachment as it is read. It withholds the last bytes of a corrupt
+// copy, so a consumer that knows the size never receives a complete corrupt file.
 type checked struct {
 	ctx   context.Context
 	from  io.Reader
 	want  chat.File
 	left  int64
 	sum   hash.Hash
-	fault error // of the source
+	fault error // sticky read or verification error
 }
 
 func newChecked(ctx context.Context, f chat.File, from io.Reader) *checked {
@@ -115,20 +116,23 @@ func (c *checked) Read(b []byte) (int, error) {
 }
 
 const (
-	remoteSilence  = 20 * time.Second // after which another machine counts as gone
-	remoteFailures = 3                // in a row, after which it is left alone …
-	remotePause    = time.Minute      // … for so long
+	// remoteIdleTimeout is how long to wait for a remote source to respond or send more data.
+	remoteSilence = 20 * time.Second
+	// maxRemoteFailures is the number of consecutive failures after which a source is skipped.
+	remoteFailures = 3
+	// remoteBackoff is how long a failing source is skipped.
+	remotePause = time.Minute
 )
 
-// Remote is a Source on another machine. It gives up on one that is silent, and does not wait for a dead
-// one at each file.
+// Remote returns a Source on another machine. It adds an idle timeout and a circuit breaker, so that an unreachable
+// machine doesn't cost one timeout per attachment.
 func Remote(name string, get func(context.Context, chat.File) (io.ReadCloser, error)) Source {
 	return Source{name, (&remote{get: get}).open}
 }
 
 type remote struct {
 	get     func(context.Context, chat.File) (io.ReadCloser, error)
-	failing atomic.Pointer[remoteFailure] // nil: the last attempt got an answer
+	failing atomic.Pointer[remoteFailure] // nil if the last attempt got a response
 }
 
 type remoteFailure struct {
@@ -161,7 +165,7 @@ type remoteReader struct {
 	cancel context.CancelCauseFunc
 }
 
-// await limits the time of one step, and counts its failure.
+// runWithTimeout runs step under remoteIdleTimeout and updates the source's count of consecutive failures.
 func (r *remoteReader) await(step func() error) error {
 	late := time.AfterFunc(remoteSilence, func() { r.cancel(fmt.Errorf("no answer for %v", remoteSilence)) })
 	err := step()
