@@ -24,24 +24,24 @@ import (
 	"parley/cmd/internal/place"
 )
 
-// Bucket is a folder in a bucket. It implements realnet.Bucket, which says what its methods promise.
+// Bucket is a prefix within an S3 bucket. It implements realnet.Bucket, which documents the methods' guarantees.
 type Bucket struct {
 	at          Location
 	credentials Credentials
 	transport   http.RoundTripper
-	patience    time.Duration // for the next byte to move
-	pause       time.Duration // before the second attempt at a request
-	filePart    int64         // bytes in one request, from a source that can be read twice
-	streamPart  int64         // the same from other sources. They are kept in memory
+	patience    time.Duration // longest wait without any bytes transferred
+	pause       time.Duration // base delay for retry backoff
+	filePart    int64         // bytes per request, if the source is an io.ReaderAt
+	streamPart  int64         // bytes per request otherwise; buffered in memory
 
 	keepsDeleted atomic.Bool
 
 	mu     sync.Mutex
-	keys   keys        // the latest that were read
-	client *minio.Core // signs with them; nil before the first request
+	keys   keys        // most recently loaded credentials
+	client *minio.Core // signs with keys; nil before the first request
 }
 
-// Open makes no request, and reads no credentials yet.
+// Open returns a Bucket without sending a request or reading the credentials.
 func Open(at Location, c Credentials) *Bucket {
 	b := &Bucket{at: at, credentials: c, patience: 15 * time.Second, pause: 100 * time.Millisecond, filePart: 128 << 20,
 		streamPart: 8 << 20}
@@ -49,10 +49,10 @@ func Open(at Location, c Credentials) *Bucket {
 	return b
 }
 
-// Location says where the folder is.
+// Location returns the bucket and prefix that b was opened with.
 func (b *Bucket) Location() Location { return b.at }
 
-// connect gives a client with the keys as they are now.
+// connect reloads the credentials and returns a client that uses them.
 func (b *Bucket) connect() (*minio.Core, keys, error) {
 	k, err := b.credentials.load(b.at.bucket)
 	if err != nil {
@@ -66,7 +66,8 @@ func (b *Bucket) connect() (*minio.Core, keys, error) {
 			Creds: credentials.NewStaticV4(k.id, k.secret, k.token), Secure: b.at.scheme == "https",
 			Region:       b.at.region,
 			BucketLookup: lookup[b.at.style], Transport: b.transport,
-			MaxRetries: 1, // request decides: the library would also repeat what has hung
+			// Bucket.request handles retries, because the library would also retry requests that timed out.
+			MaxRetries: 1,
 		})
 		if err != nil {
 			return nil, k, err
@@ -78,13 +79,13 @@ func (b *Bucket) connect() (*minio.Core, keys, error) {
 	return b.client, k, nil
 }
 
-// How many times a request is tried. A service that says that it is busy gets about ten seconds in all.
+// Attempt limits for one request. A service that reports being busy is retried for about ten seconds in total.
 const (
 	attempts       = 3
 	attemptsIfBusy = 6
 )
 
-// request calls do, and again after a failure that may pass.
+// request calls do and retries transient failures with backoff.
 func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error {
 	for attempt := 1; ; attempt++ {
 		client, k, err := b.connect()
@@ -102,7 +103,8 @@ func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error 
 		pause := b.pause * time.Duration(attempt*attempt)
 		if f.busy {
 			most = attemptsIfBusy
-			pause = b.pause<<attempt + rand.N(b.pause<<attempt+1) // servers must not come back together
+			// Add jitter so that servers don't retry in lockstep.
+			pause = b.pause<<attempt + rand.N(b.pause<<attempt+1)
 		}
 		if !f.passing || attempt >= most {
 			return f
@@ -115,7 +117,7 @@ func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error 
 	}
 }
 
-// wrap says what was being done.
+// wrap adds the operation, bucket and host to a non-nil error.
 func (b *Bucket) wrap(doing string, err error) error {
 	if err == nil {
 		return nil
@@ -136,7 +138,8 @@ func (b *Bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return &download{body, ctx, b}, nil
 }
 
-// download explains the errors of a response's body. So a cut connection does not look like a short object.
+// downloadReader translates errors from reading a response body, so that a dropped connection isn't mistaken for a
+// short object.
 type download struct {
 	io.ReadCloser
 	ctx  context.Context
@@ -165,11 +168,11 @@ func (b *Bucket) Remove(ctx context.Context, name string) error {
 	return b.wrap("delete from", err)
 }
 
-// KeepsDeleted reports whether the last Remove has only hidden its object, because the bucket keeps versions.
+// KeepsDeleted reports whether the last Remove only added a delete marker, because the bucket has versioning enabled.
 func (b *Bucket) KeepsDeleted() bool { return b.keepsDeleted.Load() }
 
-// confirmMissing turns "no such key" into fs.ErrNotExist if a listing agrees. The library reports any 404 in these
-// words, also that of a proxy which has lost its route, and a file that is missing may be declared lost.
+// confirmMissing converts a NoSuchKey error into fs.ErrNotExist, but only if a listing confirms it. The library reports
+// every 404 as NoSuchKey, including one from a misconfigured proxy, and a missing attachment may be declared lost.
 func (b *Bucket) confirmMissing(ctx context.Context, name string, err error) error {
 	if f, is := errors.AsType[*failure](err); !is || f.code != minio.NoSuchKey {
 		return err
@@ -184,13 +187,14 @@ func (b *Bucket) confirmMissing(ctx context.Context, name string, err error) err
 	return fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 }
 
-// List gives the sizes of all objects whose names begin with prefix, also of those in folders below.
+// List returns the sizes of all objects whose names begin with prefix, including those in subfolders.
 func (b *Bucket) List(ctx context.Context, prefix string) (map[string]int64, error) {
 	sizes, err := b.list(ctx, prefix, true)
 	return sizes, b.wrap("list", err)
 }
 
-// list names folders, with a slash at their end, instead of their objects unless it is recursive.
+// list returns object sizes by name. Unless recursive is set, it returns subfolders, with a trailing slash, instead of
+// their contents.
 func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[string]int64, error) {
 	sizes := map[string]int64{}
 	err := b.request(ctx, func(c *minio.Core) error {
@@ -206,7 +210,7 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 				sizes[name] = o.Size
 			}
 		}
-		return ctx.Err() // the library ends a cancelled listing as if it were whole
+		return ctx.Err() // the library ends a cancelled listing without an error
 	})
 	if err != nil {
 		return nil, err
@@ -214,7 +218,7 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 	return sizes, nil
 }
 
-// Place gives the folder as a place for backups.
+// Place adapts b to place.Place, for storing backups.
 func (b *Bucket) Place() place.Place { return asPlace{b} }
 
 type asPlace struct{ *Bucket }

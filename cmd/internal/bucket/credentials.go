@@ -13,17 +13,17 @@ import (
 	"parley/internal/textfile"
 )
 
-// CredentialsFile is the name of the file with the credentials, in a server's directory.
+// CredentialsFile is the name of the bucket credentials file in a server's data directory.
 const CredentialsFile = "bucket-credentials"
 
-// Credentials says where keys are found: in a file, or else in the environment. It holds none itself. They are read for
-// each request, so new ones need no restart.
+// Credentials specifies where to find access keys: in a file, falling back to the environment. The keys are reloaded
+// for every request, so rotating them doesn't require a restart.
 type Credentials struct {
-	File   string // empty: there is none
+	File   string // empty to use only the environment
 	Getenv func(string) string
 }
 
-// CredentialsOf gives those of the server in a directory. Without a directory they come from the environment.
+// CredentialsOf returns the Credentials for a server's data directory. If data is empty, only the environment is used.
 func CredentialsOf(data string) Credentials {
 	if data == "" {
 		return Credentials{Getenv: os.Getenv}
@@ -38,13 +38,13 @@ const (
 	fileName   = "AWS_SHARED_CREDENTIALS_FILE"
 )
 
-// InEnvironment reports whether the environment has credentials, or names their file.
+// InEnvironment reports whether the environment contains credentials or the path of a credentials file.
 func InEnvironment() bool { return os.Getenv(idName)+os.Getenv(secretName)+os.Getenv(fileName) != "" }
 
 type keys struct{ id, secret, token string }
 
-// load reads the keys for a bucket. Its errors reach people who upload, so they have no path, and nothing
-// that a file holds.
+// load reads the access keys for a bucket. Its errors are shown to users who upload attachments, so they contain
+// neither paths nor file contents.
 func (c Credentials) load(bucket string) (keys, error) {
 	const (
 		own   = "the server's file " + CredentialsFile
@@ -80,7 +80,7 @@ func keysFromFile(file, place, bucket string) (keys, error) {
 func readText(file string) (string, error) {
 	if info, err := os.Stat(file); err != nil {
 		return "", err
-	} else if !info.Mode().IsRegular() { // to open a pipe would wait for ever
+	} else if !info.Mode().IsRegular() { // opening a FIFO would block forever
 		return "", errors.New("it is not a regular file")
 	}
 	f, err := os.Open(file)
@@ -95,8 +95,8 @@ func readText(file string) (string, error) {
 	return textfile.ASCII(data), nil
 }
 
-// parseCredentials reads NAME=VALUE lines, as shells, systemd and the AWS tools have them. The section [BUCKET] is for
-// that bucket alone. Lines before any section, and the section [default], are for all others.
+// parseCredentials parses NAME=VALUE lines in the formats of shells, systemd and the AWS tools. A [BUCKET] section
+// applies only to that bucket. Lines before the first section, and the [default] section, apply to all other buckets.
 func parseCredentials(text, bucket string) (map[string]string, error) {
 	sections := map[string]map[string]string{}
 	section := "default"
@@ -135,7 +135,7 @@ func keysFrom(place string, get func(name string) string) (keys, error) {
 	return keys{value(idName), value(secretName), value(tokenName)}, nil
 }
 
-// hide takes the keys out of what a service has said.
+// redact removes the access keys from text received from the service.
 func (k keys) hide(text string) string {
 	for _, secret := range []string{k.token, k.secret, k.id} {
 		if secret != "" {

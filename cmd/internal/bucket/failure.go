@@ -15,20 +15,20 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// failure is why a request has failed, in words for people. It wraps nothing, because the library's
-// errors may quote requests.
+// requestError is a user-facing description of a failed request. It doesn't wrap the library's error, which may quote
+// the request.
 type failure struct {
 	text    string
-	code    string // S3's, if the service gave one
-	passing bool   // another attempt may succeed
-	busy    bool   // the service asks for another attempt, after a longer pause
+	code    string // S3 error code, if any
+	passing bool   // a retry may succeed
+	busy    bool   // the service asked for a retry after a longer delay
 }
 
 func (f *failure) Error() string { return f.text }
 
 var errNotS3 = errors.New("what answers there is no S3 service: check the host and the port")
 
-// remedies has words for the codes of S3 that an operator can do something about.
+// remedies maps the S3 error codes that an operator can fix to advice.
 var remedies = map[string]string{
 	"NoSuchBucket":                 "there is no such bucket: create it, or correct the URL",
 	"AccessDenied":                 "access is denied: the key needs the rights to list, read, write and delete there",
@@ -44,7 +44,7 @@ var remedies = map[string]string{
 	"XAmzContentSHA256Mismatch":    "the bytes were changed on their way",
 }
 
-// explain turns an error of the library into a failure.
+// translateError converts an error from the S3 library into a requestError.
 func (b *Bucket) explain(err error, k keys) *failure {
 	if refusal, is := errors.AsType[minio.ErrorResponse](err); is {
 		return explainRefusal(refusal, k)
@@ -65,7 +65,7 @@ func (b *Bucket) explain(err error, k keys) *failure {
 	return &failure{text: printable(k.hide(err.Error())) + networkRemedy(err), passing: !untrusted}
 }
 
-// networkRemedy says what to do about a request that has not reached the service.
+// networkRemedy returns advice to append to the error of a request that didn't reach the service, or "".
 func networkRemedy(err error) string {
 	op, _ := errors.AsType[*net.OpError](err)
 	switch {
@@ -83,8 +83,8 @@ func networkRemedy(err error) string {
 	return ""
 }
 
-// AboutCredentials reports whether other credentials may end a failure. It takes the text, because
-// servers pass on only that.
+// AboutCredentials reports whether different credentials might fix an error. It takes the error's text because that is
+// all that servers pass on.
 func AboutCredentials(problem string) bool {
 	return strings.Contains(problem, "AWS_") || strings.Contains(problem, "credentials") ||
 		strings.Contains(problem, "(AccessDenied)")
@@ -92,7 +92,7 @@ func AboutCredentials(problem string) bool {
 
 func explainRefusal(r minio.ErrorResponse, k keys) *failure {
 	f := &failure{code: r.Code}
-	// These codes can come inside a "200 OK", at the end of an upload in parts.
+	// These codes can arrive in a "200 OK" response when a multipart upload is completed.
 	hasBusyCode := r.Code == "InternalError" || r.Code == "SlowDown" ||
 		r.Code == "ServiceUnavailable" || r.Code == "OperationAborted"
 	f.busy = hasBusyCode || r.StatusCode == http.StatusTooManyRequests
@@ -100,7 +100,8 @@ func explainRefusal(r minio.ErrorResponse, k keys) *failure {
 	switch remedy := remedies[r.Code]; {
 	case remedy != "":
 		f.text = fmt.Sprintf("%s (%s)", remedy, r.Code)
-	case r.Code == "" || unicode.IsDigit(rune(r.Code[0])): // the message is some web page, which may quote the request
+	case r.Code == "" || unicode.IsDigit(rune(r.Code[0])):
+		// The body is an arbitrary web page that may quote the request, so don't show it.
 		f.text = fmt.Sprintf("it answers %d %s", r.StatusCode, http.StatusText(r.StatusCode))
 	default:
 		f.text = "it answers " + printable(k.hide(r.Code+": "+r.Message))
@@ -108,7 +109,7 @@ func explainRefusal(r minio.ErrorResponse, k keys) *failure {
 	return f
 }
 
-// printable makes one short line of what a service has said.
+// printable reduces text from the service to one printable line of at most 200 characters.
 func printable(text string) string {
 	words := strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
 	return fmt.Sprintf("%.200s", strings.Join(words, " "))

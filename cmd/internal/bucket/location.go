@@ -12,13 +12,13 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
-// Location is a folder in a bucket: https://HOST/BUCKET[/PREFIX][?region=REGION&style=host&plain-http=yes].
+// Location identifies a prefix in a bucket: https://HOST/BUCKET[/PREFIX][?region=REGION&style=host&plain-http=yes].
 type Location struct {
 	scheme, host, bucket string
-	prefix               string // no slash at either end; empty: the whole bucket
-	region               string // empty: the service is asked
-	style                string // where requests name the bucket: "path" or "host"; empty: as is usual for the service
-	plain                bool   // HTTP is allowed beyond loopback
+	prefix               string // no leading or trailing slash; empty for the whole bucket
+	region               string // if empty, it is queried from the service
+	style                string // addressing style: "path", "host", or empty for the service's default
+	plain                bool   // allow HTTP to hosts other than loopback
 }
 
 const form = "https://HOST/BUCKET[/PREFIX][?region=REGION]"
@@ -28,13 +28,14 @@ var (
 	regionName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 	folderName = regexp.MustCompile(`^[A-Za-z0-9_.=-]+$`)
 	regionHost = regexp.MustCompile(`^s3\.(?:dualstack\.)?([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$`)
-	amazonHost = regexp.MustCompile(`^.+\.s3([.-][a-z0-9.-]+)?\.amazonaws\.com$`) // with the bucket in front
+	// amazonHost matches virtual-hosted AWS names, which start with the bucket.
+	amazonHost = regexp.MustCompile(`^.+\.s3([.-][a-z0-9.-]+)?\.amazonaws\.com$`)
 )
 
-// IsURL tells a URL, right or wrong, from the name of a file.
+// IsURL reports whether text looks like a URL, valid or not, rather than a file name.
 func IsURL(text string) bool { return scheme.MatchString(strings.TrimSpace(text)) }
 
-// Parse reads a URL. Its errors repeat no part of it, because a wrong URL may hold a secret anywhere.
+// Parse parses a bucket URL. Its errors never quote the URL, because any part of a malformed one could be a secret.
 func Parse(text string) (Location, error) {
 	if strings.Contains(text, "@") {
 		return Location{}, errors.New("a bucket's URL must not hold credentials: put them into the file " +
@@ -88,7 +89,7 @@ func (l *Location) setOptions(query string) error {
 }
 
 func (l Location) check(hostname string) error {
-	ip, _ := netip.ParseAddr(hostname) // a name gives the zero address, which is not loopback
+	ip, _ := netip.ParseAddr(hostname) // a DNS name yields the zero address, which is not loopback
 	switch {
 	case amazonHost.MatchString(hostname) && !strings.HasSuffix(hostname, ".vpce.amazonaws.com"):
 		return errors.New("write the bucket's name after the host: https://s3.REGION.amazonaws.com/BUCKET")
@@ -113,17 +114,18 @@ func (l Location) check(hostname string) error {
 	return nil
 }
 
-// keepHost makes a client ask the host that the URL names. At Amazon the library takes one from its own table of
-// regions instead, and that of us-east-1 for a region that is newer than the table.
+// pinHost makes client use the host in the URL. For AWS, the library otherwise picks a host from its own region table,
+// and falls back to us-east-1 for regions that are newer than the table.
 func (l Location) keepHost(client *minio.Core) {
 	client.SetS3EnableDualstack(strings.Contains(l.host, ".dualstack."))
 	if parts := regionHost.FindStringSubmatch(l.host); parts != nil && (l.region == "" || l.region == parts[1]) &&
 		!strings.Contains(l.bucket, ".") {
-		client.SetS3TransferAccelerate(l.host) // it only sets the host, but refuses names with dots
+		// This call only sets the host, but makes the library reject bucket names with dots.
+		client.SetS3TransferAccelerate(l.host)
 	}
 }
 
-// String gives the URL in its one spelling.
+// String returns the URL in canonical form.
 func (l Location) String() string {
 	options := url.Values{}
 	if l.region != "" {
@@ -140,13 +142,13 @@ func (l Location) String() string {
 	return u.String()
 }
 
-// Join gives the location of something in this folder.
+// Join returns the location of name under this prefix.
 func (l Location) Join(name string) Location {
 	l.prefix = l.key(name)
 	return l
 }
 
-// Split undoes Join. The name is empty for a whole bucket.
+// Split is the inverse of Join. name is empty if l is a whole bucket.
 func (l Location) Split() (folder Location, name string) {
 	i := strings.LastIndex(l.prefix, "/")
 	name = l.prefix[i+1:]
@@ -154,5 +156,5 @@ func (l Location) Split() (folder Location, name string) {
 	return l, name
 }
 
-// key is what the bucket calls an object of this folder.
+// key returns the full S3 key of the object called name under this prefix.
 func (l Location) key(name string) string { return strings.TrimPrefix(l.prefix+"/"+name, "/") }

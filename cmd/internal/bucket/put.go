@@ -18,12 +18,13 @@ import (
 )
 
 const (
-	maxParts  = 10_000         // of one object, in S3
-	abandoned = 24 * time.Hour // an unfinished upload of this age is of a process that was killed
+	maxParts  = 10_000         // S3's limit per object
+	abandoned = 24 * time.Hour // an unfinished upload this old was left by a killed process
 )
 
-// Put stores the size bytes of r. Each request has the MD5 and the SHA-256 of its bytes, so the service refuses what
-// was changed on the way. An io.ReaderAt is read twice for that, from offset 0, and needs no buffer for a part.
+// Put uploads size bytes from r. Each request carries the MD5 and SHA-256 of its body, so the service rejects data
+// corrupted in transit. If r is an io.ReaderAt, it is read twice from offset 0, to hash and to send, instead of being
+// buffered.
 func (b *Bucket) Put(ctx context.Context, name string, size int64, r io.Reader) error {
 	s := &source{from: r, left: size, partSize: b.streamPart}
 	if s.file, _ = r.(io.ReaderAt); s.file != nil {
@@ -44,10 +45,11 @@ func (b *Bucket) Put(ctx context.Context, name string, size int64, r io.Reader) 
 	}))
 }
 
-// putOptions leaves out signatures for each chunk: the request's own covers the SHA-256.
+// putOptions disables per-chunk signatures, because the request's signature already covers the body's SHA-256.
 var putOptions = minio.PutObjectOptions{ContentType: "application/octet-stream", DisableContentSha256: true}
 
-// acknowledged refuses the "200 OK" of a web server that has stored nothing.
+// requireETag rejects a successful response without an ETag or upload ID, which comes from a web server that stored
+// nothing.
 func acknowledged(etag string, err error) error {
 	if err == nil && etag == "" {
 		return errNotS3
@@ -93,19 +95,20 @@ func (b *Bucket) putParts(ctx context.Context, key string, s *source) (err error
 	return err
 }
 
-// abort deletes the parts of an upload, also after ctx has ended. If it fails, abortAbandoned does it later.
+// abort deletes the parts of a multipart upload, even if ctx is cancelled. If it fails, abortAbandoned cleans up later.
 func (b *Bucket) abort(ctx context.Context, key, upload string) {
 	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer stop()
 	_ = b.request(ctx, func(c *minio.Core) error { return c.AbortMultipartUpload(ctx, b.at.bucket, key, upload) })
 }
 
-// abortAbandoned deletes the parts that killed processes have left in this folder. No listing shows them, but they cost
-// money. Other programs may share the folder. All that Parley writes has a name, or lies in a folder, that begins with
-// "parley-".
+// abortAbandoned aborts the multipart uploads that killed processes left under this prefix. Their parts are billed but
+// don't appear in listings. Other programs may share the prefix, so it touches only keys with a path element that
+// starts with "parley-", as all of Parley's do.
 func (b *Bucket) abortAbandoned(ctx context.Context) {
 	var found minio.ListMultipartUploadsResult
-	_ = b.request(ctx, func(c *minio.Core) (err error) { // the keys may lack this right
+	// Errors are ignored because the credentials may not have this permission.
+	_ = b.request(ctx, func(c *minio.Core) (err error) {
 		found, err = c.ListMultipartUploads(ctx, b.at.bucket, b.at.key(""), "", "", "", 100)
 		return err
 	})
@@ -117,20 +120,20 @@ func (b *Bucket) abortAbandoned(ctx context.Context) {
 	}
 }
 
-// source cuts what is uploaded into parts.
+// partSplitter splits the data of an upload into parts.
 type source struct {
 	from         io.Reader
-	file         io.ReaderAt // from, if it is one
+	file         io.ReaderAt // set if from is an io.ReaderAt
 	offset, left int64
 	partSize     int64
-	buffer       []byte // the latest part, if there is no file
+	buffer       []byte // holds the current part if file is nil
 }
 
-// part is the body of one request.
+// uploadPart is the body of one request.
 type part struct {
 	bytes       *io.SectionReader
 	onDisk      bool
-	md5, sha256 string // as their headers have them
+	md5, sha256 string // encoded for their HTTP headers
 }
 
 func (s *source) next() (part, error) {
@@ -157,8 +160,8 @@ func (s *source) next() (part, error) {
 	return p, nil
 }
 
-// fill reads the next part of a stream. After the last it reads to the end, where a reader that verifies
-// gives its verdict.
+// fill reads the next part of a stream. For the last part it reads on to EOF, because that is where a verifying reader
+// reports its error.
 func (s *source) fill(buffer []byte) error {
 	limit := int64(len(buffer))
 	if limit == s.left {
@@ -171,7 +174,7 @@ func (s *source) fill(buffer []byte) error {
 	return io.ErrUnexpectedEOF
 }
 
-// filling is a buffer that does not grow.
+// fixedBuffer is an io.Writer into a fixed-size slice. It fails on overflow.
 type filling struct{ rest []byte }
 
 func (f *filling) Write(p []byte) (int, error) {
@@ -190,7 +193,8 @@ func sourceError(err error) error {
 	return fmt.Errorf("read what is uploaded: %w", err)
 }
 
-// reader reads the part from its start. Each attempt needs its own: net/http may still read that of a failed one.
+// reader returns a new reader of the part. Each attempt needs its own, because net/http may still be reading from that
+// of a failed attempt.
 func (p part) reader() io.Reader {
 	r := io.NewSectionReader(p.bytes, 0, p.bytes.Size())
 	if !p.onDisk {

@@ -13,8 +13,8 @@ import (
 	"parley/internal/host"
 )
 
-// newTransport speaks HTTP/1.1, where a connection carries one request. So a connection that stands still
-// is a request that hangs.
+// newTransport returns an HTTP/1.1 transport. Each connection then carries one request at a time, so an idle timeout on
+// the connection detects a stalled request.
 func (b *Bucket) newTransport() http.RoundTripper {
 	return listingCheck{deletionCheck{b, &http.Transport{
 		Proxy: proxyFor,
@@ -31,7 +31,7 @@ func (b *Bucket) newTransport() http.RoundTripper {
 	}}}
 }
 
-// proxyFor applies the environment's proxy only on the operating system's network, which the environment describes.
+// proxyFor returns the proxy from the environment, unless the request's context supplies its own network.
 func proxyFor(r *http.Request) (*url.URL, error) {
 	if host.From(r.Context()).Network != nil {
 		return nil, nil
@@ -39,7 +39,7 @@ func proxyFor(r *http.Request) (*url.URL, error) {
 	return http.ProxyFromEnvironment(r)
 }
 
-// dial connects from the host of ctx.
+// dial connects through the network of the host in ctx, or through the operating system's if there is none.
 func (b *Bucket) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.patience)
 	defer cancel()
@@ -49,7 +49,7 @@ func (b *Bucket) dial(ctx context.Context, network, address string) (net.Conn, e
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
-// deletionCheck notes whether a deletion leaves a marker. The library does not pass that on.
+// deleteMarkerTransport records whether a deletion created a delete marker, which the library doesn't expose.
 type deletionCheck struct {
 	bucket *Bucket
 	http.RoundTripper
@@ -65,15 +65,15 @@ func (t deletionCheck) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// impatientConn fails when no byte has moved in either direction for some time. A large transfer may take
-// as long as it needs.
+// idleTimeoutConn fails when no bytes have been transferred in either direction for idleTimeout. It doesn't limit the
+// total duration of a transfer.
 type impatientConn struct {
 	net.Conn
 	patience time.Duration
 }
 
 func (c impatientConn) Read(p []byte) (int, error) {
-	_ = c.SetDeadline(time.Now().Add(c.patience)) // it fails only if Read does
+	_ = c.SetDeadline(time.Now().Add(c.patience)) // if this fails, so does Read
 	return c.Conn.Read(p)
 }
 
@@ -82,7 +82,8 @@ func (c impatientConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// listingCheck refuses an answer to a listing that is none. The library takes any XML or HTML for an empty bucket.
+// listingCheckTransport rejects a response to a list request that is not an S3 listing. The library would interpret any
+// XML or HTML as an empty bucket.
 type listingCheck struct{ http.RoundTripper }
 
 func (t listingCheck) RoundTrip(r *http.Request) (*http.Response, error) {
