@@ -14,13 +14,13 @@ import (
 	"parley/internal/refpage"
 )
 
-// page is a reference while it is written.
+// pageWriter accumulates a reference page and the problems found while writing it.
 type page struct {
 	strings.Builder
 	faults []string
 }
 
-// Write gives the reference of a program in Markdown. Its faults are the commands and flags that have no text.
+// Write returns a program's command reference in Markdown. faults lists the commands and flags that have no help text.
 func Write(root *cobra.Command) (markdown string, faults []string) {
 	var p page
 	root.InitDefaultVersionFlag()
@@ -45,14 +45,14 @@ func Write(root *cobra.Command) (markdown string, faults []string) {
 	return p.String(), p.faults
 }
 
-// shown gives the subcommands that the help lists.
+// visibleCommands returns the subcommands that aren't hidden.
 func shown(parent *cobra.Command) []*cobra.Command {
 	return slices.DeleteFunc(slices.Clone(parent.Commands()), func(c *cobra.Command) bool { return c.Hidden })
 }
 
 func (p *page) block(markdown string) { p.WriteString(strings.TrimRight(markdown, "\n") + "\n\n") }
 
-// overview has a table of commands for each group of the help.
+// writeOverview writes one table of commands for each help group.
 func (p *page) overview(root *cobra.Command, commands []*cobra.Command) {
 	for _, group := range append(slices.Clone(root.Groups()), &cobra.Group{Title: "Other:"}) {
 		if len(root.Groups()) > 0 {
@@ -71,18 +71,19 @@ func (p *page) links(commands []*cobra.Command) {
 	p.block(refpage.Table(rows))
 }
 
-// command writes the section of c, and those of its subcommands.
+// writeCommand writes the section for c, followed by those for its subcommands.
 func (p *page) command(c *cobra.Command) {
 	if c.Short == "" {
 		p.faults = append(p.faults, c.CommandPath()+" has no text")
 	}
 	p.block("### " + c.CommandPath())
 	p.block("    " + c.Parent().CommandPath() + " " + c.Use)
-	// else Long says the same
+	// Omit Short if Long starts with the same word, because it would repeat the sentence.
 	if firstWord, _, _ := strings.Cut(c.Short, " "); !strings.HasPrefix(c.Long, firstWord+" ") {
 		p.block(refpage.Escape(c.Short) + ".")
 	}
-	if c.Name() == "completion" { // cobra's texts for the shells depend on the version of cobra, and say little
+	// Cobra's per-shell help varies between cobra versions and adds little.
+	if c.Name() == "completion" {
 		p.block(
 			"Pass the name of your shell: bash, fish, powershell or zsh. Add `--help` for installation instructions.",
 		)
@@ -105,7 +106,7 @@ func (p *page) command(c *cobra.Command) {
 	}
 }
 
-// flags writes the table of the flags that c defines itself.
+// writeFlags writes a table of the flags that c defines, excluding inherited ones.
 func (p *page) flags(c *cobra.Command) {
 	rows := [][]string{{"flag", "default", "meaning"}}
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
@@ -130,7 +131,7 @@ func (p *page) flags(c *cobra.Command) {
 	}
 }
 
-// defaultOf is empty for a zero value, as in the help.
+// defaultOf returns a flag's default, or "" for a zero value, as the help does.
 func defaultOf(f *pflag.Flag) string {
 	if slices.Contains([]string{"false", "0", "0s"}, f.DefValue) {
 		return ""
@@ -138,10 +139,11 @@ func defaultOf(f *pflag.Flag) string {
 	return strings.Trim(f.DefValue, "[]")
 }
 
-// aligned matches a line of a help text that is indented, or has columns.
+// preformattedLine matches a line of help text that is indented or has columns.
 var aligned = regexp.MustCompile(`^ |^\S+  |   `)
 
-// text writes a help text. Aligned lines stay as they are, in a block of code, and the others become paragraphs.
+// writeHelpText converts help text to Markdown. Preformatted lines become code blocks, and the others become
+// paragraphs.
 func (p *page) text(help string) {
 	var lines strings.Builder
 	inCode := false

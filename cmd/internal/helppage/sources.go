@@ -11,11 +11,11 @@ import (
 	"testing"
 )
 
-// variable matches the name of an environment variable in Go source: where it is read, or anywhere if it
-// has a known prefix.
+// envVarPattern matches the name of an environment variable in Go source, either as the argument of a lookup or in any
+// string with a known prefix.
 var variable = regexp.MustCompile(`(?:[gG]etenv|LookupEnv)\("(\w+)"|"((?:PARLEYD?|XDG|AWS|LC)_[A-Z_]+)"`)
 
-// MissingVariables names the environment variables that the Go files below dirs read, and help does not mention.
+// MissingVariables returns the environment variables that the Go files under dirs read but help doesn't mention.
 func MissingVariables(t testing.TB, tree fs.FS, help string, dirs ...string) (missing []string) {
 	t.Helper()
 	mentioned := regexp.MustCompile(`\w+`).FindAllString(help, -1)
@@ -31,7 +31,7 @@ func MissingVariables(t testing.TB, tree fs.FS, help string, dirs ...string) (mi
 		source, err := fs.ReadFile(tree, name)
 		for line := range strings.Lines(string(source)) {
 			if !strings.Contains(line, `"`) || (!strings.Contains(line, "_") && !strings.Contains(line, `nv("`)) {
-				continue // the expression is slow
+				continue // skip the slow regular expression
 			}
 			for _, m := range variable.FindAllStringSubmatch(line, -1) {
 				if !slices.Contains(mentioned, m[1]+m[2]) {
@@ -50,8 +50,8 @@ func MissingVariables(t testing.TB, tree fs.FS, help string, dirs ...string) (mi
 	return slices.Compact(missing)
 }
 
-// MissingExitCodes names the numeric constants of a Go file that begin with prefix, and whose value
-// begins no line of help.
+// MissingExitCodes returns the integer constants in a Go file whose names start with prefix and whose values don't
+// start any line of help.
 func MissingExitCodes(t testing.TB, tree fs.FS, help, file, prefix string) (missing []string) {
 	t.Helper()
 	source, err := fs.ReadFile(tree, file)
