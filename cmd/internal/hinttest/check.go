@@ -12,30 +12,33 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Program is parley or parleyd.
+// Program describes the command-line program under test, parley or parleyd.
 type Program struct {
 	Root *cobra.Command
-	Top  string // of the repository
-	// a flag that stands alone in a string below these directories is this program's
-	Sources  []string
-	Requires func(*cobra.Command) []string // the flags without which a command does nothing; nil: none
+	Top  string // repository root
+	// Sources lists the program's source directories. A flag that a string there mentions without a command must be one
+	// of this program's.
+	Sources []string
+	// Requires returns a command's required flags. If it is nil, no flags are required.
+	Requires func(*cobra.Command) []string
 }
 
 var (
-	// word is one word of a shell, and the punctuation of a sentence behind it.
+	// shellWord matches a separator and the following shell word, and stops before sentence punctuation.
 	word     = regexp.MustCompile(`^[ \n]((?:'[^']*'|"[^"]*"|\$\([^)]*\)|\{\w+\}|[,.:;]\S|[^\s,.:;)])+)`)
 	argument = regexp.MustCompile(`^(\[?[A-Z][A-Z_]+|[A-Z]$|[%{'"#-]|n?\d|n%)`)
 	shellEnd = regexp.MustCompile(`^(\||&|\d?>|<|# |#$|\\$)`)
 	bareFlag = regexp.MustCompile(`(?:^|[\s(\[])--([a-z][a-z-]*)`)
 	page     = regexp.MustCompile(`\w+/[\w/-]+\.md`)
 
-	// prose has the words that follow the name of a program, or of a group of commands, in a sentence.
+	// proseWords can follow the name of a program or command group in a sentence, and are not treated as subcommands.
 	prose = strings.Fields(
 		"alone and as asks command does goes has here is keeps move on or prints running runs says shows that to with",
 	)
 )
 
-// Faults lists what is wrong in the texts, and counts the commands that they name.
+// Faults returns the invalid commands, flags and documentation paths in texts, and the number of commands that it
+// checked.
 func (p Program) Faults(texts []Text) (faults []string, commands int) {
 	p.Root.InitDefaultHelpCmd()
 	p.Root.InitDefaultCompletionCmd()
@@ -62,13 +65,14 @@ func (p Program) Faults(texts []Text) (faults []string, commands int) {
 	return faults, commands
 }
 
-// isLabel reports whether a string begins a file or the input of a hash, as "parley diary 1" does.
+// isFormatLabel reports whether a string is a file header or hash prefix, such as "parley diary 1", rather than a
+// command.
 func isLabel(t Text) bool {
 	return (strings.HasPrefix(t.Place, "realnet/") && strings.HasPrefix(t.Text, "parley ")) ||
 		strings.HasPrefix(t.Text, "parley diary")
 }
 
-// namesFaults checks the flags that stand alone, and the pages of the manual.
+// checkFlagsAndDocPaths checks that flags mentioned without a command, and paths of manual pages, exist.
 func (p Program) namesFaults(t Text) (faults []string) {
 	if !slices.ContainsFunc(p.Sources, func(dir string) bool { return strings.HasPrefix(t.Place, dir+"/") }) {
 		return nil
@@ -86,9 +90,10 @@ func (p Program) namesFaults(t Text) (faults []string) {
 	return faults
 }
 
-// otherCommand matches a command with its flags. Those of parley and parleyd are checked as commands.
+// otherCommand matches a command together with its flags, so that they aren't checked as standalone flags. checkCommand
+// covers those of parley and parleyd.
 var otherCommand = regexp.MustCompile(`\b(parleyd?|parleysim|systemctl|jq)( [a-z-]+){0,2}( (--[a-z-]+|[A-Z]\S*|%\S+|\{\S+|admin))+` +
-	`|annotate --overwrite|debug -it POD( --\S+)+`) // of kubectl
+	`|annotate --overwrite|debug -it POD( --\S+)+`) // kubectl commands
 
 func hasFlag(cmd *cobra.Command, name string) bool {
 	return lookUp(cmd, "--"+name) != nil ||
@@ -97,14 +102,14 @@ func hasFlag(cmd *cobra.Command, name string) bool {
 
 func lookUp(cmd *cobra.Command, flag string) *pflag.Flag {
 	cmd.InitDefaultHelpFlag()
-	cmd.InheritedFlags() // so that Flags has them
+	cmd.InheritedFlags() // merges inherited flags into cmd.Flags
 	if name, long := strings.CutPrefix(flag, "--"); long {
 		return cmd.Flags().Lookup(name)
 	}
 	return cmd.Flags().ShorthandLookup(flag[1:2])
 }
 
-// wordsOf gives the words up to the end of the sentence, or of the shell's command.
+// wordsOf returns the words of text up to the end of the sentence or shell command.
 func wordsOf(text string) (words []string) {
 	for {
 		m := word.FindStringSubmatch(text)
@@ -116,7 +121,7 @@ func wordsOf(text string) (words []string) {
 	}
 }
 
-// call is a command as a text has it.
+// invocation is a command with the arguments and flags that a text passes to it.
 type call struct {
 	cmd         *cobra.Command
 	args, flags []string
@@ -166,7 +171,7 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 			return fault("has %s, which a shell takes for a comment", w)
 		case literal || argument.MatchString(w) || c.takes(w):
 			c.args = append(c.args, w)
-		default: // the sentence goes on
+		default: // the command has ended, and the rest is prose
 			words = words[:1]
 		}
 	}
@@ -176,15 +181,15 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 	return nil
 }
 
-// takes reports whether a word in lower case is an argument: one of a few choices, all of them, or the
-// value behind one.
+// acceptsArgument reports whether a lower-case word is an argument rather than prose: one of the command's fixed
+// choices, the whole list of choices, or the value that follows a choice.
 func (c call) takes(w string) bool {
 	followsChoice := len(c.args) == 1 && slices.Contains(c.cmd.ValidArgs, c.args[0])
 	return slices.Contains(c.cmd.ValidArgs, w) || slices.Contains(strings.Fields(c.cmd.Use)[1:], w) || followsChoice ||
 		slices.Contains(strings.FieldsFunc(c.cmd.Use, func(r rune) bool { return r == ' ' || r == '|' })[1:], w)
 }
 
-// lacks says what keeps a command from running.
+// usageProblem describes the invalid or missing argument or flag that would stop c from running, or returns "".
 func (p Program) lacks(c call, form Form) string {
 	if len(c.cmd.ValidArgs) > 0 && len(c.args) > 0 && !argument.MatchString(c.args[0]) &&
 		!slices.Contains(c.cmd.ValidArgs, c.args[0]) {
@@ -204,7 +209,7 @@ func (p Program) lacks(c call, form Form) string {
 	if p.Requires != nil {
 		isGiven := func(flag string) bool { return slices.Contains(c.flags, flag) }
 		for _, flag := range p.Requires(c.cmd) {
-			if !slices.ContainsFunc(strings.Split(flag, "|"), isGiven) { // of a|b, one will do
+			if !slices.ContainsFunc(strings.Split(flag, "|"), isGiven) { // "a|b" requires either flag
 				return "lacks --" + flag
 			}
 		}
@@ -212,7 +217,8 @@ func (p Program) lacks(c call, form Form) string {
 	return ""
 }
 
-// neededArguments reads a command's Use up to its first optional argument or flag.
+// neededArguments returns the required arguments in a command's Use line: those before the first optional argument or
+// flag.
 func neededArguments(c call) (names []string) {
 	for _, w := range strings.Fields(c.cmd.Use)[1:] {
 		_, instead, _ := strings.Cut(w, "|--")

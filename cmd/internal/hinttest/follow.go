@@ -11,9 +11,9 @@ import (
 
 var placeholder = regexp.MustCompile(`'[^']*'|\b[A-Z][A-Z_:]+\b`)
 
-// Command takes a command out of what a program has printed, and gives its arguments as a shell passes them on. The
-// command is the first that where matches, as in "parleyd set .* shows": it ends with the sentence, or before the word
-// behind ".* ". fill has the values of placeholders, and nothing else is changed.
+// Command extracts a command from a program's output and returns its arguments as a shell would split them. It takes
+// the first match of where, as in "parleyd set .* shows". The command ends at the end of the sentence, or before the
+// word that follows ".* ". Placeholders are replaced with their values in fill, and nothing else is changed.
 func Command(t testing.TB, printed, where string, fill map[string]string) []string {
 	t.Helper()
 	begin, end, _ := strings.Cut(where, ".* ")

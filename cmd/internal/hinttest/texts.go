@@ -17,25 +17,25 @@ import (
 	"testing"
 )
 
-// Form says how much of a text is a command.
+// Form classifies a text, which determines how strictly its commands are checked.
 type Form uint8
 
-// The forms.
+// The forms of text.
 const (
-	Hint Form = iota // prose that says what to run: each command must be whole
-	Help             // prose that may only name a command
-	Span             // a command between backticks: it must be whole, unless it only names a command or its flags
-	Line             // a line for a shell
+	Hint Form = iota // prose that says what to run; each command must be complete
+	Help             // prose that may mention a command without its arguments
+	Span             // a Markdown code span; must be complete unless it has no arguments
+	Line             // a shell command line
 )
 
-// Text is a string of the programs, or a piece of code in the manual.
+// Text is a string literal from the source code, or a piece of code from the manual.
 type Text struct {
-	Place string // file:line, from the top of the repository
+	Place string // file:line, relative to the repository root
 	Form  Form
 	Text  string
 }
 
-// Texts gathers those of the repository at top.
+// Texts collects the texts from the repository rooted at top.
 func Texts(t testing.TB, top string) (texts []Text) {
 	t.Helper()
 	tree := os.DirFS(top)
@@ -63,7 +63,7 @@ func Texts(t testing.TB, top string) (texts []Text) {
 	return texts
 }
 
-// TextsOf gathers those of one file, Go or Markdown.
+// TextsOf collects the texts from one Go or Markdown file.
 func TextsOf(t testing.TB, path, source string) []Text {
 	t.Helper()
 	if filepath.Ext(path) == ".md" {
@@ -122,7 +122,8 @@ func isHelp(n ast.Node) bool {
 	return ok && helpName.MatchString(id.Name)
 }
 
-// spelled writes out a string, or a sum with strings. Each other operand becomes a placeholder, and is among others.
+// stringValue returns the value of a string literal or concatenation. Operands that aren't literals are replaced by
+// runtimeValue and returned in others.
 func spelled(n ast.Node) (text string, others []ast.Node, ok bool) {
 	switch n := n.(type) {
 	case *ast.BasicLit:
@@ -146,10 +147,10 @@ func spelled(n ast.Node) (text string, others []ast.Node, ok bool) {
 	return "", nil, false
 }
 
-// computed stands for a part of a string that only the running program knows.
+// runtimeValue is the placeholder for a part of a string that is known only at run time.
 const computed = "%v"
 
-// withExamples splits off the indented lines of a help text.
+// splitExamples separates the indented command lines of a help text from its prose.
 func withExamples(t Text) (texts []Text) {
 	if t.Form != Help {
 		return []Text{t}
