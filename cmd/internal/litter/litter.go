@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// folders hold nothing but litter. These patterns and the next are in lower case, as path.Match reads them.
+// junkFolders lists folders that contain only junk. The patterns here and in junkFiles are lower-case path.Match
+// patterns.
 var folders = []string{
 	// macOS
 	"__macosx", ".appledouble", ".spotlight-v100", ".fseventsd", ".trashes", ".temporaryitems",
@@ -17,29 +18,29 @@ var folders = []string{
 	"$recycle.bin", "system volume information", // Windows
 	"lost+found", ".trash", ".trash-*", // Linux
 	"@eadir", "#recycle", "#snapshot", "@recycle", ".@__thumb", ".snapshot", ".snapshots", ".zfs", // file servers
-	".stfolder", ".stversions", ".dropbox.cache", ".sync", // programs that synchronize folders
+	".stfolder", ".stversions", ".dropbox.cache", ".sync", // file sync tools
 	".git", ".hg", ".svn", ".idea", ".vscode", ".vs", ".ipynb_checkpoints", // version control and editors
-	"paxheader", "paxheaders.*", // an old tar unpacks a newer one's attributes
+	"paxheader", "paxheaders.*", // extended headers extracted by an old tar
 }
 
 var files = []string{
 	".ds_store", "._*", ".localized", "icon\r", ".volumeicon.icns", ".apdisk", ".metadata_never_index", // macOS
 	"desktop.ini", "thumbs.db", "ehthumbs.db", "ehthumbs_vista.db", // Windows
-	// its streams on other file systems. WSL shows a colon as U+F03A
+	// Windows alternate data streams, as copied to other file systems. WSL shows a colon as U+F03A.
 	"*zone.identifier", "*[:\uf03a]$data", "*[:\uf03a]encryptable",
 	"*[:\uf03a]com.dropbox.*", "*[:\uf03a]com.apple.*", "*[:\uf03a]afp_*", "*[:\uf03a]sec.endpointdlp",
 	"*[:\uf03a]smartscreen",
 	// Linux and Android
 	".directory", ".hidden", ".nomedia", ".nfs*", ".fuse_hidden*", ".smbdelete*", "pax_global_header",
-	".dropbox", ".dropbox.attr", ".stignore", ".sync_*.db*", // programs that synchronize folders
+	".dropbox", ".dropbox.attr", ".stignore", ".sync_*.db*", // file sync tools
 	".gitkeep", ".keep", ".gitignore", ".gitattributes", ".hgignore", // version control
-	"*~", ".*.sw[a-p]", ".*.kate-swp", ".#*", "#*#", "~$*", ".~lock.*#", // editors' backups and locks
+	"*~", ".*.sw[a-p]", ".*.kate-swp", ".#*", "#*#", "~$*", ".~lock.*#", // editor backups and locks
 }
 
-// Is says whether a path with slashes is litter, or lies in a folder of it.
+// Is reports whether a slash-separated path is a junk file or is inside a junk folder.
 func Is(name string) bool { return InFolder(name) || matches(files, path.Base(name)) }
 
-// InFolder says whether a path with slashes is a folder of litter, or lies in one.
+// InFolder reports whether a slash-separated path is a junk folder or is inside one.
 func InFolder(name string) bool {
 	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool { return matches(folders, part) })
 }
