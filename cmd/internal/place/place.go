@@ -15,35 +15,37 @@ import (
 	"parley/internal/durable"
 )
 
-// A Place holds files under names with slashes. Its methods may be called at the same time, also by several machines.
+// A Place stores files under slash-separated names. It is safe for concurrent use, including from several machines.
 // Each call sees the effects of all calls that returned before it began.
 type Place interface {
-	// Put makes or replaces a file, durably. If it fails, also because r does, the name has what it had before.
+	// Put creates or replaces a file atomically and durably. If it fails, including because reading r fails, the
+	// previous contents remain.
 	Put(ctx context.Context, name string, size int64, r io.Reader) error
-	// Get fails with fs.ErrNotExist if there is no such file.
+	// Get opens a file, or returns fs.ErrNotExist if there is none.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
-	// List gives what is directly in a folder; "" is the top. A folder that is not there is empty.
-	// It leaves out litter, such as the ._NAME.backup that macOS puts beside a backup.
+	// List returns the direct children of a folder, where "" is the root. A missing folder is treated as empty. Junk
+	// files are omitted, such as the ._NAME.backup that macOS creates next to a backup.
 	List(ctx context.Context, folder string) ([]Entry, error)
-	// Remove does nothing if there is no such file.
+	// Remove deletes a file. It succeeds if the file doesn't exist.
 	Remove(ctx context.Context, name string) error
 }
 
-// Entry is a file or a folder in a folder.
+// Entry is a file or subfolder returned by List.
 type Entry struct {
-	Name   string // without the folder
+	Name   string // base name
 	Size   int64
 	Folder bool
 }
 
-// Dir is a directory as a Place. It makes folders in the directory, but never the directory itself, whose
-// disk may be missing.
+// Dir is a Place backed by a local directory. It creates subfolders but never the directory itself, whose absence may
+// mean that a disk isn't mounted.
 type Dir string
 
-// draftMark is in the name of a file that Put has not finished.
+// tempFileMarker appears in the name of the temporary file that Put writes before renaming it.
 const draftMark = ".part-"
 
-// Draft gives the name that an unfinished file was to get. Only a crash leaves such a file behind.
+// Draft reports whether entry is one of Put's temporary files, and returns the file's intended name. Only a crash
+// leaves such a file behind.
 func Draft(entry string) (name string, is bool) {
 	name, _, is = strings.Cut(strings.TrimPrefix(entry, "."), draftMark)
 	return name, is && entry[0] == '.'
@@ -81,7 +83,7 @@ func (d Dir) makeFolder(folder string) error {
 
 // Get implements Place.
 func (d Dir) Get(_ context.Context, name string) (io.ReadCloser, error) {
-	// to open a pipe would wait for ever
+	// Opening a FIFO would block forever.
 	if info, err := os.Stat(d.path(name)); err == nil && !info.Mode().IsRegular() {
 		return nil, &fs.PathError{Op: "open", Path: d.path(name), Err: fs.ErrNotExist}
 	}
@@ -92,7 +94,7 @@ func (d Dir) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	return f, nil
 }
 
-// List implements Place. It follows links, and leaves out all but files and folders.
+// List implements Place. It follows symbolic links and returns only regular files and directories.
 func (d Dir) List(_ context.Context, folder string) (list []Entry, err error) {
 	entries, err := os.ReadDir(d.path(folder))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -121,7 +123,7 @@ func (d Dir) Remove(_ context.Context, name string) error {
 	return nil
 }
 
-// until is a reader that fails once ctx has ended.
+// contextReader is a reader that fails once ctx is done.
 type until struct {
 	ctx context.Context
 	r   io.Reader
