@@ -8,14 +8,14 @@ import (
 	"unicode"
 )
 
-// maxName is how many bytes a name may have on common file systems.
+// maxNameBytes is the longest file name that common file systems allow.
 const maxName = 255
 
-// device matches the names that Windows takes for a device, whatever their extension.
+// windowsDeviceName matches the names that Windows reserves for devices, with any extension.
 var device = regexp.MustCompile(`(?i)^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)`)
 
-// Of makes a name that somebody else chose fit for a disk. The result is no path, no hidden file, no flag of a command
-// and no device. The rules are those of all systems together, because a folder here may be on another system's disk.
+// Of sanitises an untrusted file name. The result can't be interpreted as a path, a hidden file, a command-line flag or
+// a device. The rules of all operating systems apply, because a local folder may be on another system's disk.
 func Of(name string) string {
 	name = strings.Map(func(r rune) rune {
 		if strings.ContainsRune(`/\:*?"<>|`, r) ||
@@ -24,8 +24,8 @@ func Of(name string) string {
 		}
 		return r
 	}, strings.ToValidUTF8(name, "_"))
-	name = strings.TrimRight(strings.TrimSpace(name), ". ") // Windows drops these
-	// Some file systems ignore invisible characters, which thus would hide a leading dot.
+	name = strings.TrimRight(strings.TrimSpace(name), ". ") // Windows strips trailing dots and spaces
+	// Some file systems ignore invisible characters, which could therefore conceal a leading dot.
 	name = strings.TrimLeftFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
 	switch {
 	case name == "":
@@ -36,10 +36,11 @@ func Of(name string) string {
 	return Numbered(name, 0)
 }
 
-// extension matches what a number goes in front of.
+// extension matches the file extension, before which Numbered inserts its number.
 var extension = regexp.MustCompile(`(\.tar)?\.[^. ]{1,16}$`)
 
-// Numbered is the n-th choice for a name: "log.txt", "log (1).txt" and so on. It is shortened to fit.
+// Numbered returns the nth alternative for a name: "log.txt", "log (1).txt" and so on. It truncates the result to 255
+// bytes.
 func Numbered(name string, n int) string {
 	end := extension.FindString(name)
 	stem := strings.TrimSuffix(name, end)
