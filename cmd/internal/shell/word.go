@@ -8,7 +8,7 @@ import (
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// Word quotes a text, if a shell would not read it back as one word.
+// Word quotes text if a shell would not otherwise read it as one literal word.
 func Word(text string) string {
 	if plainWord.MatchString(text) {
 		return text
@@ -16,7 +16,7 @@ func Word(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// Path is Word for a file's name, which a program must not take for a flag.
+// Path is like Word, but for a file path. It prefixes "./" to a path that would look like a flag.
 func Path(path string) string {
 	if len(path) > 1 && path[0] == '-' {
 		path = "./" + path
@@ -24,7 +24,7 @@ func Path(path string) string {
 	return Word(path)
 }
 
-// Text is Word for a sentence. It takes double quotes where those are enough, so that apostrophes stay readable.
+// Text is like Word, but for a sentence. It uses double quotes where they are safe, so that apostrophes stay readable.
 func Text(text string) string {
 	if strings.ContainsAny(text, "\"$`\\!") {
 		return Word(text)
