@@ -29,7 +29,8 @@ import (
 	"parley/realnet/slack"
 )
 
-// Slack's JSON shrinks to about a tenth, and deflate's limit is a thousandth. Small files may shrink as they like.
+// Limits against zip bombs. Slack's JSON compresses by about 10:1, and deflate can reach 1000:1. Files within the size
+// allowances may have any compression ratio.
 const (
 	maxExpansion = 300
 	smallJSON    = 32 << 20
@@ -39,25 +40,26 @@ const (
 // Archive is an open export.
 type Archive struct {
 	close   func() error
-	lists   map[string]*File    // the files beside users.json, by name
-	days    map[string][]*File  // by folder
-	folders map[string][]string // the keys of days, by their lower case
-	uploads map[string]*File    // by the file's id
-	litter  map[string][]*File  // that lies where uploads do, by the id: see UploadOf
-	emoji   []*File
-	others  []*File // that are none of these
+	lists   map[string]*File    // top-level JSON files such as users.json, by name
+	days    map[string][]*File  // per-day message files, by folder
+	folders map[string][]string // keys of days, indexed by their lower-case form
+	uploads map[string]*File    // attachments, by file ID
+	// junkNamedUploads holds files in attachment locations whose names look like junk, by file ID. See UploadOf.
+	litter map[string][]*File
+	emoji  []*File
+	others []*File // unrecognised files
 }
 
 // File is one file of an export.
 type File struct {
-	Name string // its path in the zip or folder
+	Name string // path within the zip or folder
 	Size int64
 
-	zipped *zip.File // either this …
-	folder fs.FS     // … or this
+	zipped *zip.File // set if the export is a zip
+	folder fs.FS     // set if the export is a folder
 }
 
-// Error says what is wrong with an export.
+// Error describes a problem with an export and how to fix it.
 type Error struct {
 	Text, Hint string
 }
@@ -102,7 +104,7 @@ func owning(source io.Closer, a *Archive, err error) (*Archive, error) {
 	return a, nil
 }
 
-// Close closes what Open has opened.
+// Close closes the zip file or folder that Open opened.
 func (a *Archive) Close() error {
 	if a.close == nil {
 		return nil
@@ -110,12 +112,13 @@ func (a *Archive) Close() error {
 	return a.close()
 }
 
-// FromFolder is Open for an export that is unpacked.
+// FromFolder is like Open, but for an unpacked export.
 func FromFolder(folder fs.FS) (*Archive, error) {
 	var files []*File
 	err := fs.WalkDir(folder, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
-		case entry != nil && entry.IsDir() && litter.InFolder(name): // before it is read, which only root may
+		case entry != nil && entry.IsDir() && litter.InFolder(name):
+			// Skip junk folders before reading them, because some are readable only by root.
 			return fs.SkipDir
 		case err != nil:
 			return notReadable(name, err)
@@ -141,7 +144,8 @@ func FromFolder(folder fs.FS) (*Archive, error) {
 	return arrange(files)
 }
 
-// notReadable quotes the name, which may have characters that a terminal would obey. A PathError has it as it is.
+// readError reports an unreadable file. It quotes the name, which may contain terminal control characters, and unwraps
+// a PathError, which would print the name raw.
 func notReadable(name string, err error) error {
 	if inPath, ok := errors.AsType[*fs.PathError](err); ok {
 		err = inPath.Err
@@ -154,7 +158,7 @@ func notRegular(name string) error {
 		"%q is a symbolic link or a special file", name)
 }
 
-// FromZip is Open for a zip.
+// FromZip is like Open, but for a zip that is already open.
 func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 	z, err := zip.NewReader(r, size)
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
@@ -164,7 +168,7 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 	var files []*File
 	var packed, json uint64
 	for _, f := range z.File {
-		name := strings.ReplaceAll(f.Name, `\`, "/") // as some programs on Windows write it
+		name := strings.ReplaceAll(f.Name, `\`, "/") // some Windows programs write backslashes
 		if leaves(name) {
 			return nil, fault("Slack writes no such paths: find out where this zip came from",
 				"the path %q leads out of the export", f.Name)
@@ -205,7 +209,8 @@ func notZip(r io.ReaderAt, err error) error {
 	return fault("give the zip that Slack made, or the folder into which it was unpacked", "it is not a zip file")
 }
 
-// checkEntry trusts the sizes that a zip declares, because package zip fails as soon as a file exceeds its own.
+// checkEntry rejects special files, encrypted entries and zip bombs. It can trust the declared sizes, because package
+// zip fails as soon as a file exceeds its declared size.
 func checkEntry(f *zip.File, zipSize int64) error {
 	small := uint64(smallUpload)
 	if path.Ext(f.Name) == ".json" {
@@ -225,13 +230,13 @@ func checkEntry(f *zip.File, zipSize int64) error {
 	return nil
 }
 
-// leaves says whether a path would lead out of the folder into which a zip is unpacked.
+// escapesRoot reports whether a path points outside the folder into which the zip would be extracted.
 func leaves(name string) bool {
 	hasDrive := len(name) > 2 && name[1:3] == ":/"
 	return hasDrive || strings.HasPrefix(name, "/") || strings.Contains("/"+name+"/", "/../")
 }
 
-// isUseless says that a file is litter, and cannot be one that somebody has shared under such a name.
+// isIgnorableJunk reports whether a file is junk and can't be an attachment that happens to have a junk name.
 func isUseless(name string, mode fs.FileMode) bool {
 	if !litter.Is(name) {
 		return false
@@ -239,7 +244,7 @@ func isUseless(name string, mode fs.FileMode) bool {
 	return !mode.IsRegular() || litter.InFolder(path.Dir(name)) || idOfUpload(strings.Split(name, "/")) == ""
 }
 
-// Open reads the file's bytes. In a zip, the last read fails if they are damaged.
+// Open opens the file for reading. In a zip, the last read fails if the contents are corrupt.
 func (f *File) Open() (io.ReadCloser, error) {
 	var r io.ReadCloser
 	var err error
@@ -254,7 +259,7 @@ func (f *File) Open() (io.ReadCloser, error) {
 	return r, nil
 }
 
-// Check reads the whole file, if it has a checksum.
+// Check verifies that the file can be opened and, in a zip, that its checksum matches.
 func (f *File) Check() error {
 	r, err := f.Open()
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// IsBlank says that a text of JSON holds no value but empty ones. Slack writes [""] for a list without entries.
+// IsBlank reports whether a JSON text contains only empty values. For example, Slack writes [""] for an empty list.
 func IsBlank(text []byte) bool {
 	d := jsontext.NewDecoder(bytes.NewBuffer(text), tolerant)
 	for {
@@ -26,7 +26,7 @@ func IsBlank(text []byte) bool {
 	}
 }
 
-// IsBlank says that a small file holds nothing, even if it is no list.
+// IsBlank reports whether f is a small file with only empty JSON values. It doesn't have to be a list.
 func (f *File) IsBlank() bool {
 	var text bytes.Buffer
 	return f.readSmall(&text) && IsBlank(text.Bytes())

@@ -14,35 +14,35 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Each JSON file of an export is a list of records. A record is read at a time, so a file may be larger
-// than the memory.
+// Each JSON file in an export is a list of records. Records are streamed one at a time, so a file may be larger than
+// memory. These are the limits for one record.
 
 const (
-	maxRecord = 8 << 20 // Slack's longest text has 40,000 characters
-	maxDepth  = 200     // Slack's blocks reach about 12
+	maxRecord = 8 << 20 // Slack limits a message to 40,000 characters
+	maxDepth  = 200     // Slack's blocks nest about 12 deep
 )
 
 var tolerant = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
-// Place is where a record lies in the text of its file.
+// Place is the position of a record in the decoded text of its file.
 type Place struct {
 	Offset int64
 	Size   int32
 }
 
-// Cursor reads the text of a file as UTF-8, from front to back.
+// Cursor reads a file sequentially and decodes it to UTF-8.
 type Cursor struct {
 	file   *File
 	source io.ReadCloser
 	text   io.Reader
 	at     int64
-	limit  int64 // Read fails there, unless it is 0
-	failed error // of the source, not of its JSON
+	limit  int64 // offset at which Read fails; 0 for no limit
+	failed error // I/O error from the source, as opposed to a JSON error
 }
 
 var errLongRecord = errors.New("the record is too long")
 
-// Text opens a file of UTF-8, or of UTF-16 with a byte-order mark.
+// Text opens a file that is encoded in UTF-8, or in UTF-16 with a byte-order mark.
 func (f *File) Text() (*Cursor, error) {
 	source, err := f.Open()
 	if err != nil {
@@ -76,12 +76,12 @@ func (c *Cursor) Read(b []byte) (int, error) {
 }
 
 // Close closes the file.
-func (c *Cursor) Close() { _ = c.source.Close() } // it was only read
+func (c *Cursor) Close() { _ = c.source.Close() } // opened read-only
 
-// Passed says whether a record lies before the cursor.
+// Passed reports whether the cursor has moved beyond the start of the record at p.
 func (c *Cursor) Passed(p Place) bool { return p.Offset < c.at }
 
-// Record reads a record that the cursor has not passed into b, which has its size.
+// Record reads the record at p into b, whose length must be p.Size. The cursor must not have passed p.
 func (c *Cursor) Record(p Place, b []byte) error {
 	_, err := io.CopyN(io.Discard, c, p.Offset-c.at)
 	if err == nil {
@@ -93,7 +93,8 @@ func (c *Cursor) Record(p Place, b []byte) error {
 	return nil
 }
 
-// Records calls each for the records of a file. The bytes are valid JSON, and belong to each only until it returns.
+// Records calls each for every record in the file. The record is valid JSON, and its bytes are valid only until each
+// returns.
 func (f *File) Records(each func(record []byte, at Place) error) error {
 	c, err := f.Text()
 	if err != nil {
@@ -110,7 +111,7 @@ func (f *File) Records(each func(record []byte, at Place) error) error {
 		if err := c.elements(d, each); err != nil {
 			return err
 		}
-	case kind != 'n': // programs in Go write an empty list as null
+	case kind != 'n': // Go programs encode an empty list as null
 		return c.broken(0, "it is no list of records")
 	}
 	end := d.InputOffset()
@@ -146,7 +147,7 @@ func (c *Cursor) elements(d *jsontext.Decoder, each func([]byte, Place) error) e
 
 var nestedTooDeeply = fmt.Sprintf("a record is nested too deeply: the limit is %d levels", maxDepth)
 
-// tooDeep looks at valid JSON.
+// tooDeep reports whether record, which must be valid JSON, is nested more than maxDepth levels.
 func tooDeep(record []byte) bool {
 	if bytes.Count(record, []byte("["))+bytes.Count(record, []byte("{")) <= maxDepth {
 		return false
@@ -160,7 +161,7 @@ func tooDeep(record []byte) bool {
 	return true
 }
 
-// explain has words for an error of the decoder, in a record that begins at start.
+// explainDecodeError converts a decoder error into a user-facing one. start is the offset of the current record.
 func (c *Cursor) explain(err error, start int64) error {
 	var syntax *jsontext.SyntacticError
 	switch {
@@ -185,8 +186,8 @@ func (c *Cursor) broken(offset int64, why string) error {
 	return c.file.Refuse(Place{Offset: offset}, errors.New(why))
 }
 
-// Refuse names a place in the file. Damage in a zip shows as broken JSON before its checksum is reached, so it looks
-// for that first.
+// Refuse returns an error that reports why with the line and column of at. Corruption in a zip shows up as invalid JSON
+// before the checksum is reached, so Refuse verifies the checksum first.
 func (f *File) Refuse(at Place, why error) error {
 	if err := f.Check(); err != nil {
 		return err
@@ -223,20 +224,20 @@ func (f *File) locate(offset int64) (line, column int) {
 	}
 }
 
-// Decode fills a record. What has another type than expected is left out.
+// Decode decodes a record, skipping fields of unexpected types.
 func Decode[T User | UserGroup | Conversation | Message | Shared](record []byte) (*T, error) {
 	var o Object[T]
 	err := json.Unmarshal(record, &o, tolerant)
 	return &o.Is, err
 }
 
-// Object is a JSON object, if the record has one there.
+// Object is an optional JSON object. Present is false if the value is missing or has another type.
 type Object[T any] struct {
 	Is      T
 	Present bool
 }
 
-// UnmarshalJSONFrom skips all other types.
+// UnmarshalJSONFrom decodes an object and skips values of any other type.
 func (o *Object[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if d.PeekKind() != '{' {
 		return d.SkipValue()
@@ -245,13 +246,13 @@ func (o *Object[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return json.UnmarshalDecode(d, &o.Is)
 }
 
-// List is a JSON array. It is nil if the record has none there.
+// List is an optional JSON array. It is nil if the value is missing or has another type.
 type List[T any] []T
 
-// maxElements keeps a record of a million "{}," from filling the memory. No channel has as many members.
+// maxElements prevents a record with millions of "{}," from exhausting memory. No channel has this many members.
 const maxElements = 200_000
 
-// UnmarshalJSONFrom skips all other types.
+// UnmarshalJSONFrom decodes an array and skips values of any other type.
 func (l *List[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if d.PeekKind() != '[' {
 		return d.SkipValue()
@@ -270,10 +271,10 @@ func (l *List[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return err
 }
 
-// String is a text, or a number as it is written.
+// String is a JSON string, or the literal text of a JSON number.
 type String string
 
-// UnmarshalJSONFrom skips all other types.
+// UnmarshalJSONFrom decodes a string or number and skips values of any other type.
 func (s *String) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if kind := d.PeekKind(); kind != '"' && kind != '0' {
 		return d.SkipValue()
@@ -285,10 +286,11 @@ func (s *String) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return err
 }
 
-// Flag is true for true, and for any other value that is neither empty nor a word for no.
+// Flag is a lenient boolean. Every JSON value is true except false, null, 0, their string forms "false" and "0", and
+// empty values.
 type Flag bool
 
-// UnmarshalJSONFrom takes all types.
+// UnmarshalJSONFrom accepts a value of any type.
 func (f *Flag) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	value, err := d.ReadValue()
 	switch string(value) {

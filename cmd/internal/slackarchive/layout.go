@@ -20,22 +20,23 @@ import (
 	"parley/cmd/internal/litter"
 )
 
-// Which file of an export is what.
+// This file classifies the files of an export by their paths. A "list" is a top-level file of users or conversations,
+// and a "day file" (FOLDER/YYYY-MM-DD.json) holds one day of a conversation's messages.
 
-// The lists at the top of an export.
+// The top-level list files of an export.
 const (
 	Users    = "users.json"
 	Channels = "channels.json"
 	Groups   = "groups.json" // private channels
 	Directs  = "dms.json"
-	Multiple = "mpims.json" // group conversations
+	Multiple = "mpims.json" // group DMs
 
-	UserGroups = "usergroups.json" // Slack's own exports lack it
+	UserGroups = "usergroups.json" // not in Slack's own exports
 
 	gridUsers = "org_users.json"
 )
 
-// EmojiFolder has a picture for each custom emoji, named after it. Slack's own exports lack it.
+// EmojiFolder contains one image per custom emoji, named after the emoji. Slack's own exports don't include it.
 const EmojiFolder = "__emoji"
 
 func arrange(files []*File) (*Archive, error) {
@@ -72,7 +73,8 @@ const convertHint = "make an export of it: slackdump convert -f export -o export
 
 var ofSlackdump = regexp.MustCompile(`^(?:slackdump\.sqlite|.*\.json\.gz|[CDG][A-Z0-9]{8,}(?:-[\d.]+)?\.json)$`)
 
-// otherFormat names a file of slackdump's database, chunks or dump, unless there are day files.
+// findSlackdumpFile returns the name of a file in slackdump's database, chunk or dump format. It returns "" if there is
+// none, or if the export has day files.
 func otherFormat(files []*File) (name string) {
 	for _, f := range files {
 		if base := path.Base(f.Name); isDay(base) {
@@ -84,8 +86,8 @@ func otherFormat(files []*File) (name string) {
 	return name
 }
 
-// findTop gives the folder of the lists, with its slash. People who unpack an export and zip it again add
-// a folder around it.
+// findRoot returns the folder that contains the list files, with a trailing slash, or "" for the top level. Unpacking
+// an export and zipping it again often adds an enclosing folder.
 func findTop(files []*File) (string, error) {
 	var tops []string
 	depth := func(folder string) int { return strings.Count(folder, "/") }
@@ -108,7 +110,8 @@ func findTop(files []*File) (string, error) {
 	return "", fault("import one at a time", "it holds several exports: %q and %q", tops[0], tops[1])
 }
 
-// Slack's ids of files begin with F. Programs put them before the name, or name a folder so.
+// uploadIDPattern extracts a Slack file ID, which starts with F, from a path. Export tools use the ID as a file name
+// prefix or as a folder name.
 var uploadID = regexp.MustCompile(`(?:^|/)(F[A-Z0-9]*[0-9][A-Z0-9]*|F[A-Z]{8,})(?:/[^/]+|[-_. ][^/]*|)$`)
 
 func (a *Archive) place(f *File, parts []string) {
@@ -136,7 +139,7 @@ func (a *Archive) place(f *File, parts []string) {
 	}
 }
 
-// idOfUpload returns the id of the file that the parts of a path name, or nothing.
+// idOfUpload returns the Slack file ID in a split path, or "" if there is none.
 func idOfUpload(parts []string) string {
 	switch n := len(parts); {
 	case n >= 3 && parts[n-3] == "__uploads":
@@ -151,14 +154,15 @@ func idOfUpload(parts []string) string {
 	return ""
 }
 
-// addUpload keeps the largest copy: a download that has failed leaves an empty one.
+// addUpload indexes an attachment. Among duplicates it keeps the largest, because a failed download leaves an empty
+// file.
 func (a *Archive) addUpload(id string, f *File) {
 	if other := a.uploads[id]; other == nil || other.Size <= f.Size {
 		a.uploads[id] = f
 	}
 }
 
-// Others names the files in folders that are neither day files nor uploads with one of these ids.
+// Others returns the names of files in subfolders that are neither day files nor attachments with an ID in ids.
 func (a *Archive) Others(ids map[string]bool) (names []string) {
 	for _, f := range a.others {
 		names = append(names, f.Name)
@@ -178,13 +182,13 @@ func isDay(name string) bool {
 	return isJSON && err == nil
 }
 
-// List gives one of the lists, or nil.
+// List returns the named top-level list file, or nil.
 func (a *Archive) List(name string) *File { return a.lists[name] }
 
-// Emoji gives the pictures in EmojiFolder.
+// Emoji returns the images in EmojiFolder.
 func (a *Archive) Emoji() []*File { return a.emoji }
 
-// Upload gives the bytes of the file with an id, as slackdump and Parley add them, or nil.
+// Upload returns the attachment with the given ID, or nil. Exports from slackdump and Parley include attachments.
 func (a *Archive) Upload(id string) *File {
 	if id == "" {
 		return nil
@@ -192,14 +196,16 @@ func (a *Archive) Upload(id string) *File {
 	return a.uploads[id]
 }
 
-// UploadOf is Upload for a file of a message. It also finds one whose own name looks like litter, such as Thumbs.db.
+// UploadOf is like Upload, but takes a message's attachment. It also finds an attachment whose name looks like junk,
+// such as Thumbs.db.
 func (a *Archive) UploadOf(shared *Shared) *File {
 	id := string(shared.ID)
 	if f := a.Upload(id); f != nil || id == "" || !litter.Is(string(shared.Name)) {
 		return f
 	}
 	var found *File
-	for _, f := range a.litter[id] { // a program may have changed the name
+	// Prefer an exact match, but accept any name because the export tool may have changed it.
+	for _, f := range a.litter[id] {
 		if base := path.Base(f.Name); found == nil || base == string(shared.Name) ||
 			base == id+"-"+string(shared.Name) {
 			found = f
@@ -208,8 +214,8 @@ func (a *Archive) UploadOf(shared *Shared) *File {
 	return found
 }
 
-// TakeDays gives the day files in the folder with a name. It gives each folder once. Unless exact is set, it also takes
-// a folder whose name has changed on its way: in its case, or through a code page.
+// TakeDays removes and returns the day files in the named folder, so each folder is returned only once. Unless exact is
+// set, it also matches a folder whose name differs in case or was converted through a code page.
 func (a *Archive) TakeDays(name string, exact bool) []*File {
 	folders := []string{norm.NFC.String(name)}
 	if !exact {
@@ -224,7 +230,7 @@ func (a *Archive) TakeDays(name string, exact bool) []*File {
 	return nil
 }
 
-// codePages are those in which Windows writes the names in a zip.
+// codePages lists the encodings that Windows uses for file names in a zip.
 var codePages = []encoding.Encoding{
 	charmap.CodePage437, charmap.CodePage850, charmap.CodePage852, charmap.CodePage866, charmap.CodePage862,
 	charmap.Windows874,
@@ -233,7 +239,7 @@ var codePages = []encoding.Encoding{
 	japanese.ShiftJIS, simplifiedchinese.GBK, traditionalchinese.Big5, korean.EUCKR,
 }
 
-// recoded gives a name as each code page writes it, and as each would misread its UTF-8.
+// codePageVariants returns name as encoded in each code page, and as each code page would misdecode its UTF-8.
 func recoded(name string) (names []string) {
 	for _, page := range codePages {
 		for _, recode := range []func(string) (string, error){page.NewEncoder().String, page.NewDecoder().String} {
@@ -245,8 +251,8 @@ func recoded(name string) (names []string) {
 	return names
 }
 
-// Ambiguous finds a garbled folder that two of these names could mean. A private channel's messages must
-// not go to another.
+// Ambiguous returns an error if a garbled folder name could match two of the channel names. Guessing could import a
+// private channel's messages into another channel.
 func (a *Archive) Ambiguous(names []string) error {
 	meant := map[string]string{}
 	for i := 0; i < len(names) && len(a.days) > 0; i++ {
@@ -263,7 +269,8 @@ func (a *Archive) Ambiguous(names []string) error {
 
 const garbledHint = "import the zip as Slack made it, or give the folder its channel's name"
 
-// RefuseGarbled fails if day files are left whose folder's name is unreadable. Shift JIS may even have cut it in two.
+// RefuseGarbled returns an error if any remaining day files are in a folder with a garbled name. A Shift JIS byte that
+// looks like a backslash may even have split the name into two folders.
 func (a *Archive) RefuseGarbled() error {
 	folders := a.Untaken()
 	for _, f := range a.others {
@@ -279,5 +286,5 @@ func (a *Archive) RefuseGarbled() error {
 	return nil
 }
 
-// Untaken lists the folders with day files that TakeDays has not given.
+// Untaken returns the folders with day files that TakeDays has not returned.
 func (a *Archive) Untaken() []string { return slices.Sorted(maps.Keys(a.days)) }

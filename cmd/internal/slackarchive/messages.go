@@ -10,9 +10,9 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Records scans each record to find its end, and Decode scans it again. Nearly all day files are small, so Messages
-// reads those whole and scans them once. It leaves large and faulty files to Records, which has the words for all
-// errors.
+// smallFileBytes is the size limit for the fast path of Messages. Records scans each record to find its end, and Decode
+// then scans it again. Nearly all day files are small, so Messages reads them into memory and scans them once. It falls
+// back to Records for large or malformed files, because Records produces the detailed errors.
 
 const smallFile = 1 << 20
 
@@ -21,7 +21,7 @@ var (
 	errNeedsRecords = errors.New("the file is large or faulty")
 )
 
-// Messages is Records for a day file, and also decodes each record.
+// Messages is like Records, but for a day file, and also decodes each record.
 func (f *File) Messages(each func(m *Message, record []byte, at Place) error) error {
 	given, err := f.scanOnce(each)
 	if !errors.Is(err, errNeedsRecords) {
@@ -39,7 +39,8 @@ func (f *File) Messages(each func(m *Message, record []byte, at Place) error) er
 	})
 }
 
-// scanOnce returns the offset up to which it has given the records to each.
+// scanOnce is the fast path of Messages. It returns the offset up to which records were passed to each, so that the
+// fallback can resume there.
 func (f *File) scanOnce(each func(*Message, []byte, Place) error) (given int64, _ error) {
 	buffer := smallTexts.Get().(*bytes.Buffer)
 	defer smallTexts.Put(buffer)
@@ -71,7 +72,8 @@ func (f *File) scanOnce(each func(*Message, []byte, Place) error) (given int64, 
 	return given, nil
 }
 
-// readSmall says whether it has read the whole text.
+// readSmall reads the file into a buffer and reports whether it succeeded. It fails for files of smallFileBytes or
+// more.
 func (f *File) readSmall(into *bytes.Buffer) bool {
 	if f.Size >= smallFile {
 		return false

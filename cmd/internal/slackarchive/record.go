@@ -12,7 +12,8 @@ import (
 	"parley/realnet/slack"
 )
 
-// The records, with the fields that an import uses. Those called Parley follow cmd/internal/slackexport/extra.go.
+// This file defines the records of an export, with only the fields that the importer uses. Fields called Parley hold
+// the extensions that package slackexport writes.
 
 // User is a record of users.json, or the "user_profile" of a message.
 type User struct {
@@ -28,7 +29,7 @@ type User struct {
 	PrimaryOwner    Flag   `json:"is_primary_owner"`
 	Restricted      Flag   `json:"is_restricted"`
 	UltraRestricted Flag   `json:"is_ultra_restricted"`
-	Stranger        Flag   `json:"is_stranger"` // of another workspace, in a shared channel
+	Stranger        Flag   `json:"is_stranger"` // a user of another workspace, in a shared channel
 	Profile         Object[struct {
 		RealName    String `json:"real_name"`
 		DisplayName String `json:"display_name"`
@@ -43,12 +44,12 @@ type User struct {
 	}] `json:"parley"`
 }
 
-// UserGroup is a record of usergroups.json, as Slack's method usergroups.list gives it.
+// UserGroup is a record of usergroups.json, in the format of Slack's usergroups.list API method.
 type UserGroup struct {
 	ID          String       `json:"id"`
 	Handle      String       `json:"handle"`
 	Description String       `json:"description"`
-	Disabled    String       `json:"date_delete"` // 0 unless it is
+	Disabled    String       `json:"date_delete"` // 0 unless the group is disabled
 	Users       List[String] `json:"users"`
 	Parley      Object[struct {
 		Managers      List[String] `json:"managers"`
@@ -56,12 +57,12 @@ type UserGroup struct {
 	}] `json:"parley"`
 }
 
-// Conversation is a record of the four lists of conversations.
+// Conversation is a record of channels.json, groups.json, dms.json or mpims.json.
 type Conversation struct {
 	ID         String       `json:"id"`
 	Name       String       `json:"name"`
 	Creator    String       `json:"creator"`
-	User       String       `json:"user"` // the other one of a direct conversation, as Slack's API has it
+	User       String       `json:"user"` // the other member of a DM, in Slack's API format
 	Members    List[String] `json:"members"`
 	Archived   Flag         `json:"is_archived"`
 	General    Flag         `json:"is_general"`
@@ -73,12 +74,12 @@ type Conversation struct {
 		Tabs List[Object[struct {
 			Type  String          `json:"type"`
 			Label String          `json:"label"`
-			Data  Object[struct { // slackdump leaves it out
+			Data  Object[struct { // omitted by slackdump
 				File String `json:"file_id"`
 			}] `json:"data"`
 		}]] `json:"tabs"`
 	}] `json:"properties"`
-	// Other programs than Slack put all kinds into channels.json.
+	// Third-party tools put every kind of conversation into channels.json and distinguish them with these flags.
 	Private  Flag  `json:"is_private"`
 	Direct   Flag  `json:"is_im"`
 	Multiple Flag  `json:"is_mpim"`
@@ -98,7 +99,7 @@ type Conversation struct {
 // Topic is the topic or the purpose of a channel.
 type Topic String
 
-// UnmarshalJSONFrom takes Slack's object, and also a plain text.
+// UnmarshalJSONFrom accepts either Slack's topic object or a plain string.
 func (t *Topic) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if d.PeekKind() != '{' {
 		return (*String)(t).UnmarshalJSONFrom(d)
@@ -125,14 +126,14 @@ type Message struct {
 	BotProfile  Object[struct {
 		Name String `json:"name"`
 	}] `json:"bot_profile"`
-	Room Object[struct { // of a huddle or a call
+	Room Object[struct { // set for a huddle or call
 		Creator String       `json:"created_by"`
 		People  List[String] `json:"participant_history"`
 	}] `json:"room"`
 	Edited     Edit                   `json:"edited"`
 	Reactions  List[Object[Reaction]] `json:"reactions"`
 	Files      List[Object[Shared]]   `json:"files"`
-	File       Object[Shared]         `json:"file"` // before 2018
+	File       Object[Shared]         `json:"file"` // used instead of Files before 2018
 	PinnedTo   Flag                   `json:"pinned_to"`
 	PinnedInfo Object[struct {
 		By String `json:"pinned_by"`
@@ -149,7 +150,7 @@ type Message struct {
 		Quote   String `json:"quote"`
 	}] `json:"parley"`
 
-	// A record of the subtype message_changed has one of these: see Changed.
+	// A message_changed record identifies its target with one of these fields. See Changed.
 	Nested     jsontext.Value `json:"message"`
 	OriginalTS String         `json:"original_ts"`
 	Original   Object[struct {
@@ -157,12 +158,12 @@ type Message struct {
 	}] `json:"original"`
 }
 
-// Changed returns the message as a record of the subtype message_changed leaves it. Its TS is empty if the record names
-// none. Slack's events nest that message. Its exports have the new text in the record itself, whose ts is the time of
-// the edit.
+// Changed returns the edited message that a message_changed record describes. Its TS is empty if the record doesn't
+// identify a message. Slack's events nest the edited message in the record. Slack's exports instead put the new text in
+// the record itself, whose ts is the time of the edit.
 func (m *Message) Changed() *Message {
 	if m.Nested.Kind() == '{' {
-		nested, _ := Decode[Message](m.Nested) // it is valid, and other types are skipped
+		nested, _ := Decode[Message](m.Nested) // can't fail: the JSON is valid, and decoding is lenient
 		return nested
 	}
 	changed := *m
@@ -172,13 +173,13 @@ func (m *Message) Changed() *Message {
 	return &changed
 }
 
-// Edit is a Flag that may tell a time.
+// Edit records whether a message was edited and, if known, when.
 type Edit struct {
 	Is   Flag
-	Time int64 // see String.Time
+	Time int64 // Unix nanoseconds, or 0 if unknown
 }
 
-// UnmarshalJSONFrom takes all types.
+// UnmarshalJSONFrom accepts a value of any type.
 func (e *Edit) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if d.PeekKind() != '{' {
 		return e.Is.UnmarshalJSONFrom(d)
@@ -189,14 +190,14 @@ func (e *Edit) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return err
 }
 
-// Profile decodes the author's profile. Nearly every message has one, and it is needed only for those
-// whom users.json lacks.
+// Profile decodes the author's profile. Decoding is deferred because nearly every message has a profile, but it is
+// needed only for authors who are missing from users.json.
 func (m *Message) Profile() *User {
-	profile, _ := Decode[User](m.UserProfile) // without one it is empty
+	profile, _ := Decode[User](m.UserProfile) // empty if the message has no profile
 	return profile
 }
 
-// ForwardedFiles lists the files of the messages that this one forwards.
+// ForwardedFiles returns the attachments of the messages that m forwards.
 func (m *Message) ForwardedFiles() (files []*Shared) {
 	if !bytes.Contains(m.Attachments, []byte(`"files"`)) {
 		return nil
@@ -204,7 +205,8 @@ func (m *Message) ForwardedFiles() (files []*Shared) {
 	var attachments List[Object[struct {
 		Files List[Object[Shared]] `json:"files"`
 	}]]
-	_ = json.Unmarshal(m.Attachments, &attachments, tolerant) // it is valid, and other types are skipped
+	// This can't fail, because the JSON is valid and unexpected types are skipped.
+	_ = json.Unmarshal(m.Attachments, &attachments, tolerant)
 	for _, a := range attachments {
 		for _, f := range a.Is.Files {
 			if f.Present {
@@ -219,13 +221,13 @@ func (m *Message) ForwardedFiles() (files []*Shared) {
 type Reaction struct {
 	Name   String       `json:"name"`
 	Users  List[String] `json:"users"`
-	Count  String       `json:"count"` // Slack lists only the first users
+	Count  String       `json:"count"` // may exceed len(Users), which Slack truncates
 	Parley Object[struct {
 		Emoji String `json:"emoji"`
 	}] `json:"parley"`
 }
 
-// Shared is a file in a message. Its links carry a token: print none of them.
+// Shared is an attachment of a message. Its URLs contain an access token and must never be printed.
 type Shared struct {
 	ID       String `json:"id"`
 	Name     String `json:"name"`
@@ -239,7 +241,7 @@ type Shared struct {
 	Download String `json:"url_private_download"`
 }
 
-// Number is 0 if the text is no whole number.
+// Number parses s as an integer, and returns 0 if it isn't one.
 func (s String) Number() int64 {
 	n, err := strconv.ParseInt(string(s), 10, 64)
 	if err != nil {
@@ -248,11 +250,11 @@ func (s String) Number() int64 {
 	return n
 }
 
-// Time reads a ts, such as "1452837318.000002", in Unix nanoseconds. It is 0 if the text is none. A float64 would make
-// neighbours equal.
+// Time parses a Slack ts, such as "1452837318.000002", into Unix nanoseconds, and returns 0 if s is invalid. It avoids
+// float64, which would round adjacent timestamps to the same value.
 func (s String) Time() int64 {
 	whole, fraction, _ := strings.Cut(strings.TrimSpace(string(s)), ".")
-	seconds, err := strconv.ParseUint(whole, 10, 33) // until the year 2242
+	seconds, err := strconv.ParseUint(whole, 10, 33) // 33 bits last until the year 2242
 	if err != nil || strings.Trim(fraction, "0123456789") != "" {
 		return 0
 	}
