@@ -1,7 +1,7 @@
 package slackexport
 
-// What Slack's own exports lack: user groups, custom emoji, and what waits to be sent. An export has these entries only
-// if there is something to put in.
+// This file writes zip entries that Slack's own exports don't have: user groups, custom emoji and scheduled items. Each
+// entry is omitted if it would be empty.
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 )
 
-// userGroupRecord has the fields of Slack's method usergroups.list.
+// userGroupRecord has the format of Slack's usergroups.list API method.
 type userGroupRecord struct {
 	ID          string         `json:"id"`
 	Team        string         `json:"team_id"`
@@ -53,7 +53,7 @@ func (w *writer) writeUserGroups() error {
 	return writeList(w.zip, slackarchive.UserGroups, list)
 }
 
-// writeEmoji writes a folder that parley emoji add takes too.
+// writeEmoji writes the custom emoji to a folder that "parley emoji add" also accepts.
 func (w *writer) writeEmoji() error {
 	for _, e := range w.Emoji {
 		missing, err := w.writeFile(e.File, path.Join(slackarchive.EmojiFolder, emojiFileName(e)),
@@ -70,8 +70,8 @@ func (w *writer) writeEmoji() error {
 	return nil
 }
 
-// emojiFileName puts a name that is not safe on every disk, such as aux or -_-, in parentheses.
-// emojiname.OfFile drops them again.
+// emojiFileName returns the file name for an emoji. A name that isn't safe on every file system, such as aux or -_-, is
+// wrapped in parentheses, which emojiname.OfFile removes.
 func emojiFileName(e chat.CustomEmoji) string {
 	extension := "." + strings.TrimPrefix(e.File.Type, "image/")
 	if name := e.Name + extension; safename.Of(name) == name {
@@ -80,14 +80,14 @@ func emojiFileName(e chat.CustomEmoji) string {
 	return safename.Of("(" + e.Name + ")" + extension)
 }
 
-// scheduledRecord is a message or a reminder that waits.
+// scheduledRecord is a pending scheduled message, reminder or status expiry.
 type scheduledRecord struct {
 	ID      string       `json:"id"`
 	Kind    string       `json:"kind"`
 	To      string       `json:"to,omitempty"`
 	Due     int64        `json:"post_at"`
 	Created int64        `json:"date_created"`
-	Text    string       `json:"text"` // as it was typed
+	Text    string       `json:"text"` // original text, not converted to mrkdwn
 	Files   []fileRecord `json:"files,omitempty"`
 }
 

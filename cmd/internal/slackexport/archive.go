@@ -11,16 +11,16 @@ import (
 	"time"
 )
 
-// archive is a zip whose entries are lists in JSON, or the bytes of files.
+// zipWriter writes a zip whose entries are JSON lists or attachments.
 type archive struct {
 	out *bufio.Writer
 	zip *zip.Writer
 
-	packers map[int]*flate.Writer // by level; each has a megabyte
-	level   int                   // of the next entry
+	packers map[int]*flate.Writer // by compression level; reused because each takes a megabyte
+	level   int                   // compression level of the next entry
 
-	list    io.Writer // the one that is open, or nil
-	records int       // in it
+	list    io.Writer // the JSON list being written, or nil
+	records int       // records written to openList
 }
 
 func newArchive(out io.Writer) *archive {
@@ -36,8 +36,8 @@ func newArchive(out io.Writer) *archive {
 	return a
 }
 
-// create begins an entry. Each is deflated, if only at level 0, because some readers cannot find the end of a stored
-// one in a stream.
+// create starts a new entry. Every entry uses deflate, even at level 0, because some streaming readers can't find the
+// end of a stored entry.
 func (a *archive) create(name string, date time.Time, level int) (io.Writer, error) {
 	if err := a.endList(); err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (a *archive) beginList(name string, date time.Time) (err error) {
 	return err
 }
 
-// add puts a record into the open list, on a line of its own.
+// add appends a record to the open list, on its own line.
 func (a *archive) add(record any) error {
 	if a.records++; a.records > 1 {
 		if _, err := io.WriteString(a.list, ","); err != nil {
@@ -76,8 +76,8 @@ func (a *archive) endList() (err error) {
 	return err
 }
 
-// addFile does not compress: most files are compressed already, and one that shrinks to nothing looks
-// like an attack to a reader.
+// addFile adds an attachment without compressing it. Most attachments are already compressed, and one with an extreme
+// compression ratio would look like a zip bomb to readers.
 func (a *archive) addFile(name string, date time.Time, from io.Reader, size int64) error {
 	to, err := a.create(name, date, flate.NoCompression)
 	if err == nil {
@@ -99,10 +99,10 @@ func (a *archive) close() error {
 	return a.out.Flush()
 }
 
-// tempFile is a private file that is filled, read, and filled again.
+// tempFile is a private temporary file that is reused: written, read back and reset.
 type tempFile struct {
 	*os.File
-	hasName bool // Windows cannot remove a file that is open
+	hasName bool // not yet unlinked, because Windows can't delete an open file
 }
 
 func newTempFile(dir string) (*tempFile, error) {
@@ -110,7 +110,8 @@ func newTempFile(dir string) (*tempFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &tempFile{f, os.Remove(f.Name()) != nil}, nil // without a name it goes with the process, however that ends
+	// Unlink the file now, so that it disappears however the process exits.
+	return &tempFile{f, os.Remove(f.Name()) != nil}, nil
 }
 
 func (f *tempFile) empty() error {
@@ -126,7 +127,7 @@ func (f *tempFile) rewind() error {
 }
 
 func (f *tempFile) remove() {
-	_ = f.Close() // nothing in it is needed
+	_ = f.Close() // the contents are no longer needed
 	if f.hasName {
 		_ = os.Remove(f.Name())
 	}

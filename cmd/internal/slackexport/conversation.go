@@ -15,23 +15,23 @@ import (
 	"parley/realnet/slack"
 )
 
-// outline is what must be known of a whole conversation before its first message is written. A place
-// counts its records from 0.
+// conversationIndex holds what the first pass learns about a conversation, which the second pass needs before it writes
+// any message. Messages are identified by their position in the export, starting at 0.
 type outline struct {
 	*Conversation
 	id, folder string
 
-	authors []chat.UID // by place
-	ts      []int64    // by place: first the dates, then what timestamps makes of them
+	authors []chat.UID // by position
+	ts      []int64    // by position; message dates until timestamps adjusts them
 	replies map[int][]int
-	quoted  map[int]string // the beginning of each quoted message, once that is written
+	quoted  map[int]string // excerpt of each quoted message, filled in when it is written
 	pins    []pinRecord
 }
 
-// spooled is a message between the two passes.
+// spooled is a message as stored in the temporary file between the two passes.
 type spooled struct {
 	Message
-	Target  int // 1 + the place of its root or of what it quotes; 0: it has none
+	Target  int // 1 + position of the thread root or quoted message; 0 if none
 	Records []fileRecord
 }
 
@@ -50,15 +50,16 @@ func (w *writer) conversation(c *Conversation) error {
 	return nil
 }
 
-// gather is the first pass. It fills the spool and the outline, and writes the files.
+// spoolMessages is the first pass. It writes the messages to the spool file, fills in o and adds the attachments to the
+// zip.
 func (w *writer) gather(o *outline) error {
 	if err := w.spool.empty(); err != nil {
 		return err
 	}
 	buffer := bufio.NewWriter(w.spool)
 	enc := gob.NewEncoder(buffer)
-	var seqs []uint64            // by place; a stand-in has that of the reply behind it
-	standIns := map[uint64]int{} // the Target for each root that is not exported
+	var seqs []uint64            // by position; a placeholder root has its first reply's number
+	standIns := map[uint64]int{} // Target of the placeholder for each missing root
 	put := func(s *spooled, seq uint64) (target int, _ error) {
 		seqs = append(seqs, seq)
 		o.authors = append(o.authors, s.Author)
@@ -69,7 +70,7 @@ func (w *writer) gather(o *outline) error {
 		if err = cmp.Or(err, w.ctx.Err()); err != nil {
 			return err
 		}
-		// a reminder: importers allow no third author there
+		// Attribute reminders in a self-DM to the user, because importers don't allow other authors in a DM.
 		if m.Author == 0 && o.Type == Direct && len(o.Members) == 1 {
 			m.Author = o.Members[0]
 		}
@@ -98,7 +99,7 @@ func (w *writer) gather(o *outline) error {
 	return buffer.Flush()
 }
 
-// withoutRemains drops all that a deleted message may still have.
+// scrubIfDeleted clears any content that a deleted message still carries.
 func (m Message) withoutRemains() Message {
 	if m.Deleted {
 		return Message{Seq: m.Seq, Author: m.Author, Date: m.Date, Deleted: true, Placement: m.Placement,
@@ -107,17 +108,17 @@ func (m Message) withoutRemains() Message {
 	return m
 }
 
-// standIn begins a thread whose root has expired, or is older than what the person may read. Readers drop replies
-// without a root.
+// placeholderRoot returns a deleted message to replace a thread root that has expired or predates the history that the
+// user may read. Importers drop replies without a root.
 func (o *outline) standIn(reply *Message) Message {
 	m := Message{Date: reply.Date - 1, Deleted: true}
-	if o.Type == Direct { // only its members can write there
+	if o.Type == Direct { // only members can post in a DM
 		m.Author = reply.Author
 	}
 	return m
 }
 
-// writeFiles puts the files of a message where slackdump does, and where Mattermost's importer looks for them.
+// writeFiles adds a message's attachments at the paths that slackdump uses and Mattermost's importer expects.
 func (w *writer) writeFiles(o *outline, m *Message) (list []fileRecord, _ error) {
 	for _, f := range m.Files {
 		r := fileRecord{ID: w.names.cluster.ID('F', uint64(f.ID)), Name: f.Name, Title: f.Name, Mode: "hosted",
@@ -142,7 +143,8 @@ func (w *writer) writeFiles(o *outline, m *Message) (list []fileRecord, _ error)
 	return list, nil
 }
 
-// writeFile fetches the whole file first, because a zip cannot take back a part of one.
+// writeFile adds an attachment to the zip, or returns the reason why it is missing. It fetches the whole file first,
+// because a partly written zip entry can't be removed.
 func (w *writer) writeFile(f chat.File, name string, date int64) (missing string, err error) {
 	if f.State == chat.FileLost {
 		return whyLost, nil
@@ -159,7 +161,7 @@ func (w *writer) writeFile(f chat.File, name string, date int64) (missing string
 	return "", w.zip.addFile(name, time.UnixMilli(date), w.fileCopy, f.Size)
 }
 
-// writeDays is the second pass. Days are those of UTC.
+// writeDays is the second pass. It writes the spooled messages to one file per UTC day.
 func (w *writer) writeDays(o *outline) error {
 	if err := w.spool.rewind(); err != nil {
 		return err
@@ -210,7 +212,7 @@ func (w *writer) messageRecord(o *outline, place int, s *spooled) *messageRecord
 		r.BotID = r.User
 		r.Username = author.Name
 	}
-	if s.Edited { // Parley keeps no date of an edit
+	if s.Edited { // Parley doesn't store the time of an edit
 		r.Edited = &byRecord{r.User, r.TS}
 	}
 	w.addThread(o, place, s, r)
@@ -224,7 +226,8 @@ func subtype(s *spooled, by Kind, hasReplies bool) string {
 	switch {
 	case s.Placement == chat.InBoth:
 		return "thread_broadcast"
-	case s.Deleted && !hasReplies: // Mattermost's importer skips a tombstone, and with it all replies
+	case s.Deleted && !hasReplies:
+		// Mattermost's importer skips a tombstone and all of its replies.
 		return "tombstone"
 	case s.Notice:
 		return "me_message"
@@ -234,7 +237,7 @@ func subtype(s *spooled, by Kind, hasReplies bool) string {
 	return ""
 }
 
-// maxReplyUsers is how many Slack lists.
+// maxReplyUsers is Slack's limit on the length of reply_users.
 const maxReplyUsers = 5
 
 func (w *writer) addThread(o *outline, place int, s *spooled, r *messageRecord) {
@@ -257,7 +260,7 @@ func (w *writer) addThread(o *outline, place int, s *spooled, r *messageRecord) 
 	r.ReplyUsersCount = len(seen)
 }
 
-// maxQuote is how many bytes of a quoted message are repeated.
+// maxQuoteBytes limits the excerpt of a quoted message.
 const maxQuote = 200
 
 func (w *writer) addQuote(o *outline, place int, s *spooled, r *messageRecord) {
@@ -272,7 +275,8 @@ func (w *writer) addQuote(o *outline, place int, s *spooled, r *messageRecord) {
 		return
 	}
 	r.Extra.Quote = formatTS(o.ts[s.Target-1])
-	if s.Text == "" { // without an exact text, the importer would take the attachment for it
+	// Without an exact text in Extra, Parley's importer would use the quote attachment as the message text.
+	if s.Text == "" {
 		return
 	}
 	name := w.names.account(o.authors[s.Target-1]).Name
@@ -292,7 +296,7 @@ func (w *writer) addActivity(o *outline, place int, s *spooled, r *messageRecord
 		}
 		r.Reactions = append(r.Reactions, record)
 	}
-	if s.Pinned { // Parley keeps no date of a pin
+	if s.Pinned { // Parley doesn't store the time of a pin
 		by := w.names.user(s.PinnedBy)
 		date := o.ts[place] / 1000
 		r.PinnedTo = []string{o.id}
@@ -301,7 +305,8 @@ func (w *writer) addActivity(o *outline, place int, s *spooled, r *messageRecord
 	}
 }
 
-// channelRecord takes the dates from the messages: Parley keeps no others.
+// channelRecord returns the list record for a conversation. Its creation and update times come from the messages,
+// because Parley doesn't store them.
 func (w *writer) channelRecord(o *outline) channelRecord {
 	first := time.Now().UnixMilli()
 	last := time.Now().UnixMilli()

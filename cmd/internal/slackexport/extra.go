@@ -1,18 +1,19 @@
 package slackexport
 
-// A record may have the key "parley", for what Slack's format cannot say. Other readers ignore it, and the importer
-// prefers it. These types are its values. Exports are kept for years, so they only gain fields. A reader must check
-// them as any other input.
+// This file defines the values of the "parley" key, which extends a record with data that Slack's format can't express.
+// Other readers ignore the key, and Parley's importer prefers it to the standard fields. Exports are kept for years, so
+// fields may be added but never changed or removed. Readers must validate them like any other input.
 
-// UserExtra is in each record of users.json.
+// UserExtra extends each record of users.json.
 type UserExtra struct {
-	// the record's own name is unique in the export and in lower case; this one is the account's
-	Name      string `json:"name"`
-	Kind      Kind   `json:"kind"`
-	Suspended bool   `json:"suspended,omitempty"` // others read "deleted": true, which is Slack's word for deactivated
+	// Name is the exact account name. The record's own name field is lower-cased and made unique within the export.
+	Name string `json:"name"`
+	Kind Kind   `json:"kind"`
+	// Suspended accounts also have "deleted": true, which is Slack's term for deactivated.
+	Suspended bool `json:"suspended,omitempty"`
 }
 
-// Kind says what an account is.
+// Kind is the type of an account.
 type Kind string
 
 // The kinds of accounts.
@@ -21,30 +22,34 @@ const (
 	Guest   Kind = "guest"
 	Bot     Kind = "bot"
 	Deleted Kind = "deleted"
-	Label   Kind = "label"  // the author of a webhook's messages, or a program that was imported without an account
-	System  Kind = "system" // no account: the author of what operators and the cluster did
+	Label   Kind = "label"  // a webhook's author name, or a bot imported without an account
+	System  Kind = "system" // the pseudo-author of operator and cluster actions
 )
 
-// RoomExtra is in each record of channels.json and groups.json.
+// RoomExtra extends each record of channels.json and groups.json.
 type RoomExtra struct {
-	// with its #. The record's own name is that of its folder, which is unique and safe on any disk
+	// Name is the exact room name, including the #. The record's own name field is the folder name, which is unique and
+	// safe on any file system.
 	Name   string   `json:"name"`
-	Topic  string   `json:"topic,omitempty"` // as it was typed
+	Topic  string   `json:"topic,omitempty"` // original text, not converted to mrkdwn
 	Owners []string `json:"owners,omitempty"`
 }
 
-// MessageExtra is in a message that needs it.
+// MessageExtra extends a message record. It is omitted when empty.
 type MessageExtra struct {
-	// Text is the text as it was typed, without the lines that name files. It replaces the record's text and
-	// attachments. It is empty if converting those gives the same.
-	Text    string `json:"text,omitempty"`
-	Date    int64  `json:"date,omitempty"`    // in Unix milliseconds, if ts had to differ from it to keep the order
-	Notice  bool   `json:"notice,omitempty"`  // the text says what the author did: "archived the room"
-	Deleted bool   `json:"deleted,omitempty"` // the message has lost its text; the record only keeps its place
-	Quote   string `json:"quote,omitempty"`   // the ts of the earlier message that this one quotes
+	// Text is the original text, without the lines that name attachments. It overrides the record's text and
+	// attachments fields, and is empty if converting those fields reproduces it.
+	Text string `json:"text,omitempty"`
+	// Date is the real date in Unix milliseconds, if ts had to be adjusted to preserve the order.
+	Date int64 `json:"date,omitempty"`
+	// Notice means that the text describes an action by the author, such as "archived the room".
+	Notice bool `json:"notice,omitempty"`
+	// Deleted means that the record is only a placeholder for a deleted message.
+	Deleted bool   `json:"deleted,omitempty"`
+	Quote   string `json:"quote,omitempty"` // ts of the quoted message
 }
 
-// ReactionExtra is in a reaction whose name would give other characters.
+// ReactionExtra holds the exact emoji of a reaction whose Slack name would convert back to different characters.
 type ReactionExtra struct {
 	Emoji string `json:"emoji"`
 }

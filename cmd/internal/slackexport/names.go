@@ -16,15 +16,15 @@ import (
 	"parley/realnet/slack"
 )
 
-// names has the ids of an export, and the names of its folders and users.
+// nameTable assigns the export's Slack IDs, folder names and user names.
 type names struct {
 	from    *Source
 	cluster slackid.Cluster
 
-	named   map[chat.UID]bool // the accounts that users.json must have
+	named   map[chat.UID]bool // accounts that users.json must list
 	folders map[chat.ConversationID]string
 
-	// What a text can mention: ids by the key of a name, and names by id.
+	// These maps resolve mentions. The first three map chat.Key(name) to an ID, and nameByID is their inverse.
 	userIDs, roomIDs, userGroupIDs, mentioned map[string]string
 }
 
@@ -57,7 +57,7 @@ func newNames(from *Source) *names {
 
 func (n *names) userGroup(id chat.UserGroupID) string { return n.cluster.ID('S', uint64(id)) }
 
-// user gives an account's id, and has the account listed.
+// user returns an account's Slack ID and marks the account for inclusion in users.json.
 func (n *names) user(uid chat.UID) string {
 	n.named[uid] = true
 	return n.cluster.ID('U', uint64(uid))
@@ -82,7 +82,7 @@ func (n *names) account(uid chat.UID) Account {
 	return n.from.Account(uid)
 }
 
-// mrkdwn converts a text, and says whether converting it back gives the same.
+// mrkdwn converts text to Slack's markup, and reports whether converting it back reproduces the original.
 func (n *names) mrkdwn(text string, by Kind) (_ string, exact bool) {
 	converted := slack.IDs{
 		User:    func(name string) string { return n.userIDs[chat.Key(name)] },
@@ -97,11 +97,12 @@ func (n *names) mrkdwn(text string, by Kind) (_ string, exact bool) {
 
 func (k Kind) isProgram() bool { return k == Bot || k == Label }
 
-// maxFolder leaves room for a number behind a folder's name, in bytes.
+// maxFolderBytes limits a folder name, leaving room for a numeric suffix.
 const maxFolder = 200
 
-// chooseFolders names the folders. Readers take a room's name for its folder, so it must be unique even where a disk
-// ignores case and normal form. Rooms that are not archived choose first.
+// chooseFolders assigns a folder to each conversation. Readers find a room's folder by its name, so names must be
+// unique even on file systems that ignore case and Unicode normalisation. Active rooms have priority over archived
+// ones.
 func (n *names) chooseFolders() {
 	taken := nameSet{}
 	for _, turn := range []func(*Conversation) bool{
@@ -131,16 +132,17 @@ func (n *names) wantedFolder(c *Conversation) string {
 	}
 	name = norm.NFC.String(strings.ToLower(name))
 	name = safename.Of(strings.ToValidUTF8(name[:min(len(name), maxFolder)], ""))
-	if stem, is := strings.CutSuffix(foldName(name), ".json"); is { // it could be taken for a list, such as users.json
+	// Avoid a name that could collide with a list file such as users.json.
+	if stem, is := strings.CutSuffix(foldName(name), ".json"); is {
 		return stem + "-json"
 	}
 	return name
 }
 
-// nameSet has the names that are taken, with the last number that was put behind each.
+// nameSet maps each folded name in use to the last numeric suffix tried for it.
 type nameSet map[string]int
 
-// choose takes a name, or else the first free one of name-2, name-3 and so on.
+// choose reserves and returns name or, if it is taken, the first free one of name-2, name-3 and so on.
 func (taken nameSet) choose(name string) string {
 	free := name
 	key := foldName(name)
@@ -152,13 +154,14 @@ func (taken nameSet) choose(name string) string {
 	return free
 }
 
-// foldName is equal for names that some disk takes for one. Windows compares in upper case, and macOS by
-// Unicode's folding.
+// foldName returns a key that is equal for names that any common file system treats as the same. Windows compares names
+// in upper case, and macOS uses Unicode case folding.
 func foldName(name string) string {
 	return norm.NFC.String(cases.Fold().String(strings.ToUpper(norm.NFD.String(name))))
 }
 
-// userRecords describes the accounts that were named. Living ones keep their names; a deleted namesake becomes ada-2.
+// userRecords returns the records of all referenced accounts. Existing accounts keep their names, and a deleted account
+// with the same name gets a suffix, as in ada-2.
 func (n *names) userRecords() (list []userRecord) {
 	living := func(uid chat.UID) int {
 		if n.mentioned[n.user(uid)] != "" {

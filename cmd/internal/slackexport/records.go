@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Slack's records, with the fields that other chats' importers read.
+// This file defines Slack's record formats, limited to the fields that other chat products' importers read.
 
 type userRecord struct {
 	ID           string        `json:"id"`
@@ -36,13 +36,14 @@ func newUserRecord(id, team, name string, a Account) userRecord {
 		Profile: profileRecord{RealName: shown, DisplayName: a.DisplayName, Title: a.Title, Email: a.Email},
 		Extra:   UserExtra{Name: a.Name, Kind: a.Kind, Suspended: a.Suspended}}
 	if u.IsBot {
-		// Slack has a second id here. With one, a reader that knows bots only by this one finds their reactions too
+		// Slack uses a separate bot ID. Reusing the user ID lets a reader that identifies bots only by bot ID match
+		// their reactions too.
 		u.Profile.BotID = id
 	}
 	return u
 }
 
-// channelRecord is a conversation of any type. A direct one has only an id, a date and members.
+// channelRecord describes a conversation of any type. For a DM, roomRecord is nil.
 type channelRecord struct {
 	ID      string   `json:"id"`
 	Created int64    `json:"created"`
@@ -54,7 +55,7 @@ type channelRecord struct {
 type roomRecord struct {
 	Name       string      `json:"name"`
 	Creator    string      `json:"creator"`
-	Updated    int64       `json:"updated"` // in milliseconds
+	Updated    int64       `json:"updated"` // Unix milliseconds
 	IsArchived bool        `json:"is_archived"`
 	IsGeneral  bool        `json:"is_general"`
 	Topic      topicRecord `json:"topic"`
@@ -108,7 +109,7 @@ type byRecord struct {
 	TS   string `json:"ts"`
 }
 
-// attachmentRecord is a quote, in the form of a message that was shared in Slack.
+// attachmentRecord represents a quote in the format of a message shared in Slack.
 type attachmentRecord struct {
 	IsShare    bool   `json:"is_share"`
 	TS         string `json:"ts"`
@@ -128,7 +129,7 @@ type fileRecord struct {
 	Created   int64  `json:"created"`
 	Timestamp int64  `json:"timestamp"`
 	User      string `json:"user"`
-	URL       string `json:"url_private,omitempty"` // its path in the zip
+	URL       string `json:"url_private,omitempty"` // path within the zip
 }
 
 type reactionRecord struct {
@@ -144,5 +145,5 @@ type pinnedRecord struct {
 	PinnedTS int64  `json:"pinned_ts"`
 }
 
-// formatTS writes a date in milliseconds as a ts. All have the same length, so they also sort as strings.
+// formatTS formats Unix milliseconds as a Slack ts. The result has a fixed width, so timestamps also sort as strings.
 func formatTS(ms int64) string { return fmt.Sprintf("%010d.%03d000", ms/1000, ms%1000) }

@@ -9,15 +9,15 @@ import (
 	"parley/core/chat"
 )
 
-// Summary says what an export holds. Both programs print it for --json.
+// Summary counts the contents of an export. parley and parleyd print it for --json.
 type Summary struct {
 	Accounts     int `json:"accounts"`
 	PublicRooms  int `json:"public_rooms"`
 	PrivateRooms int `json:"private_rooms"`
 	Groups       int `json:"groups"`
 	Direct       int `json:"direct"`
-	Messages     int `json:"messages"` // with replies and notices
-	// records that only keep a message's place; they are not among Messages
+	Messages     int `json:"messages"` // includes replies and notices
+	// Deleted counts placeholders for deleted messages, which Messages excludes.
 	Deleted   int           `json:"deleted"`
 	Files     int           `json:"files"`
 	FileBytes int64         `json:"file_bytes"`
@@ -28,24 +28,25 @@ type Summary struct {
 	Scheduled  int `json:"scheduled,omitempty"`
 }
 
-// MissingFile is a file of which the export has only the name.
+// MissingFile is an attachment whose contents could not be exported.
 type MissingFile struct {
 	ID     chat.FileID `json:"id"`
 	Name   string      `json:"name"`
 	Size   int64       `json:"size"`
-	Folder string      `json:"folder"` // of its conversation
+	Folder string      `json:"folder"` // the conversation's folder
 	Seq    uint64      `json:"seq"`
-	Lost   bool        `json:"lost"` // the cluster has given it up or erased it, so another export would lack it too
+	Lost   bool        `json:"lost"` // permanently lost or erased, so retrying won't help
 	Why    string      `json:"why"`
 }
 
-// Why a file is missing for good.
+// Reasons for a permanently missing attachment.
 const (
 	whyLost   = "it is lost"
 	whyErased = "it was erased during the export"
 )
 
-// Gone words a refusal of a download that no later export would be spared. For all others it is empty.
+// Gone returns the reason to report if a download error means that the attachment is permanently missing, or ""
+// otherwise.
 func Gone(refusal chat.Code) string {
 	return map[chat.Code]string{chat.LostFile: whyLost, chat.NoSuchFile: whyErased}[refusal]
 }
@@ -59,7 +60,7 @@ func (s *Summary) countConversation(t Type) {
 	*[...]*int{PublicRoom: &s.PublicRooms, PrivateRoom: &s.PrivateRooms, Group: &s.Groups, Direct: &s.Direct}[t]++
 }
 
-// String is like "3 accounts, 2 public rooms, 1 group, 120 messages, 2 files (1.5 MiB)".
+// String returns a summary such as "3 accounts, 2 public rooms, 1 group, 120 messages, 2 files (1.5 MiB)".
 func (s Summary) String() string {
 	var parts []string
 	add := func(n int, thing string, always bool) {
@@ -86,7 +87,7 @@ func (s Summary) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// Unexpected counts the missing files that a later export may have.
+// Unexpected counts the missing attachments that aren't permanently lost, and that a retry might include.
 func (s Summary) Unexpected() (n int) {
 	for _, f := range s.Missing {
 		if !f.Lost {
@@ -96,9 +97,9 @@ func (s Summary) Unexpected() (n int) {
 	return n
 }
 
-// String is a line for people. What they wrote is quoted.
+// String returns a line for the user. User-supplied names are quoted.
 func (f MissingFile) String() string {
-	if f.Seq == 0 { // of an emoji, or of a message that waits
+	if f.Seq == 0 { // a custom emoji, or an attachment of a scheduled message
 		return fmt.Sprintf("not exported: file %q in %q: %s", f.Name, f.Folder, f.Why)
 	}
 	return fmt.Sprintf("not exported: file %q of message %d in %q: %s", f.Name, f.Seq, f.Folder, f.Why)

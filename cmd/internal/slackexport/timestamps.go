@@ -2,13 +2,14 @@ package slackexport
 
 import "sort"
 
-// maxDate is in the year 2255. It leaves room for messages behind it, before a ts would need an eleventh digit.
+// maxDate caps message dates at the year 2255, which leaves room for later messages before a ts needs an eleventh
+// digit.
 const maxDate = 9_000_000_000_000
 
-// timestamps gives each message its ts, in milliseconds. A ts is a message's id and its place in the order, so each is
-// above the one before; some readers keep only milliseconds. Dates come from the leaders' clocks, and may repeat or go
-// back. The longest run of dates in order is kept, so a clock that was wrong for a while moves only the messages of
-// that while.
+// timestamps assigns each message a ts in milliseconds. A ts is both the message's ID and its sort key, so the values
+// must strictly increase, even for readers that keep only milliseconds. The dates come from leaders' clocks, and can
+// repeat or go backwards. The longest non-decreasing subsequence is preserved, so a clock that was temporarily wrong
+// shifts only the messages from that period.
 func timestamps(dates []int64) []int64 {
 	ts := make([]int64, len(dates))
 	for i, date := range dates {
@@ -31,9 +32,10 @@ func timestamps(dates []int64) []int64 {
 	return ts
 }
 
-// longestInOrder gives the places of a longest subsequence that never falls.
+// longestNonDecreasing returns the indexes of a longest non-decreasing subsequence of dates.
 func longestInOrder(dates []int64) []int {
-	var ends []int // for each length, the place of the lowest date that ends a subsequence so long
+	// Ends[n] is the index of the smallest date that ends a subsequence of length n+1.
+	var ends []int
 	before := make([]int, len(dates))
 	for i, date := range dates {
 		n := sort.Search(len(ends), func(k int) bool { return dates[ends[k]] > date })

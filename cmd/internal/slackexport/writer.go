@@ -15,30 +15,31 @@ import (
 	"parley/core/chat"
 )
 
-// Source is what is exported.
+// Source supplies the data to export.
 type Source struct {
-	Cluster       string // its id, from which the export's ids are made
+	Cluster       string // cluster ID, from which the Slack IDs are derived
 	Conversations []Conversation
 
-	// Account describes one that is named anywhere. It is not asked for the uid 0.
+	// Account looks up any account that the export refers to. It is never called for UID 0.
 	Account func(chat.UID) Account
-	// Living are the accounts that a text can mention. They are listed even if nothing names them.
+	// Living lists the accounts that aren't deleted and can therefore be mentioned. They are exported even if nothing
+	// refers to them.
 	Living []chat.UID
-	// Messages yields those of a conversation, in order.
+	// Messages yields a conversation's messages in order.
 	Messages func(*Conversation) iter.Seq2[Message, error]
-	// Fetch writes the bytes of a file, or says why they are missing. An error ends the export.
+	// Fetch writes an attachment's contents, or returns the reason why they are missing. An error aborts the export.
 	Fetch func(f chat.File, to io.Writer) (missing string, err error)
 
 	UserGroups []chat.UserGroup
 	Emoji      []chat.CustomEmoji
-	// Scheduled is what waits for the account Owner. It is private, so only a person's own export has it.
+	// Scheduled lists the pending scheduled items of Owner. They are private, so only a personal export includes them.
 	Scheduled []chat.Scheduled
 	Owner     chat.UID
 	// Sections is the sidebar of Owner, and is also private.
 	Sections []chat.Section
 }
 
-// Account is a person or a program.
+// Account describes a user or bot.
 type Account struct {
 	Name               string
 	Kind               Kind
@@ -47,16 +48,16 @@ type Account struct {
 	Admin, Suspended   bool
 }
 
-// Conversation is a room, a group or a direct conversation.
+// Conversation is a room, a group DM or a DM.
 type Conversation struct {
 	ID              chat.ConversationID
 	Type            Type
-	Name, Topic     string // of a room: "#ops"
+	Name, Topic     string // rooms only; Name is like "#ops"
 	Archived        bool
 	Members, Owners []chat.UID
 }
 
-// Type says who may read a conversation, and so in which list it stands.
+// Type is a conversation's visibility, which determines its list file.
 type Type uint8
 
 // The types of conversations.
@@ -69,18 +70,18 @@ const (
 
 func (t Type) isRoom() bool { return t <= PrivateRoom }
 
-// Message is a message as it is now.
+// Message is the current state of a message.
 type Message struct {
 	Seq     uint64
 	Author  chat.UID
 	Date    int64
-	Text    string // without the lines that name its files
-	Deleted bool   // it has lost its text. Then only its author, date and place are written
+	Text    string // without the lines that name attachments
+	Deleted bool   // if set, only the author, date and position are exported
 	Notice  bool
 	Edited  bool
 
 	Placement chat.Placement
-	ReplyTo   uint64 // the thread's root, or else what it quotes
+	ReplyTo   uint64 // the thread root, or else the quoted message
 
 	Reactions []Reaction
 	Pinned    bool
@@ -92,10 +93,10 @@ type Message struct {
 type Reaction struct {
 	Emoji string
 	By    []chat.UID
-	Count int // if not all who gave it are known
+	Count int // total, if By is incomplete
 }
 
-// MessageOf gives a stored or received message, without its reactions and its pin.
+// MessageOf converts a chat message. The caller must add the reactions and pin.
 func MessageOf(m *chat.Message) Message {
 	out := Message{Seq: m.Seq, Author: m.Author, Date: m.Date, Text: m.Text(), Deleted: m.Unsent(), Notice: m.Notice,
 		Edited:    m.Edited != 0,
@@ -106,7 +107,7 @@ func MessageOf(m *chat.Message) Message {
 	return out
 }
 
-// writer is one export under way.
+// writer holds the state of one export.
 type writer struct {
 	Source
 	ctx     context.Context
@@ -114,12 +115,13 @@ type writer struct {
 	names   *names
 	summary Summary
 
-	spool, fileCopy *tempFile // the messages of the present conversation, and the bytes of the present file
+	// spool holds the current conversation's messages, and fileCopy the current attachment.
+	spool, fileCopy *tempFile
 	lists           [Direct + 1][]channelRecord
 }
 
-// Write writes an export to out. Its two temporary files are in the directory scratch, private, and gone
-// when it returns.
+// Write writes an export to out. It uses two private temporary files in the scratch directory and deletes them before
+// returning.
 func Write(ctx context.Context, out io.Writer, scratch string, from Source) (_ Summary, err error) {
 	w := &writer{Source: from, ctx: ctx, zip: newArchive(out), names: newNames(&from),
 		summary: Summary{Missing: []MissingFile{}}}
@@ -144,13 +146,14 @@ func Write(ctx context.Context, out io.Writer, scratch string, from Source) (_ S
 	return w.summary, w.zip.close()
 }
 
-// listFiles are the lists of conversations, by type.
+// listFiles holds the name of the list file for each conversation type.
 var listFiles = [Direct + 1]string{"channels.json", "groups.json", "mpims.json", "dms.json"}
 
-// writeLists comes last, because only then it is known which deleted accounts are named.
+// writeLists writes the conversation lists and users.json. It must run last, when all referenced accounts are known.
 func (w *writer) writeLists() error {
 	for t, list := range w.lists {
-		if len(list) == 0 && Type(t) != PublicRoom { // as in Slack's export of public channels
+		// Like Slack's export of public channels, omit empty lists other than channels.json.
+		if len(list) == 0 && Type(t) != PublicRoom {
 			continue
 		}
 		if err := writeList(w.zip, listFiles[t], list); err != nil {
