@@ -9,12 +9,12 @@ import (
 	"parley/core/chat"
 )
 
-// Accounts and rooms follow what has changed in Slack since the last export. What people have changed here stays, and
-// the report names each difference. An older export changes nothing of this, and one of the same age gives back nothing
-// that an import has taken.
+// This file applies to accounts and rooms the changes made in Slack since the previous export. Changes that users made
+// in Parley are kept, and the report lists each difference. An older export changes nothing, and an export of the same
+// age never restores access that an import revoked.
 
-// change gives a command, if the mode and the feature level allow it, and adds the outcome to the report. An error goes
-// into r.failed, and makes later calls do nothing.
+// applyChange submits cmd if the mode and feature level allow it, adds the outcome to the report, and reports whether
+// the change was made (or would be, in a dry run). An error is stored in r.changeErr and turns later calls into no-ops.
 func (r *run) change(cmd chat.Command, format string, args ...any) (done bool) {
 	text := fmt.Sprintf(format, args...)
 	why := ""
@@ -40,15 +40,15 @@ func (r *run) change(cmd chat.Command, format string, args ...any) (done bool) {
 	return why == ""
 }
 
-// keep writes a note, unless the changes that it tells of have failed.
+// saveNoteIfOK writes a note unless an earlier change failed. An error is stored in r.changeErr.
 func (r *run) keep(key string, note any) {
 	if r.failed == nil {
 		r.failed = r.writeNote(key, note)
 	}
 }
 
-// follow updates accounts and rooms. It runs before any message is added, so that people who have lost access cannot
-// read new ones.
+// syncAccess updates accounts and rooms to match the export. It runs before any message is added, so that users who
+// have lost access can't read new messages.
 func (r *run) follow() error {
 	if r.older {
 		r.nameStricter()
@@ -70,8 +70,8 @@ func (r *run) follow() error {
 	return r.failed
 }
 
-// nameAbsentChannels names the public rooms whose channels the export lacks. Most exports have only public channels, so
-// that is the only sign of one that has become private.
+// reportAbsentChannels reports imported public rooms whose channels are missing from this export. Most exports contain
+// only public channels, so absence is the only sign that a channel has become private.
 func (r *run) nameAbsentChannels() {
 	listed := map[string]bool{}
 	for _, c := range r.conversations {
@@ -87,8 +87,8 @@ func (r *run) nameAbsentChannels() {
 	}
 }
 
-// nameStricter names where an older export gives less access. It may only seem older, because its last
-// messages were deleted.
+// reportStricterAccess reports where an older export grants less access than the cluster does. The export may only
+// appear older because its latest messages were deleted.
 func (r *run) nameStricter() {
 	for _, who := range r.people.all {
 		account, lives := r.living[who.uid]
@@ -114,8 +114,8 @@ func (r *run) nameStricter() {
 	}
 }
 
-// followAccount suspends or resumes an account, or changes its role, if that has changed in Slack since
-// the last export.
+// syncAccount suspends or resumes an account, or changes its role, if that has changed in Slack since the previous
+// export.
 func (r *run) followAccount(who *person) {
 	var was accountNote
 	noted := r.readNote(r.accountKey(who), &was) || !r.unnoted
@@ -136,7 +136,7 @@ func (r *run) followAccount(who *person) {
 		r.report.adapt("access",
 			"%s is deactivated in Slack, but keeps the access that was given in Parley. To end it: parleyd user suspend %[1]s", who.name)
 	case now.Deactivated:
-		// a run that is killed now must not forget who did it
+		// Write the note first, so that a crash can't lose the fact that the import caused the suspension.
 		r.keep(r.accountKey(who), accountNote{Guest: was.Guest, Suspended: true})
 		now.Suspended = r.change(chat.Suspend{Name: who.name}, "%s is suspended: deactivated in Slack", who.name)
 	case account.Suspended && was.Suspended && r.newer:
@@ -165,7 +165,7 @@ func (r *run) followAccount(who *person) {
 	r.keep(r.accountKey(who), now)
 }
 
-// noteOf is what the export says of a conversation.
+// roomNoteFromExport returns t's note, updated with the name, topic, archived state and members in this export.
 func (p *plan) noteOf(t *target) roomNote {
 	note := t.note
 	topic, _ := p.topicOf(t)
@@ -178,8 +178,8 @@ func (p *plan) noteOf(t *target) roomNote {
 	return note
 }
 
-// guessRoomNote is for a room that was imported without notes. People's changes to its name, topic and
-// state leave notices.
+// inferRoomNote reconstructs the note of a room that was imported before notes existed. If users had changed its name,
+// topic or archived state in Parley, they would have left notices, and the room would count as used.
 func (p *plan) guessRoomNote(t *target) roomNote {
 	note := p.noteOf(t)
 	if !t.now.Used {
@@ -196,7 +196,8 @@ func (p *plan) guessRoomNote(t *target) roomNote {
 		}
 	}
 	_, last := spanOf(t.earlier.Mark)
-	for _, who := range t.members { // those who may have left here count as known
+	// Count users who may have left the room in Parley as already imported, so that they aren't added again.
+	for _, who := range t.members {
 		mayHaveLeft := (t.now.Used && !t.earlier.Public) || (t.earlier.Public && !p.living[who.uid].Unclaimed)
 		if mayHaveLeft && who.former == 0 && uint64(who.uid) < uint64(t.id) &&
 			t.from.joinedAt[who.id] <= max(last, p.workspace.Unnoted) {
@@ -230,7 +231,7 @@ func (r *run) adjust(t *target, op chat.AdjustOp, user chat.UID, text, deed stri
 	return r.change(chat.AdjustImport{Op: op, Room: t.id, User: user, Text: text}, "%s: %s", t.name, deed)
 }
 
-// present returns the account that a match has put in place of uid, or else uid.
+// currentUID returns the account that replaced uid through a match, or uid itself.
 func (p *plan) present(uid chat.UID) chat.UID { return cmp.Or(p.rematched[uid], uid) }
 
 func (p *plan) memberOf(t *target, uid chat.UID) (chat.ImportedMember, bool) {
@@ -242,13 +243,13 @@ func (p *plan) memberOf(t *target, uid chat.UID) (chat.ImportedMember, bool) {
 	return chat.ImportedMember{}, false
 }
 
-// listsMembers is false if the export does not tell them. Slack lists none for an archived channel.
+// listsMembers reports whether the export includes the conversation's members. Slack lists none for an archived
+// channel.
 func (c *conversation) listsMembers() bool {
 	return c.record.Members != nil && (len(c.record.Members) > 0 || !bool(c.record.Archived))
 }
 
-// followMembers adds and removes the members who have joined or left in Slack. It updates now, which
-// becomes the room's note.
+// syncMembers adds and removes the members who joined or left in Slack. It updates now, which becomes the room's note.
 func (r *run) followMembers(t *target, now *roomNote) {
 	known := map[chat.UID]bool{}
 	for _, uid := range t.note.Members {
@@ -330,7 +331,8 @@ func (r *run) followSettings(t *target, now *roomNote) {
 	}
 }
 
-// joinMain lets newcomers join the workspace's main channel. It does so once, so an administrator can turn that off.
+// enableAutoJoin turns on auto-join for the workspace's main channel. It does this only once, so that an administrator
+// can turn it off.
 func (r *run) joinMain() error {
 	isCurrentExport := !r.foreign && !r.older
 	for _, t := range r.targets {
@@ -344,8 +346,8 @@ func (r *run) joinMain() error {
 	return r.failed
 }
 
-// outdatedAccess returns a warning if an older export would decide who reads a channel, because no newer
-// one has brought it.
+// staleAccessWarning returns a warning if an older export would determine who can read a channel, because no newer
+// export has imported that channel. Otherwise it returns "".
 func (p *plan) outdatedAccess(t *target) string {
 	switch {
 	case !p.older || !p.updates() || t.earlier.Done || t.from.kind <= group:
@@ -358,7 +360,7 @@ func (p *plan) outdatedAccess(t *target) string {
 	return fmt.Sprintf("%s gets its members from this older export. In Slack some may have been removed by now", t.name)
 }
 
-// newReaders names those who would read a private conversation here, and cannot in Slack.
+// extraReaders returns the users who could read a private conversation in Parley but can't in Slack.
 func (p *plan) newReaders(t *target) (names []string) {
 	if !t.earlier.Done || t.from.kind == public {
 		return nil
@@ -375,7 +377,8 @@ func (p *plan) newReaders(t *target) (names []string) {
 	return names
 }
 
-// handOver gives the rooms of an account that a match has replaced to the matched one, and deletes it.
+// replaceFormerAccount adds a newly matched account to the rooms of the unclaimed account that it replaces, and then
+// deletes the unclaimed account.
 func (r *run) handOver(who *person) error {
 	if !r.living[who.former].Unclaimed {
 		return nil

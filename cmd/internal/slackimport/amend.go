@@ -8,10 +8,11 @@ import (
 	"parley/core/chat"
 )
 
-// A later export can change a message that is there: its text, its files (amend_files.go), and its reactions and its
-// pin (amend_reactions.go). What people have changed in Parley stays. compare.go explains the terms.
+// This file updates an already imported message from a later export. It handles the text; amend_files.go handles
+// attachments, and amend_reactions.go reactions and pins. Changes that users made in Parley are kept. compare.go
+// defines the terms.
 
-// examine compares the messages that entry i has become with its record, and amends them if it may.
+// compareWithRecord compares the stored parts of entry i with its record, and amends them if that is allowed.
 func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	t := c.t
 	e := &c.t.entries[i]
@@ -20,7 +21,7 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	head := have[0]
 	want := c.convert(t, e, record)
 	rootComesNow := head.isStandIn() && !want.isDeleted() && !c.isGone(e)
-	if rootComesNow { // the entry stays absent, so it is imported as a new message
+	if rootComesNow { // the entry stays absent, so the root is imported as a new message
 		t.tally.lateRoots += len(have)
 		return nil
 	}
@@ -34,20 +35,21 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	switch {
 	case e.is(hasEditRecord):
 		return c.applyEdit(e, have, record)
-	case guessedRoot: // a note would make the guess permanent
+	case guessedRoot: // writing a note would make the guess permanent
 		return nil
 	case hasOnePart && c.needsBaseline(e, head):
 		return c.newAmendment(e, have, want).writeBaseline()
-	case want.isDeleted(): // an import deletes no message
+	case want.isDeleted(): // an import never deletes messages
 		return nil
-	case head.Basis.Unsent || !head.isFirstPart(): // it is deleted here, or its first part is erased
+	case head.Basis.Unsent || !head.isFirstPart(): // deleted in Parley, or its first part was erased
 		e.presence = erased
 		return nil
 	}
 	return c.newAmendment(e, have, want).apply()
 }
 
-// currentParts sorts an entry's messages by part. It leaves out stand-ins if the root itself has come since.
+// currentParts returns an entry's stored messages sorted by part number. It omits stand-ins if the real root has since
+// been imported.
 func currentParts(messages []*stored) []*stored {
 	parts := slices.DeleteFunc(slices.Clone(messages), (*stored).isStandIn)
 	if len(parts) == 0 {
@@ -61,11 +63,11 @@ func currentParts(messages []*stored) []*stored {
 type amendment struct {
 	*comparison
 	e       *entry
-	have    []*stored // by part
-	head    *stored   // the first part, which has the reactions, the pin and the thread
-	revised bool      // any part is revised
+	have    []*stored // sorted by part number
+	head    *stored   // carries the reactions, pin and thread
+	revised bool      // some part was edited or deleted in Parley
 	want    converted
-	note    messageNote // as the first part will have it
+	note    messageNote // the first part's note after the amendment
 }
 
 func (c *comparison) newAmendment(e *entry, have []*stored, want converted) *amendment {
@@ -75,7 +77,8 @@ func (c *comparison) newAmendment(e *entry, have []*stored, want converted) *ame
 	return a
 }
 
-// apply sends the steps that remove the differences. A builder that only checks counts the message as outdated instead.
+// apply sends the import steps that bring the message up to date. In check-only mode it counts the message as outdated
+// instead.
 func (a *amendment) apply() error {
 	if a.head.spare {
 		a.countSpare()
@@ -96,7 +99,8 @@ func (a *amendment) apply() error {
 	return nil
 }
 
-// countSpare tells the report what a spare message lacks. It sends nothing, because the record may be another's.
+// countAmbiguous reports the differences of an ambiguous message. It sends nothing, because the record may belong to a
+// different message.
 func (a *amendment) countSpare() {
 	why := "nothing tells which message it belongs to"
 	if a.revised {
@@ -105,12 +109,13 @@ func (a *amendment) countSpare() {
 	pairFiles(a.want.files(), a.storedFiles())
 	a.refuseNewFiles(why)
 	a.count(a.t, &a.want)
-	a.mergeAttached(&chat.ImportMessage{}) // only to count the doubted reactions
+	a.mergeAttached(&chat.ImportMessage{}) // called only to count uncertain reactions
 	a.t.tally.outdated++
 	a.t.tally.spare++
 }
 
-// makeSteps returns a step for each stored part, and the files of all parts, new ones included. It updates a.note.
+// makeSteps returns an import step for each stored part, and the attachments of every part, including parts still to be
+// added. It updates a.note.
 func (a *amendment) makeSteps() (steps []chat.ImportMessage, files [][]*file) {
 	newText := a.compareText()
 	if newText {
@@ -118,7 +123,7 @@ func (a *amendment) makeSteps() (steps []chat.ImportMessage, files [][]*file) {
 	}
 	a.note.parts = len(a.have)
 	if newText || (!a.revised && a.mayLackParts()) {
-		a.note.parts = max(len(a.have), len(a.want.parts)) // no part is removed: see emptyPart
+		a.note.parts = max(len(a.have), len(a.want.parts)) // parts are never removed; see emptyPartText
 	}
 	files = a.placeFiles()
 	a.count(a.t, &a.want)
@@ -130,7 +135,8 @@ func (a *amendment) makeSteps() (steps []chat.ImportMessage, files [][]*file) {
 	return steps, files
 }
 
-// compareText reports whether the record's text replaces the stored one. It counts the differences that remain.
+// compareText reports whether the record's text should replace the stored text. It counts the differences that it
+// leaves in place.
 func (a *amendment) compareText() (newText bool) {
 	tally := &a.t.tally
 	editedInSlack := a.isNewerEdit(a.e, a.head)
@@ -148,33 +154,35 @@ func (a *amendment) compareText() (newText bool) {
 	return false
 }
 
-// differsWithoutEdit reports whether the texts differ although both sides have the same edit. Only a text that the
-// index knows counts. Others may depend on more than the record, such as the name of somebody whom they mention.
+// differsWithoutEdit reports whether the texts differ although both sides have the same edit time. It considers only
+// texts whose checksum is in the index. Other texts can depend on more than the record, such as the name of a mentioned
+// user.
 func (a *amendment) differsWithoutEdit() bool {
 	text := a.want.parts[0].text
 	mustBeEqual := a.e.edited == a.head.note.edited && len(a.have) == 1 && a.e.sum == sumOf(text)
 	return mustBeEqual && !sameText(textIn(a.head.Body), textIn(text))
 }
 
-// mayLackParts reports whether an import may have been interrupted between the parts of this text.
+// mayLackParts reports whether an earlier import may have been interrupted before it sent all parts of this message.
 func (a *amendment) mayLackParts() bool {
 	last := a.have[len(a.have)-1]
 	notePromisesMore := last.note.parts > len(a.have) && last.note.edited == a.e.edited
 	return notePromisesMore || a.mayBeCut(last)
 }
 
-// needsNewNote reports whether the note is worth a step even if nothing else changes.
+// needsNewNote reports whether the note must be updated even if the message itself is unchanged.
 func (a *amendment) needsNewNote() bool {
 	if a.head.awaitsFirstNote() {
-		return a.e.is(opensThread) // a late reply would hide that nobody has touched it: see needsBaseline
+		// A late reply would mark the root as touched, after which its baseline can't be inferred. See needsBaseline.
+		return a.e.is(opensThread)
 	}
 	return a.note.edited != a.head.note.edited || a.note.attached != a.head.note.attached
 }
 
-// emptyPart is the text of a part that an edit has left without one.
+// emptyPartText replaces the text of a part that is no longer needed after an edit shortened the message.
 const emptyPart = "…"
 
-// bodyOf returns the new body of part i, or "" if it stays.
+// bodyOf returns the new body of part i, or "" to leave it unchanged.
 func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
 	m := a.have[i]
 	if m.isRevised() {
@@ -184,7 +192,7 @@ func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
 	needsEdit := false
 	if newText {
 		text = a.wantedText(i)
-		// Even the same text is sent once, to mark the message as edited.
+		// An unchanged text is still sent once, to mark the message as edited.
 		needsEdit = !m.Edited || !sameText(textIn(text), textIn(m.Body))
 	}
 	if !needsEdit && !m.lacksFileLine(files) {
@@ -192,7 +200,7 @@ func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
 	}
 	willBeStored := func(f *file) bool { return f.id != 0 || f.isDue() }
 	body := cmp.Or(withLines(text, files, willBeStored), emptyPart)
-	if len(body) > a.site.MaxBody { // the text matters more than the names of files
+	if len(body) > a.site.MaxBody { // drop the attachment names rather than the text
 		body = cmp.Or(text, emptyPart)
 	}
 	unchanged := body == m.Body && m.Edited
@@ -202,18 +210,18 @@ func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
 	return body
 }
 
-// wantedText returns the record's text for the stored part i. An edit may have left none for it.
+// wantedText returns the record's text for stored part i. It is empty if an edit shortened the message to fewer parts.
 func (a *amendment) wantedText(i int) (text string) {
 	if i < len(a.want.parts) {
 		text = a.want.parts[i].text
 	}
-	if a.e.is(hasEditRecord) && len(a.want.files()) == 0 { // an edit record need not repeat the files
+	if a.e.is(hasEditRecord) && len(a.want.files()) == 0 { // an edit record may omit the attachments
 		return a.have[i].withUnstoredFiles(text)
 	}
 	return text
 }
 
-// stepFor returns the step that amends a part. An empty body leaves its text as it is.
+// stepFor returns the import step that amends part m. An empty body leaves its text unchanged.
 func (a *amendment) stepFor(m *stored, body string) chat.ImportMessage {
 	return chat.ImportMessage{
 		Conversation: a.t.id,
@@ -226,8 +234,8 @@ func (a *amendment) stepFor(m *stored, body string) chat.ImportMessage {
 
 func changesMessage(step chat.ImportMessage) bool { return step.Body != "" || attachedIn(&step) > 0 }
 
-// sendAll sends the new parts and the steps. The first part comes last, because its note says that all is done.
-// So if the import is interrupted, the next run amends the message again.
+// sendAll sends the new parts and then the amendment steps. The first part is amended last, because its note marks the
+// whole message as up to date. If the import is interrupted earlier, the next run repeats the amendment.
 func (a *amendment) sendAll(steps []chat.ImportMessage, files [][]*file) error {
 	for i := len(a.have); i < a.note.parts; i++ {
 		if err := a.addPart(i, files[i]); err != nil {
@@ -243,7 +251,7 @@ func (a *amendment) sendAll(steps []chat.ImportMessage, files [][]*file) error {
 	return nil
 }
 
-// noteOfPart encodes the note of part i. A part after the first has its own flags, and no baseline.
+// noteOfPart encodes the note of part i. Parts after the first have their own flags and no baseline.
 func (a *amendment) noteOfPart(i int, flags noteFlags) string {
 	note := a.note
 	if i > 0 {
@@ -254,7 +262,7 @@ func (a *amendment) noteOfPart(i int, flags noteFlags) string {
 	return note.encode()
 }
 
-// addPart appends a part to a message that an edit has made longer, or whose import was interrupted.
+// addPart appends a part to a message that was lengthened by an edit or whose import was interrupted.
 func (a *amendment) addPart(i int, files []*file) error {
 	msg := asFurtherPart(a.want.ImportMessage)
 	msg.Seq = a.t.takeOrdinal()
@@ -272,7 +280,8 @@ func (a *amendment) addPart(i int, files []*file) error {
 	return a.append(a.t, msg, files)
 }
 
-// attachToRoot gives a reply its root. If an earlier export has made that a reply itself, it is only quoted.
+// attachToRoot sets a reply's basis to the state of its root. If an earlier import stored that root as a reply itself,
+// the message quotes it instead of replying.
 func attachToRoot(reply *chat.ImportMessage, root chat.ImportBasis) {
 	reply.Late.Basis = root
 	if root.Message.Placement != chat.InConversation {

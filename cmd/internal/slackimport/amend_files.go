@@ -9,12 +9,13 @@ import (
 	"parley/core/chat"
 )
 
-// An amendment only adds files. Stored ones stay where they are, even if Slack has renamed, hidden or deleted them.
+// This file amends a message's attachments. Amendments only add attachments. Stored ones are kept even if they were
+// renamed, hidden or deleted in Slack.
 
-// editedInParley tells the report why a revised message gets no new file.
+// editedInParley is the reason reported when a message edited in Parley can't receive a new attachment.
 const editedInParley = "its message was edited in Parley"
 
-// placeFiles lists the files that each part will have.
+// placeFiles returns the attachments that each part will have after the amendment.
 func (a *amendment) placeFiles() [][]*file {
 	placed := make([][]*file, a.note.parts)
 	copy(placed, a.storedFiles())
@@ -24,10 +25,11 @@ func (a *amendment) placeFiles() [][]*file {
 		return placed
 	}
 	for i, part := range a.want.parts {
-		to := min(i, len(placed)-1) // a text that stays may have fewer parts than the record
+		// If the stored text is kept, it may have fewer parts than the record.
+		to := min(i, len(placed)-1)
 		for _, f := range part.files {
 			switch {
-			case f.id != 0: // it is stored already
+			case f.id != 0: // already stored
 			case len(placed[to]) == chat.MaxFiles:
 				f.fail("its message has no room for more files")
 			default:
@@ -38,7 +40,7 @@ func (a *amendment) placeFiles() [][]*file {
 	return placed
 }
 
-// storedFiles lists the files that each part has now.
+// storedFiles returns the current attachments of each part.
 func (a *amendment) storedFiles() [][]*file {
 	files := make([][]*file, len(a.have))
 	for i, m := range a.have {
@@ -52,15 +54,16 @@ func (a *amendment) storedFiles() [][]*file {
 	return files
 }
 
-// sameFileRules recognize a record's file f in a stored one, which lacks Slack's id. The surest rule comes first.
+// sameFileRules match an attachment f from a record with a stored one, most reliable rule first. Heuristics are needed
+// because the cluster doesn't store Slack's file IDs.
 var sameFileRules = []func(f, own *file) bool{
 	func(f, own *file) bool { return f.name == own.name && f.size == own.size },
-	func(f, own *file) bool { return f.name == own.name },                        // changed by Slack
+	func(f, own *file) bool { return f.name == own.name },                        // contents changed by Slack
 	func(f, own *file) bool { return f.size == own.size },                        // renamed
 	func(f, _ *file) bool { return f.size == 0 && !f.hasSource() && !f.atSlack }, // hidden or deleted
 }
 
-// pairFiles gives each wanted file the id of its stored copy, if it has one, so that it is not stored again.
+// pairFiles sets the ID of each wanted attachment that has a stored copy, so that it isn't uploaded again.
 func pairFiles(wanted []*file, storedByPart [][]*file) {
 	unpaired := slices.Concat(storedByPart...)
 	for _, same := range sameFileRules {
@@ -78,7 +81,7 @@ func pairFiles(wanted []*file, storedByPart [][]*file) {
 	}
 }
 
-// refuseNewFiles leaves out the files for which pairFiles has found no copy.
+// skipNewFiles marks as failed the attachments for which pairFiles found no stored copy.
 func (a *amendment) refuseNewFiles(why string) {
 	for _, f := range a.want.files() {
 		if f.id == 0 {
@@ -89,7 +92,7 @@ func (a *amendment) refuseNewFiles(why string) {
 
 var fileLines = regexp.MustCompile(`(?:(?:^|\n)\[file: .*\])+$`)
 
-// textIn returns a body without the lines that name files, whether those are stored or not.
+// stripFileLines returns body without its trailing "[file: NAME]" lines, whether or not those attachments are stored.
 func textIn(body string) string {
 	if !strings.HasSuffix(body, "]") {
 		return body
@@ -97,13 +100,14 @@ func textIn(body string) string {
 	return fileLines.ReplaceAllString(body, "")
 }
 
-// sortAsNamed puts files in the order of their lines in the body.
+// sortInBodyOrder sorts attachments by the position of their "[file: NAME]" lines in the body.
 func (m *stored) sortAsNamed(files []*file) {
 	lineOf := func(f *file) int { return strings.LastIndex(m.Body, chat.WithFiles("", f.name)) }
 	slices.SortStableFunc(files, func(f, g *file) int { return cmp.Compare(lineOf(f), lineOf(g)) })
 }
 
-// lacksFileLine reports whether the body has no line for a file that is due. Files of one name need a line each.
+// lacksFileLine reports whether the body has no "[file: NAME]" line for an attachment that is about to be uploaded.
+// Attachments with the same name need one line each.
 func (m *stored) lacksFileLine(files []*file) bool {
 	needed := map[string]int{}
 	for _, f := range files {

@@ -6,13 +6,13 @@ import (
 	"parley/core/chat"
 )
 
-// merge is a three-way merge of what is attached to a message: its reactions and its pin. The lists hold their
-// checksums, as givenIn returns them. compare.go explains the baseline.
+// reactionMerge is a three-way merge of a message's reactions and pin. The slices hold checksums from
+// reactionAndPinSums. compare.go defines the baseline.
 type merge struct {
 	baseline, inParley, inSlack []uint32
 
 	uncertain bool // the baseline is unknown
-	doubted   int  // how many admitOrDoubt has left out for that reason
+	doubted   int  // additions skipped because the baseline is unknown
 }
 
 func newMerge(m *stored, want *converted) merge {
@@ -25,14 +25,15 @@ func newMerge(m *stored, want *converted) merge {
 	case m.hasBaseline():
 	case m.Touched:
 		g.uncertain = true
-	default: // all that it has is from the earlier export
+	default: // untouched in Parley, so everything came from the earlier export
 		g.baseline = g.inParley
 	}
 	return g
 }
 
-// admitOrDoubt decides whether a reaction or pin of the export is added. Without a baseline, a new one looks like one
-// that somebody has taken back in Parley. If that is possible, it is left out, and counted.
+// shouldAdd reports whether to add a reaction or pin from the export. Without a baseline, a new reaction can't be
+// distinguished from one that a user removed in Parley. If such a removal is possible, the addition is skipped and
+// counted.
 func (g *merge) admitOrDoubt(sum uint32, mayBeTakenBack bool) bool {
 	if slices.Contains(g.inParley, sum) || slices.Contains(g.baseline, sum) {
 		return false
@@ -44,14 +45,15 @@ func (g *merge) admitOrDoubt(sum uint32, mayBeTakenBack bool) bool {
 	return true
 }
 
-// isWithdrawn reports whether an earlier export had a reaction or pin that this one lacks.
+// isWithdrawn reports whether a reaction or pin was in an earlier export but is missing from this one.
 func (g *merge) isWithdrawn(sum uint32) bool {
 	return slices.Contains(g.baseline, sum) && !slices.Contains(g.inSlack, sum)
 }
 
-// mergeAttached makes a step add the reactions and the pin that are new in Slack, and withdraw those that have gone.
+// mergeReactionsAndPin updates step to add the reactions and pin that are new in Slack, and to remove those that were
+// removed there.
 func (a *amendment) mergeAttached(step *chat.ImportMessage) {
-	if a.older || a.e.is(hasEditRecord) { // neither tells what the message has in Slack now
+	if a.older || a.e.is(hasEditRecord) { // neither shows the message's current state in Slack
 		return
 	}
 	g := newMerge(a.head, &a.want)
@@ -60,36 +62,39 @@ func (a *amendment) mergeAttached(step *chat.ImportMessage) {
 		hasSignedIn := lives && !account.Unclaimed
 		return g.admitOrDoubt(sum, hasSignedIn)
 	})
-	if a.want.lostReactions == 0 { // else the export does not list all
+	if a.want.lostReactions == 0 { // otherwise the export's list is incomplete
 		isWithdrawn := func(sum uint32, _ chat.UID) bool { return g.isWithdrawn(sum) }
 		step.Late.Withdrawn = reactionsWhere(a.head.Reactions, isWithdrawn)
 	}
 	step.Late.Unpins = a.head.PinnedBy != 0 && g.isWithdrawn(pinSum)
 	if a.want.PinnedBy != 0 {
-		admitted := g.admitOrDoubt(pinSum, true) // somebody else may have unpinned it
+		admitted := g.admitOrDoubt(pinSum, true) // any other user could have unpinned it
 		if admitted {
 			step.PinnedBy = a.want.PinnedBy
 		}
 	}
 	a.t.tally.doubted += g.doubted
-	if g.doubted == 0 { // else a baseline would hide the doubt from later reports
+	// Record a baseline only if nothing was skipped, or later reports would no longer mention the uncertainty.
+	if g.doubted == 0 {
 		a.note.setBaseline(g.inSlack)
 		a.note.attached = a.e.attached
 	}
 }
 
-// needsBaseline reports whether a root that the export only names must get its baseline now. While nobody has touched
-// it, all its reactions are known to be from Slack. But the late replies that this import adds count as touching it.
+// needsBaseline reports whether a baseline must be recorded now for a thread root that the export refers to but doesn't
+// contain. While the root is untouched, all its reactions are known to come from Slack. The late replies that this
+// import adds would mark it as touched.
 func (c *comparison) needsBaseline(e *entry, m *stored) bool {
 	asImported := !m.Touched && !m.Basis.Unsent && !m.isRevised()
 	return !c.checks && e.is(isMissing) && m.awaitsFirstNote() && asImported
 }
 
-// writeBaseline notes that the reactions and the pin of a message of one part are from Slack. It changes nothing else.
+// writeBaseline records a single-part message's current reactions and pin as its baseline. It changes nothing else.
 func (a *amendment) writeBaseline() error {
 	a.note.setBaseline(givenIn(a.head.Reactions, a.head.PinnedBy))
 	if len(a.note.given) > 0 {
-		a.note.attached = sumOf("unknown") // no entry agrees with this, so the next export's record is read
+		// No entry matches this checksum, which forces the next import to read the record.
+		a.note.attached = sumOf("unknown")
 	}
 	return a.sendAll([]chat.ImportMessage{a.stepFor(a.head, "")}, a.storedFiles())
 }
@@ -112,7 +117,7 @@ func reactionsWhere(all []chat.ImportedReaction, keep func(sum uint32, by chat.U
 	return list
 }
 
-// attachedIn counts the reactions and pins that a step adds or withdraws.
+// countReactionChanges counts the reactions and pins that a step adds or removes.
 func attachedIn(step *chat.ImportMessage) int {
 	n := len(givenIn(step.Reactions, step.PinnedBy)) + len(givenIn(step.Late.Withdrawn, 0))
 	if step.Late.Unpins {

@@ -14,59 +14,62 @@ import (
 	"parley/realnet/progress"
 )
 
-// A comparison finds what a conversation in the cluster lacks of an export. A message in the export is a record, and
-// the index has a small entry for each. A long record has become several messages in the cluster, called parts.
+// This file compares a conversation in the cluster with the export, to find what the cluster is missing. A message in
+// the export is a "record", and the in-memory index has a small "entry" for each one. A long record is stored as
+// several messages, called "parts".
 //
-// The comparison reads the conversation back, and pairs each message with its entry (pair.go). Most messages agree
-// with their entries, and are settled. Only the others are kept, compared with their records, and amended (amend.go).
-// The next comparison of the same run reads those again, and what has come since.
+// The comparison reads the conversation back and pairs each stored message with its entry (pair.go). Most messages
+// match their entries and are "settled". Only the others are kept in memory, compared with their full records and
+// amended (amend.go). A later comparison in the same run reads only the unsettled messages and any new ones.
 //
-// These files use the following terms. In the examples, a team has imported an export in March, has tried Parley while
-// it went on using Slack, and now imports an export of April.
+// The package also uses the following terms. In the examples, a team imported an export in March, tried Parley while
+// still using Slack, and now imports an export from April.
 //
-//   - A note is what an import stores beside a message: its ts, which is Slack's id for it, and what the export said
-//     of it (notes.go). Most plain messages need none, and imports below level 8 wrote none. A message without a note
-//     is found by its date, which is its ts cut to the millisecond.
-//   - The baseline is the note's list of reactions and the pin. It shows on which side they have changed. Say April's
-//     export has Ada's reaction, and the cluster lacks it. If the baseline has it, she has taken it back in Parley.
-//     Otherwise it is new in Slack, and is added.
-//   - The basis is the state of a message as it was read back (chat.ImportBasis). A step that amends the message, or
-//     replies to it, carries the basis, because the cluster cannot read rows while it applies a step.
-//   - A message is revised if somebody has edited or deleted it in Parley. That wins over an edit in Slack. The
-//     importer cannot read the new text.
-//   - A stand-in is a deleted message that takes the place of a thread's root. If March's export has a reply to a
-//     message of February, but not that message, the reply gets a stand-in. So does a reply whose root is erased.
+//   - A "note" is metadata that an import stores with a message: its ts (Slack's message ID) and its state in the
+//     export (notes.go). Most plain messages need no note, and imports below feature level 8 wrote none. A message
+//     without a note is identified by its date, which is its ts truncated to milliseconds.
+//   - The "baseline" is the set of reactions and the pin recorded in the note, and shows which side changed them.
+//     Suppose that April's export has a reaction from Ada but the cluster doesn't. If it is in the baseline, she
+//     removed it in Parley. Otherwise it is new in Slack and is added.
+//   - The "basis" is a message's state when it was read back (chat.ImportBasis). An import step that amends or replies
+//     to the message carries the basis, because the cluster can't read stored rows while it applies a step.
+//   - A message is "revised" if a user edited or deleted it in Parley. This takes precedence over an edit in Slack. The
+//     importer can't read the new text.
+//   - A "stand-in" is a deleted placeholder for a thread's root. If March's export has a reply to a February message
+//     but not that message, the reply is attached to a stand-in. So is a reply whose root was erased.
 //
-// The last two terms concern messages without notes that share a millisecond. Say a bot has posted "a" and "b" in one.
+// The last two terms apply to messages without notes that share a millisecond. Suppose that a bot posted "a" and "b" in
+// the same millisecond.
 //
-//   - They are spare if their author has more messages there than records, and no text tells which is which. If April's
-//     export has only "c", Slack has deleted one and edited the other. Amending could overwrite the wrong one, so both
-//     stay, and the report counts an outdated message.
-//   - They are guessed if the export only names one of them. If April's export begins after both, and has a reply to
-//     one, the reply goes to the first that fits. The report says that its root is a guess.
+//   - The messages are "ambiguous" if their author has more stored messages than records in that millisecond, and the
+//     texts don't identify them. If April's export has only "c", one was deleted in Slack and the other edited. An
+//     amendment could overwrite the wrong one, so both are left alone and the report counts an outdated message.
+//   - They are "guessed" if the export refers to one of them without containing it. If April's export starts after both
+//     and has a reply to one, the reply is attached to the first candidate, and the report says that its root is a
+//     guess.
 
-// presence says what the cluster has of an entry.
+// presence is the state of an entry in the cluster.
 type presence uint8
 
 const (
 	absent  presence = iota
-	present          // it is there, or on its way
-	settled          // it is there as the export has it
-	erased           // it was erased in Parley, and must not come back
+	present          // stored, or queued to be sent
+	settled          // stored and identical to the export (settled)
+	erased           // erased in Parley; must not be imported again
 )
 
-// compared is what one comparison of a target leaves for the next.
+// compareProgress is the state that one comparison of a target passes to the next.
 type compared struct {
-	through, expired uint64   // as Total and Expired were
-	again            []uint64 // the ordinals that are not settled
-	expiredMs        int64    // retention has erased what is absent up to this date
+	through, expired uint64   // Total and Expired at the last comparison
+	again            []uint64 // ordinals to read again
+	expiredMs        int64    // absent entries up to this date were erased by retention
 }
 
-// stored is a message that was read back.
+// storedMessage is an imported message read back from the cluster.
 type stored struct {
 	chat.ImportedMessage
-	note           messageNote // decoded from Note, or else made by inferNote
-	guessed, spare bool        // see the terms above. Only pairByText sets them
+	note           messageNote // decoded from Note, or inferred by inferNote
+	guessed, spare bool        // defined at the top of this file; set only by pairByText
 	earlier        earlierChanges
 }
 
@@ -79,24 +82,25 @@ func (m *stored) isStandIn() bool   { return m.note.flags&noteStandIn != 0 }
 func (m *stored) isFirstPart() bool { return m.note.part == 0 }
 func (m *stored) isRevised() bool   { return m.Basis.Revised }
 
-// cameDeleted reports whether the message was imported without a text: as a stand-in, or because Slack had deleted it.
+// importedAsDeleted reports whether the message was imported without text, either as a stand-in or because it was
+// deleted in Slack.
 func (m *stored) cameDeleted() bool { return m.Basis.Unsent && !m.isRevised() }
 
-// awaitsFirstNote reports whether the message was imported below level 8, and no import has amended it since.
+// awaitsFirstNote reports whether the message was imported below feature level 8 and hasn't been amended since.
 func (m *stored) awaitsFirstNote() bool { return !m.hasNote() && !m.hasBaseline() }
 
-// comparison holds the messages of one target that are read back and not settled.
+// comparison is the state of comparing one target. It holds the stored messages that aren't settled.
 type comparison struct {
 	*builder
 	t           *target
-	first, last int64 // the span of the first import
+	first, last int64 // ts range of the first import
 
-	parts   map[int][]*stored   // the paired messages, by entry
-	sameAge []*stored           // the last ones without notes, which have one date
-	unsure  map[int64][]*stored // such lists that only texts can tell apart, by date
+	parts   map[int][]*stored   // paired messages, by entry index
+	sameAge []*stored           // the current run of messages without notes that share a date
+	unsure  map[int64][]*stored // runs that must be paired by text, by date
 }
 
-// compare sets the presence of a target's entries, counts them, and amends those that differ.
+// compare sets the presence of each of a target's entries, counts them and amends the messages that differ.
 func (b *builder) compare(t *target) error {
 	c := comparison{builder: b, t: t, parts: map[int][]*stored{}, unsure: map[int64][]*stored{}}
 	c.first, c.last = spanOf(t.earlier.Mark)
@@ -104,7 +108,7 @@ func (b *builder) compare(t *target) error {
 	if err := b.readBack(t, ordinals, c.take); err != nil {
 		return err
 	}
-	c.pairByDate() // the last millisecond still waits
+	c.pairByDate() // flush the last millisecond
 	t.compared.through = t.now.Total
 	t.messages = t.now.Total
 	if err := c.pairUnsure(); err != nil {
@@ -125,7 +129,7 @@ func (b *builder) compare(t *target) error {
 	return nil
 }
 
-// begin forgets what is not settled, and lists what is to be read.
+// resetUnsettled resets the entries that aren't settled and returns the ordinals of the messages to read back.
 func (c *comparison) begin() (ordinals []uint64) {
 	t := c.t
 	t.tally = tally{}
@@ -148,19 +152,19 @@ func (c *comparison) begin() (ordinals []uint64) {
 	return ordinals
 }
 
-// readAgain makes the next comparison read a message, because it is not settled.
+// markUnsettled makes the next comparison read m again.
 func (c *comparison) readAgain(m *stored) {
 	c.t.compared.again = append(c.t.compared.again, m.Ordinal)
 }
 
-// isGone reports whether an entry that the cluster lacks must not be imported.
+// mustStayAbsent reports whether an entry that is missing from the cluster must not be imported.
 func (c *comparison) isGone(e *entry) bool {
 	expired := (c.t.now.Expired > 0 || c.t.restored.Trimmed) && e.ts/1e6 <= c.t.compared.expiredMs
-	onlyAnEdit := e.is(hasEditRecord) && !e.is(opensThread) // Slack keeps the edits of deleted messages too
+	onlyAnEdit := e.is(hasEditRecord) && !e.is(opensThread) // Slack also exports the edits of deleted messages
 	return expired || onlyAnEdit || c.t.withheld[e.ts]
 }
 
-// found records that m is the entry's message.
+// setStored records that m is the stored message for e.
 func (e *entry) found(as presence, m *stored) {
 	e.presence = as
 	e.seq = uint32(m.Ordinal)
@@ -169,7 +173,8 @@ func (e *entry) found(as presence, m *stored) {
 	}
 }
 
-// agrees reports whether the index alone shows that the message is up to date, so that its record need not be read.
+// isUpToDate reports whether the index entry alone shows that the message needs no amendment, so that its record
+// doesn't have to be read.
 func (c *comparison) agrees(e *entry, m *stored) bool {
 	if m.note.parts != 1 || m.isRevised() || c.isNewerEdit(e, m) {
 		return false
@@ -181,30 +186,32 @@ func (c *comparison) agrees(e *entry, m *stored) bool {
 	if otherText || e.is(needsRecord) || c.mayBeCut(m) {
 		return false
 	}
-	if !m.hasBaseline() { // it can do without one while neither side has reactions, a pin or replies
+	// No baseline is needed while neither side has reactions, a pin or replies.
+	if !m.hasBaseline() {
 		return e.attached == 0 && m.Basis.Activity == "" && !e.is(opensThread)
 	}
-	return c.older || e.attached == m.note.attached // an older export changes no reactions
+	return c.older || e.attached == m.note.attached // an older export never changes reactions
 }
 
 // isNewerEdit reports whether the export has a later edit than the cluster.
 func (c *comparison) isNewerEdit(e *entry, m *stored) bool {
 	if e.edited == undatedEdit && m.note.edited != 0 {
-		// Parley's exports do not date their edits. If the cluster's edit has no date either, the export's age decides.
+		// Parley's exports have no edit times. If the stored edit has none either, the export wins unless it is older.
 		bothUndated := m.note.edited == undatedEdit || !m.hasNote()
 		return bothUndated && !c.older
 	}
 	return e.edited > m.note.edited
 }
 
-// mayBeCut reports whether an import without notes was interrupted behind this message, which may have more parts.
+// mayBeIncomplete reports whether an import without notes was interrupted right after m, in which case further parts
+// may be missing.
 func (c *comparison) mayBeCut(m *stored) bool {
 	return !m.hasNote() && !c.t.earlier.Done && m.Ordinal == c.t.note.Unnoted
 }
 
-// readBack calls each for the messages with some ordinals. It asks for the next two pages meanwhile, because each page
-// waits for the leader, and keeps only one core of the server busy. A third would take the last of the store's readers
-// from people.
+// readBack reads the messages with the given ordinals from the cluster and calls each for them in order. It prefetches
+// two pages, because each request waits for the leader and uses only one server core. A third would take the store's
+// last read connection away from users.
 func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMessage)) error {
 	const (
 		pageBytes = 32 << 20
@@ -254,7 +261,7 @@ func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMes
 	return nil
 }
 
-// withRecords visits some entries, in rising order.
+// forEachRecord reads the record of each listed entry and calls visit. The indexes must be in ascending order.
 func (c *comparison) withRecords(entries []int, visit func(int, *slackarchive.Message) error) error {
 	order := make([]ref, len(entries))
 	for n, i := range entries {
@@ -267,7 +274,8 @@ func (c *comparison) withRecords(entries []int, visit func(int, *slackarchive.Me
 	})
 }
 
-// withhold keeps out of a target what people have erased or edited in the conversations that it replaces.
+// findWithheld fills t.withheld with the messages that users erased or edited in the conversations that t replaces, so
+// that their original text isn't imported again.
 func (b *builder) withhold(t *target) error {
 	for _, old := range t.replaces {
 		if t.withheld == nil {
@@ -288,7 +296,8 @@ func (b *builder) withhold(t *target) error {
 	return nil
 }
 
-// readRoots reads the roots of the replies that are absent. One that retention has erased gets a stand-in.
+// readRoots reads the thread roots of the absent replies. A root that was erased, for example by retention, is marked
+// as needing a stand-in.
 func (b *builder) readRoots(t *target) error {
 	var ordinals []uint64
 	for i := range t.entries {

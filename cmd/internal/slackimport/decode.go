@@ -9,24 +9,24 @@ import (
 	"parley/cmd/internal/slackarchive"
 )
 
-// Decoding JSON is most of the first pass, and most of the time that a later export takes. So a few day files are
-// decoded at once.
+// This file decodes several day files in parallel. JSON decoding dominates the first pass, and the total time of an
+// incremental import.
 
 type decoded struct {
 	*slackarchive.Message
 	at      slackarchive.Place
-	garbled bool // it is not UTF-8
-	blank   bool // it holds nothing, so skipping it is no loss
+	garbled bool
+	blank   bool // has only empty values, so skipping it loses nothing
 }
 
-// decodedDay gives a file's records in pieces. err is set once pieces is closed.
+// decodedDay streams a day file's records in chunks. err is valid once chunks is closed.
 type decodedDay struct {
 	*slackarchive.File
 	pieces chan []decoded
 	err    error
 }
 
-// decodeDays gives the files in their order, until ctx ends or stop is called.
+// decodeDays decodes the files concurrently and delivers them in order, until ctx is done or stop is called.
 func decodeDays(ctx context.Context, days []*slackarchive.File) (_ <-chan *decodedDay, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	workers := min(runtime.GOMAXPROCS(0), 4)

@@ -9,7 +9,8 @@ import (
 	"parley/realnet/slack"
 )
 
-// The report is written last, from what is so by then. So it does not depend on which run has done what.
+// This file builds the report at the end of a run, from the final state. The report therefore doesn't depend on how the
+// work was divided among interrupted runs.
 
 func (p *plan) describe() *Report {
 	for _, who := range p.people.all {
@@ -90,7 +91,7 @@ func (p *plan) describeName(t *target) {
 	}
 }
 
-// balance counts a target's entries and files in the report, as imported or as skipped.
+// countEntries adds a target's entries and attachments to the report's imported and skipped totals.
 func (p *plan) balance(t *target) (records, standIns, lacking int) {
 	r := &p.report
 	for i := range t.entries {
@@ -121,7 +122,7 @@ func (p *plan) balance(t *target) (records, standIns, lacking int) {
 	return records, standIns, lacking
 }
 
-// importAnew is the only way to give messages another author or thread.
+// reimportAdvice describes the only way to change the author or thread of imported messages.
 const importAnew = "delete the room, and import all exports again, oldest first, with --with-deleted-rooms. That undoes all that people have done there in Parley"
 
 func (p *plan) describeMessages(t *target) {

@@ -19,8 +19,8 @@ import (
 	"parley/realnet/slack"
 )
 
-// Downloads from Slack. Whoever made the export chose the links, and they carry a token. So only Slack's hosts are
-// asked, and no error has a link.
+// Limits for downloading attachments from Slack. The URLs come from an untrusted export and contain an access token, so
+// only Slack's hosts are contacted and errors never include a URL.
 
 const (
 	downloadAttempts = 4
@@ -28,10 +28,10 @@ const (
 	maxRedirects     = 5
 	longestWait      = 10 * time.Minute
 
-	canvasType = "application/vnd.slack-docs" // it comes as HTML, of another size
+	canvasType = "application/vnd.slack-docs" // downloaded as HTML, with a different size
 )
 
-// atSlack says whether a link may be fetched.
+// isSlackURL reports whether link is an HTTPS URL on one of Slack's hosts, and may therefore be fetched.
 func atSlack(link *url.URL) bool {
 	if link.Scheme != "https" || link.User != nil || (link.Port() != "" && link.Port() != "443") {
 		return false
@@ -45,7 +45,7 @@ func atSlack(link *url.URL) bool {
 	return false
 }
 
-// unavailable is a failure that another attempt would not mend. The message then keeps only the file's name.
+// permanentError is a download failure that a retry won't fix. The message then keeps only the attachment's name.
 type unavailable string
 
 func (u unavailable) Error() string { return string(u) }
@@ -55,7 +55,7 @@ const (
 	errForbidden unavailable = "Slack refuses access: the export's token may have been revoked"
 )
 
-// sampleLink keeps the first and the last few files that only Slack has.
+// sampleLink keeps the first and last few attachments that must be downloaded from Slack, for checkDownloadToken.
 func (x *Export) sampleLink(shared *slackarchive.Shared) {
 	const most = 8
 	if link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link))); err == nil && atSlack(link) {
@@ -67,7 +67,8 @@ func (x *Export) sampleLink(shared *slackarchive.Shared) {
 	}
 }
 
-// tryLinks stops before anything is changed if the token opens none of them. Files that are gone say nothing about it.
+// checkDownloadToken tries the sampled URLs before anything is changed, and fails if Slack rejects the token for all of
+// them. A 404 is ignored, because it says nothing about the token.
 func (r *run) tryLinks() error {
 	var refused error
 	for i := 0; r.Download != nil && i < len(r.samples); i++ {
@@ -85,7 +86,8 @@ func (r *run) tryLinks() error {
 		"no file can be downloaded (%d tried): %v. Nothing was imported", len(r.samples), refused)
 }
 
-// retryAfter reads seconds or a date. It is negative if the header is neither.
+// retryAfter parses a Retry-After header, which holds seconds or a date. It returns a negative value if the header is
+// invalid.
 func retryAfter(header string) time.Duration {
 	if seconds, err := strconv.ParseUint(header, 10, 31); err == nil || errors.Is(err, strconv.ErrRange) {
 		return min(time.Duration(seconds)*time.Second, longestWait)
@@ -96,15 +98,16 @@ func retryAfter(header string) time.Duration {
 	return -1
 }
 
-// busy is an answer that asks for another attempt.
+// httpStatusError is an HTTP error status. fetch returns it only for statuses that are worth retrying.
 type busy struct {
 	status int
-	wait   time.Duration // negative: Slack did not say
+	wait   time.Duration // from Retry-After; negative if absent
 }
 
 func (b busy) Error() string { return fmt.Sprintf("Slack answered with status %d", b.status) }
 
-// scratchFile holds a download. It has no name where the system allows that, so a kill leaves nothing behind.
+// scratchFile is a temporary file for a download. It is unlinked early where the OS allows, so a killed process leaves
+// nothing behind.
 type scratchFile struct{ *os.File }
 
 func (f scratchFile) Close() error {
@@ -112,7 +115,8 @@ func (f scratchFile) Close() error {
 	return f.File.Close()
 }
 
-// download fetches a file of at most limit bytes. The upload needs its size first, which an answer need not tell.
+// download fetches an attachment of at most limit bytes into a temporary file, with retries. The file is needed because
+// the upload requires the size in advance, and the response may not include it.
 func download(
 	ctx context.Context, transport http.RoundTripper, f *file, limit int64,
 ) (body io.ReadCloser, size int64, err error) {
@@ -120,7 +124,7 @@ func download(
 	if err != nil {
 		return nil, 0, fmt.Errorf("make a temporary file (TMPDIR chooses the place): %w", err)
 	}
-	_ = os.Remove(temp.Name()) // or else Close does it
+	_ = os.Remove(temp.Name()) // if this fails, Close removes the file
 	for attempt := 1; ; attempt++ {
 		if size, err = fetch(ctx, transport, f, io.NewOffsetWriter(temp, 0), limit); err == nil {
 			return struct {
@@ -176,7 +180,8 @@ func fetch(ctx context.Context, transport http.RoundTripper, f *file, to io.Writ
 	return size, nil
 }
 
-// follow follows redirects itself: http.Client would name the link in its errors, and in the next request's Referer.
+// getWithRedirects sends a GET request and follows redirects within Slack. It avoids http.Client, which would leak the
+// URL in its errors and in the next request's Referer header.
 func follow(ctx context.Context, transport http.RoundTripper, link *url.URL) (*http.Response, error) {
 	for range maxRedirects + 1 {
 		request := &http.Request{Method: http.MethodGet, URL: link, Header: http.Header{"User-Agent": {"parleyd"}}}
@@ -187,7 +192,7 @@ func follow(ctx context.Context, transport http.RoundTripper, link *url.URL) (*h
 		if answer.StatusCode/100 != 3 {
 			return answer, nil
 		}
-		_ = answer.Body.Close() // it says nothing
+		_ = answer.Body.Close() // a redirect's body isn't needed
 		if link, err = link.Parse(answer.Header.Get("Location")); err != nil || !atSlack(link) {
 			return nil, unavailable("Slack redirects to another host")
 		}

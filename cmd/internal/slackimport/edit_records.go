@@ -9,11 +9,11 @@ import (
 	"parley/core/chat"
 )
 
-// An edit record has the subtype message_changed. It is all that an export has of an edited message from before its
-// range of dates. It changes the text of a message that the cluster has. It never makes one, because Slack keeps the
-// edits of deleted messages too.
+// This file handles edit records, which have the subtype message_changed. If a message from before the export's date
+// range is edited, the export contains only this record. An edit record updates the text of a message that is already
+// in the cluster. It never creates a message, because Slack also exports the edits of deleted messages.
 
-// indexEdit makes the entry of a missing message, with the place of its edit record.
+// indexEdit adds an entry for the edited message, marked as missing, that points to the edit record.
 func (c *conversation) indexEdit(m decoded, day int32) {
 	changed := m.Changed()
 	if skipReason(changed) != "" || changed.Subtype == "tombstone" {
@@ -25,8 +25,8 @@ func (c *conversation) indexEdit(m decoded, day int32) {
 	c.edits = append(c.edits, e)
 }
 
-// sortEdits keeps the last edit of each message. If the export covers the message's millisecond, it has the last text,
-// or Slack has deleted it.
+// sortEdits keeps only the latest edit of each message. It also drops an edit if the export has a record in the
+// message's millisecond, because the export then has the final text, or the message was deleted in Slack.
 func (c *conversation) sortEdits() {
 	slices.SortFunc(c.edits, func(a, b entry) int {
 		return cmp.Or(cmp.Compare(a.ts, b.ts), cmp.Compare(b.edited, a.edited), cmp.Compare(b.day, a.day),
@@ -41,7 +41,7 @@ func (c *conversation) sortEdits() {
 	})
 }
 
-// addEdits gives the edit records to a target that an earlier run has begun.
+// addEdits adds the edit entries to a target that an earlier run created.
 func (t *target) addEdits() {
 	if t.id != 0 && len(t.from.edits) > 0 {
 		t.entries = append(t.entries, t.from.edits...)
@@ -62,7 +62,7 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 		return nil
 	}
 	dateIsAmbiguous := e.is(sharesDate) || len(c.unsure[was.Date]) > 0 || !c.mayBeBy(&edited, head)
-	if !head.hasNote() && dateIsAmbiguous { // it may be another message of that millisecond
+	if !head.hasNote() && dateIsAmbiguous { // the edit may be for another message in the same millisecond
 		c.t.tally.outdated++
 		return nil
 	}
@@ -70,18 +70,19 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 	sameParts := slices.EqualFunc(have, want.parts, func(m *stored, p part) bool {
 		return sameText(textIn(m.Body), p.text)
 	})
-	if sameParts && !head.Edited && !bool(record.Edited.Is) { // Slack has only added a link preview
+	if sameParts && !head.Edited && !bool(record.Edited.Is) { // Slack only added a link preview
 		return nil
 	}
 	want.Author = was.Author
 	if was.Placement != chat.InConversation {
-		want.Root = head.Ordinal // the thread's root is not known, so further parts quote the reply: see attachToRoot
+		// The thread's root is unknown, so any further parts quote this reply. See attachToRoot.
+		want.Root = head.Ordinal
 	}
 	return c.newAmendment(&edited, have, want).apply()
 }
 
-// withUnstoredFiles adds to a text the lines of those files of which the message has only the names. They stand before
-// those of stored ones.
+// withUnstoredFiles appends to text the "[file: NAME]" lines of m's attachments that were imported by name only. In the
+// body, these lines precede those of stored attachments.
 func (m *stored) withUnstoredFiles(text string) string {
 	lines := strings.FieldsFunc(m.Body[len(textIn(m.Body)):], func(r rune) bool { return r == '\n' })
 	for _, line := range lines[:max(len(lines)-len(m.Files), 0)] {

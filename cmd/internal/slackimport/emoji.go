@@ -17,7 +17,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// bringEmoji adds the custom emoji of an export. Each is added once, so one that was removed here does not come back.
+// importEmoji adds the export's custom emoji. Each is added only once, so an emoji that was removed in Parley isn't
+// restored.
 func (r *run) bringEmoji() error {
 	pictures := r.archive.Emoji()
 	if len(pictures) == 0 {

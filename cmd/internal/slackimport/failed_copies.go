@@ -10,28 +10,30 @@ import (
 	"parley/core/chat"
 )
 
-// If an exporting program may not read a file, Slack answers with its page for signing in. slackdump then saves that
-// page under the file's name. Such a copy must not count as the file, in an export or in the cluster.
+// savedPageReason is reported for a failed copy. If an export tool isn't allowed to read an attachment, Slack responds
+// with its sign-in page, which slackdump saves under the attachment's name. Such a copy must not be treated as the
+// attachment, whether it is in an export or already in the cluster.
 
 const savedPage = "the export has a web page in its place, as Slack sends to a program that may not read files. Make a new export, or try --download-files"
 
-// isSavedPage says whether an export has a web page in place of a file.
+// isSavedPage reports whether the export contains a web page in place of an attachment.
 func isSavedPage(upload *slackarchive.File, shared *slackarchive.Shared) bool {
 	if upload.Size == shared.Size.Number() {
 		return false
 	}
 	r, err := upload.Open()
 	if err != nil {
-		return false // storing it reports the error
+		return false // the upload reports this error later
 	}
 	defer r.Close()
-	start, _ := io.ReadAll(io.LimitReader(r, 512)) // the same
+	start, _ := io.ReadAll(io.LimitReader(r, 512)) // the upload also reports a read error
 	switch mediaType := string(shared.Type); {
 	case !strings.HasPrefix(http.DetectContentType(start), "text/html"):
 		return false
 	case strings.Contains(string(start), `data-cdn="https://a.slack-edge.com`):
 		return true
-	case shared.Size.Number() == 0: // only the type can tell, and many programs write HTML into .xls or .doc files
+	case shared.Size.Number() == 0:
+		// Without a size, only the type is evidence, and many programs write HTML into .xls or .doc files.
 		return neverHTML.MatchString(mediaType) && !mayBeHTML(mediaType)
 	default:
 		return !mayBeHTML(mediaType)
@@ -40,13 +42,13 @@ func isSavedPage(upload *slackarchive.File, shared *slackarchive.Shared) bool {
 
 var neverHTML = regexp.MustCompile(`^(image/|audio/|video/|application/(pdf|zip)$)`)
 
-// origin says how a stored file came into its message.
+// fileOrigin records how a stored attachment was added to its message.
 type origin uint8
 
 const (
-	belowLevel8 origin = iota + 1 // with the message, and perhaps by 0.3, which stores saved pages
+	belowLevel8 origin = iota + 1 // with the message, possibly by 0.3, which stores sign-in pages
 	fromLevel8                    // with the message
-	addedLater                    // by an amendment
+	addedLater
 )
 
 func (t *target) originOf(id chat.FileID, m *stored) origin {
@@ -59,10 +61,10 @@ func (t *target) originOf(id chat.FileID, m *stored) origin {
 	return fromLevel8
 }
 
-// isFailedCopyOf says whether a stored file only has the name of the one wanted, as when 0.3 has imported a saved page.
-// The cluster knows the types of pictures, sounds and videos only. Another size alone proves nothing, because Slack may
-// change a file that it sends. It must never hold for the file that replaces a failed copy, or each run would attach
-// that again.
+// isFailedCopyOf reports whether the stored attachment f has the name of wanted but not its contents, as when 0.3
+// imported a sign-in page. The cluster detects only image, audio and video types. A different size alone proves
+// nothing, because Slack may alter a file that it serves. The result must be false for the attachment that replaces a
+// failed copy, or every run would attach it again.
 func (f *file) isFailedCopyOf(wanted *file) bool {
 	distance := func(size int64) int64 { return max(size-f.size, f.size-size) }
 	switch {
@@ -72,13 +74,14 @@ func (f *file) isFailedCopyOf(wanted *file) bool {
 		return true
 	case f.origin != belowLevel8 || wanted.size == 0:
 		return false
-	case wanted.pageSize > 0: // the pages of two exports may differ a little
+	case wanted.pageSize > 0: // the sign-in pages in two exports may differ slightly
 		return distance(wanted.pageSize) < min(distance(wanted.size), wanted.pageSize/4)
 	}
 	return wanted.mediaType == "image/png" || wanted.mediaType == "image/jpeg"
 }
 
-// mayBeHTML takes a type as Slack tells it. All snippets of code are text/plain there.
+// mayBeHTML reports whether an attachment with this Slack media type could legitimately contain HTML. Slack labels all
+// code snippets text/plain.
 func mayBeHTML(mediaType string) bool {
 	return mediaType == "" || mediaType == canvasType || strings.HasPrefix(mediaType, "text/") ||
 		strings.HasSuffix(mediaType, "xml")

@@ -20,34 +20,36 @@ import (
 	"parley/realnet/slack"
 )
 
-// file is a file in a message.
+// importFile is an attachment of a message, either from the export or already stored.
 type file struct {
 	name, mediaType string
-	size            int64 // as the export tells it
+	size            int64 // according to the export
 	in              *target
-	key             uint64 // the same in every run, so that one finds what the last has uploaded
+	key             uint64 // idempotency key; lets a run reuse an earlier run's upload
 
-	// Where its bytes are, if they are to be had.
+	// At most one of upload and link is set, and is the source of the contents.
 	upload *slackarchive.File
 	link   *url.URL
 
-	atSlack bool   // it has a link that was not to be followed
-	failure string // why it cannot be imported, if the operator could do something about it
+	atSlack bool   // only available at Slack, and downloads are disabled
+	failure string // why the import failed, if the operator could fix it
 	id      chat.FileID
-	lost    bool // the cluster has lost its bytes
-	earlier bool // an earlier run has sent its message, and nothing tells whether with this file
-	hidden  bool // by the free plan
+	lost    bool // the cluster has lost the contents
+	// sentByEarlierRun means that an earlier run sent the message, but it is unknown whether it included this
+	// attachment.
+	earlier bool
+	hidden  bool // hidden by the limit of Slack's free plan
 
-	// For isFailedCopyOf.
-	// the export has it with the size that Slack tells, so a stored file of another size is not this one
+	// The remaining fields are for isFailedCopyOf. sizeIsExact means that the export's copy has the size that Slack
+	// reports, so a stored attachment of another size can't be this one.
 	needsSize bool
-	pageSize  int64  // of the page that the export has in its place, or 0
-	origin    origin // of a stored file
+	pageSize  int64  // size of the sign-in page exported in its place, or 0
+	origin    origin // set only for a stored attachment
 }
 
 func (f *file) hasSource() bool { return f.upload != nil || f.link != nil }
 
-// isDue reports whether the file can be fetched, and is not stored yet.
+// needsUpload reports whether the attachment has a source and isn't stored yet.
 func (f *file) isDue() bool { return f.id == 0 && f.hasSource() }
 
 func (f *file) fail(why string) {
@@ -57,7 +59,7 @@ func (f *file) fail(why string) {
 	f.failure = why
 }
 
-// withFiles lists the files of a record. Those of other services are only links, so they join the text.
+// withFiles returns a record's text and attachments. Files hosted by other services are appended to the text as links.
 func (b *builder) withFiles(t *target, e *entry, m *slackarchive.Message, text string) (string, []*file) {
 	var files []*file
 	for i, shared := range filesOf(m) {
@@ -94,12 +96,12 @@ func fileName(shared *slackarchive.Shared, maxBody int) string {
 	}
 	letters := []rune(chat.FileName(slack.Redact(name)))
 	for len(letters) > 1 && len(chat.WithFiles("", string(letters))) > maxBody {
-		letters = letters[1:] // the end tells the type
+		letters = letters[1:] // trim from the front to keep the extension
 	}
 	return chat.FileName(string(letters))
 }
 
-// externalLink is empty unless the file lies with another service, such as Google Drive.
+// externalLink returns the URL of a file hosted by another service, such as Google Drive, or "" for other files.
 func externalLink(shared *slackarchive.Shared) string {
 	link, err := url.Parse(slack.Redact(string(shared.Link)))
 	isExternal := bool(shared.External) || shared.Mode == "external"
@@ -108,7 +110,7 @@ func externalLink(shared *slackarchive.Shared) string {
 		return ""
 	}
 	query := link.Query()
-	if query.Has("t") { // where Slack puts its token, whatever that looks like
+	if query.Has("t") { // Slack's token parameter; remove it whatever its format
 		query.Del("t")
 		link.RawQuery = query.Encode()
 	}
@@ -156,7 +158,7 @@ func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
 	}
 }
 
-// erasures gives a function that says whether somebody's account is erased, and remembers the answers.
+// cachedErasedLookup returns a function that reports whether a user's account has been erased, and caches the results.
 func (o Options) erasures(ctx context.Context) func(*person) (bool, error) {
 	known := map[chat.UID]bool{}
 	return func(who *person) (bool, error) {
@@ -175,9 +177,9 @@ func (o Options) erasures(ctx context.Context) func(*person) (bool, error) {
 	}
 }
 
-// dropErasedFiles keeps the files of an erased author from being fetched, stored or named in the report. The cluster
-// blanks the message, but an upload comes before that, and would stay on the disks until it expires. The parts stay,
-// because they give the numbers.
+// dropErasedFiles prevents an erased author's attachments from being fetched, uploaded or named in the report. The
+// cluster blanks the message, but the upload would come first and stay on disk until it expires. The parts are kept
+// because they determine the sequence numbers.
 func (b *builder) dropErasedFiles(e *entry, parts []part) error {
 	if e.author == nobody || len(parts[len(parts)-1].files) == 0 {
 		return nil
@@ -193,7 +195,7 @@ func (b *builder) dropErasedFiles(e *entry, parts []part) error {
 	return nil
 }
 
-// count adds a record to its target's tally. Unless the builder only checks, it assumes that all files will be stored.
+// count adds a record to its target's statistics. Except in check-only mode, it assumes that every upload will succeed.
 func (b *builder) count(t *target, want *converted) {
 	if len(want.parts) > 1 {
 		t.tally.split++
@@ -228,7 +230,8 @@ func (t *tally) leaveOut(f *file) {
 	}
 }
 
-// withLines adds the lines that name files. Clients hide those of the stored ones, which must come last.
+// withFileLines appends a "[file: NAME]" line for each attachment. The lines of stored attachments must come last,
+// because clients hide them.
 func withLines(text string, files []*file, isStored func(*file) bool) string {
 	for _, last := range []bool{false, true} {
 		for _, f := range files {
@@ -240,17 +243,17 @@ func withLines(text string, files []*file, isStored func(*file) bool) string {
 	return text
 }
 
-// fileStore brings files into the cluster.
+// fileUploader uploads attachments to the cluster.
 type fileStore struct {
 	to        Cluster
 	transport http.RoundTripper
 	maxFile   int64
-	failed    []*file // in the order of their messages
+	failed    []*file // in message order
 }
 
 const parallelFiles = 4
 
-// attach stores the files of a batch, and completes its messages.
+// attach uploads a batch's attachments, and adds their IDs and "[file: NAME]" lines to its messages.
 func (s *fileStore) attach(ctx context.Context, b batch) error {
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.SetLimit(parallelFiles)
@@ -281,7 +284,8 @@ func (s *fileStore) attach(ctx context.Context, b batch) error {
 	return nil
 }
 
-// store ends the import after a failure that may pass.
+// store uploads one attachment, downloading it first if necessary. A permanent download failure is recorded in f. Any
+// other error is returned and aborts the import.
 func (s *fileStore) store(ctx context.Context, f *file) (err error) {
 	var body io.ReadCloser
 	var size int64

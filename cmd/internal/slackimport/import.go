@@ -15,7 +15,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// Cluster is where an import goes. *realnet.Import is one. A refusal is an error, beside the result that has its code.
+// Cluster is the destination of an import, and is implemented by *realnet.Import. A rejected command returns both an
+// error and a result with the error code.
 type Cluster interface {
 	Site(context.Context) (chat.ImportSite, error)
 	Operate(context.Context, chat.Command) (chat.Result, error)
@@ -25,42 +26,42 @@ type Cluster interface {
 	UploadEmoji(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error)
 }
 
-// Options are the operator's choices.
+// Options configures an import.
 type Options struct {
 	Matches  []Match
-	Download http.RoundTripper // fetches files from Slack; nil: none are fetched
-	// Erased, unless it is nil, says whether all deleted accounts with a name are erased. Their files are
-	// then left out.
+	Download http.RoundTripper // downloads attachments from Slack; nil disables downloads
+	// Erased, if set, reports whether all deleted accounts with this name have been erased. Their attachments are then
+	// skipped.
 	Erased func(ctx context.Context, name string) (bool, error)
-	// Progress, unless it is nil, is told after each batch how many of the messages are converted.
+	// Progress, if set, is called after each batch with the number of messages converted so far.
 	Progress func(done, total int)
-	// Confirm, unless it is nil, is asked before anything is changed. An error ends the import.
+	// Confirm, if set, is called with any warnings before the cluster is changed. An error aborts the import.
 	Confirm          func(Question) error
-	WithDeletedRooms bool // import again what was deleted here
+	WithDeletedRooms bool // reimport rooms that were deleted in Parley
 }
 
 // Question is a warning that the operator confirms before the import begins.
 type Question struct {
 	Text  string
-	Grave bool // it needs a yes, also where nobody can be asked
+	Grave bool // requires explicit consent, even without a terminal
 }
 
-// callTime is how long a call may wait for elections.
+// callTimeout limits each call to the cluster, and is long enough to wait for elections.
 const callTime = 2 * time.Minute
 
-// run is one call of Import, DryRun or Verify.
+// importRun holds the state of one call to Import, DryRun or Verify.
 type run struct {
 	*plan
 	Options
 	ctx  context.Context
-	to   Cluster // nil: a dry run for a new cluster
+	to   Cluster // nil in a dry run for a new cluster
 	mode mode
 
-	readsBack     bool              // the server can read imported messages back; one of 0.3 cannot
-	storeMayLag   bool              // behind the site: see awaitStore
+	readsBack     bool              // false for a 0.3 server, which can't return imported messages
+	storeMayLag   bool              // the server's store may be behind the site; see awaitStore
 	update, steps uint64            // see chat.LateImport
-	failures      map[uint64]string // why downloads have failed, by the file's key
-	failed        error             // see change
+	failures      map[uint64]string // reasons for failed downloads, by importFile.key
+	failed        error             // first error from applyChange or saveNoteIfOK
 }
 
 type mode uint8
@@ -71,23 +72,23 @@ const (
 	verifying
 )
 
-// Import makes the accounts, fills new conversations while they are hidden, continues the others, and reads the result
-// back. It can be ended at any moment, and a later one goes on from there.
+// Import creates the accounts, fills new conversations while they are hidden, updates existing ones and reads the
+// result back. It can be interrupted at any point, and the next call resumes from there.
 func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &run{Options: o, ctx: ctx, to: to, mode: importing}
 	return r.do(x, r.tryLinks, r.askFirst, r.record, r.makeAccounts, r.follow, r.bringMessages, r.finishAll, r.joinMain,
 		r.bringUserGroups, r.bringEmoji, r.check)
 }
 
-// DryRun reports what Import would do to a cluster, or with nil to a new one. It counts every download as
-// one that succeeds.
+// DryRun reports what Import would do to a cluster, or to a new cluster if to is nil. It assumes that every download
+// succeeds.
 func (x *Export) DryRun(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &run{Options: o, ctx: ctx, to: to, mode: planning}
 	return r.do(x, r.tryLinks, r.askFirst, r.makeAccounts, r.follow, r.bringMessages, r.joinMain,
 		r.bringUserGroups, r.bringEmoji)
 }
 
-// Verify reports what a cluster has of the export, and changes nothing.
+// Verify reports how much of the export a cluster contains, without changing anything.
 func (x *Export) Verify(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &run{Options: o, ctx: ctx, to: to, mode: verifying}
 	return r.do(x, r.follow, r.bringUserGroups, r.bringEmoji, r.check)
@@ -120,7 +121,8 @@ func (r *run) do(x *Export, steps ...func() error) (*Report, error) {
 	return r.describe(), nil
 }
 
-// readSite also finds out whether the server can read messages back. From level 8 on, all can.
+// readSite fetches the site, which is the cluster's summary of its accounts, conversations and earlier imports. It also
+// detects whether the server can read messages back, as all can from feature level 8.
 func (r *run) readSite() (site chat.ImportSite, err error) {
 	if r.to == nil {
 		site = chat.New(chat.DefaultSettings()).ImportSite()
@@ -142,8 +144,8 @@ func (r *run) readSite() (site chat.ImportSite, err error) {
 	return site, err
 }
 
-// awaitStore waits until all that the site tells of can be read back. While people write, that takes about half a
-// second, so it is put off until something is read.
+// awaitStore waits until the server's store has caught up with the site, so that every message in it can be read back.
+// This takes about half a second while users are writing, so it is deferred until the first read.
 func (r *run) awaitStore() error {
 	ctx, stop := context.WithTimeout(r.ctx, callTime)
 	defer stop()
@@ -152,13 +154,13 @@ func (r *run) awaitStore() error {
 	return err
 }
 
-// refresh learns how far the conversations are now.
+// refreshSite reloads the site and updates each target's state from it.
 func (r *run) refresh() error {
 	site, err := r.readSite()
 	if err != nil {
 		return err
 	}
-	site.Level = r.site.Level // a run keeps its rules
+	site.Level = r.site.Level // keep one feature level for the whole run
 	r.takeSite(site)
 	for _, t := range r.targets {
 		if !r.lookUp(t) && t.id != 0 {
@@ -233,8 +235,8 @@ func (r *run) record() error {
 		workspaceNote{max(r.horizon, r.workspace.Newest), r.workspace.Followed, r.workspace.Unnoted})
 }
 
-// makeAccounts begins with the matched ones, so that a run that is repeated without its matches can
-// hardly make them anew.
+// createAccounts handles matched accounts first. If the run is interrupted and then repeated without its matches, it is
+// therefore unlikely to create duplicates of them.
 func (r *run) makeAccounts() error {
 	line := progress.From(r.ctx)
 	defer line.Start("making accounts", int64(len(r.people.all)), progress.Items)()
@@ -262,8 +264,8 @@ func (r *run) makeAccount(who *person) error {
 	isBeingMade := (!who.made || note.ToSuspend) && !who.existing
 	onlyInOlder := r.older && r.updates() && isBeingMade && who.role.Lives()
 	if onlyInOlder {
-		// Without the note, a run that is killed before the suspension would leave an active account, and the next
-		// would invite it.
+		// Without this note, a run killed before the suspension would leave an active account, which the next run would
+		// invite.
 		if err := r.writeNote(r.accountKey(who), accountNote{ToSuspend: true}); err != nil {
 			return err
 		}
@@ -305,11 +307,11 @@ func (r *run) makeAccount(who *person) error {
 	return nil
 }
 
-// errOutdated says that people have changed what an update had read.
+// errOutdated means that users changed a conversation after the update read it.
 var errOutdated = errors.New("the conversation has changed meanwhile")
 
-// bringMessages begins again when the cluster ends its update. It gives up after some attempts in a row that have
-// brought nothing.
+// importMessagesWithRetry imports the messages, and starts over whenever the cluster rejects the update as outdated. It
+// gives up after several consecutive attempts that made no progress.
 func (r *run) bringMessages() error {
 	const attempts = 10
 	for fruitless := 0; ; fruitless++ {
@@ -332,8 +334,8 @@ func (r *run) bringMessages() error {
 	}
 }
 
-// openUpdate opens an update (chat.UpdateImport) if any conversation is continued, and then begins the new
-// conversations.
+// openUpdate starts an update (chat.UpdateImport) if any existing conversation is to be extended, and then creates the
+// new conversations.
 func (r *run) openUpdate() error {
 	for _, t := range r.targets {
 		t.continued = r.updates() && (t.id != 0 || t.withheld != nil)
@@ -389,7 +391,7 @@ func (r *run) begin(t *target) error {
 			return err
 		}
 	}
-	if r.older && t.noted && t.kind > group { // a newer export has begun it
+	if r.older && t.noted && t.kind > group { // the import of a newer export began this room
 		t.members = slices.DeleteFunc(t.members, func(who *person) bool {
 			return !slices.Contains(t.note.Members, who.uid)
 		})
@@ -400,7 +402,8 @@ func (r *run) begin(t *target) error {
 
 func (r *run) finishAll() error { return r.eachUnfinished("showing conversations", r.finish) }
 
-// finish takes another name if people, who chat meanwhile, have taken the planned one.
+// finishConversation makes an imported conversation visible. It picks another name if users took the planned one during
+// the import.
 func (r *run) finish(t *target) error {
 	for {
 		cmd := chat.FinishImport{Conversation: t.id, Name: t.name, Archived: t.archived, Members: uidsOf(t.members)}
@@ -409,7 +412,8 @@ func (r *run) finish(t *target) error {
 			cmd.Owners = r.ownersOf(t)
 		}
 		did, err := r.operate(cmd)
-		if did.Code == chat.Empty { // all of it was erased in the conversation that it replaces
+		// Every message was erased in the conversation that this one replaces.
+		if did.Code == chat.Empty {
 			return nil
 		} else if did.Code != chat.NameTaken {
 			return err
@@ -422,7 +426,7 @@ func (r *run) finish(t *target) error {
 	}
 }
 
-// check counts what the cluster has.
+// verifyImport reads the conversations back and counts what the cluster contains.
 func (r *run) check() error {
 	if err := r.refresh(); err != nil || !r.readsBack {
 		return err
@@ -432,7 +436,7 @@ func (r *run) check() error {
 		if !r.updates() {
 			t.note.Unnoted = t.now.Total
 		}
-		if !t.earlier.Done { // nobody can read any of it
+		if !t.earlier.Done { // still hidden, so count nothing as imported
 			t.now = chat.ImportedState{}
 			t.compared = nil
 		}
@@ -444,8 +448,8 @@ func (r *run) check() error {
 	return nil
 }
 
-// findUnclaimed marks who needs an invite. Nobody gets one for an account that has a password, or that
-// the import has not made.
+// findUnclaimed marks the users who need an invite. This excludes accounts that have a password or weren't created by
+// an import.
 func (p *plan) findUnclaimed(site chat.ImportSite) {
 	waits := map[chat.UID]bool{}
 	for _, a := range site.Living {

@@ -9,14 +9,14 @@ import (
 	"parley/core/chat"
 )
 
-// The part of the plan that is about earlier imports: how the export relates to them, and where its
-// messages go from level 8 on.
+// This file plans incremental imports. It determines how the export relates to earlier imports and, from feature level
+// 8, which conversations receive its messages.
 
-// updates reports whether the feature level lets an import continue conversations.
+// supportsUpdates reports whether the feature level allows an import to extend existing conversations.
 func (p *plan) updates() bool { return p.site.Level >= chat.Upkeep }
 
-// unlessFuture returns a time in nanoseconds, or 0 if it is more than a day ahead of this machine's clock. Such a time
-// is wrong, and would make all later exports or edits count as older.
+// zeroIfFuture returns ns, a time in Unix nanoseconds, or 0 if it is more than a day ahead of the local clock. Such a
+// time is wrong, and would make every later export or edit appear older.
 func unlessFuture(ns int64) int64 {
 	if ns == 0 || ns > time.Now().Add(24*time.Hour).UnixNano() {
 		return 0
@@ -24,7 +24,7 @@ func unlessFuture(ns int64) int64 {
 	return ns
 }
 
-// relate finds out whether the export is older or newer than those before.
+// classifyExport determines whether the export is older or newer than those imported before, or from another workspace.
 func (p *plan) relate() error {
 	ours := p.people.source("")
 	known := false
@@ -62,8 +62,8 @@ func (p *plan) relate() error {
 	return p.refuseLookalike()
 }
 
-// refuseLookalike is for exports that name no workspace. Their conversations are known only by ids, which another
-// workspace may have too.
+// checkSameWorkspace rejects an export without a workspace ID that shares a conversation ID with an earlier import, but
+// none of its users. Conversation IDs can collide between workspaces.
 func (p *plan) refuseLookalike() error {
 	listed := slices.DeleteFunc(slices.Clone(p.people.all), func(who *person) bool { return !who.listed })
 	if p.people.team != "" || !p.updates() || len(listed) == 0 ||
@@ -80,8 +80,8 @@ func (p *plan) refuseLookalike() error {
 	return nil
 }
 
-// newTarget returns a target for c, with what the cluster already has of it. suffix tells several targets of one
-// conversation apart.
+// newTarget returns a target for c, including any state that the cluster already has for it. suffix distinguishes
+// several targets of one conversation.
 func (p *plan) newTarget(c *conversation, suffix string) *target {
 	t := &target{from: c, source: p.people.source(c.id + suffix), kind: c.kind, archived: bool(c.record.Archived)}
 	p.lookUp(t)
@@ -93,7 +93,7 @@ func (p *plan) newTarget(c *conversation, suffix string) *target {
 	return t
 }
 
-// lookUp gives a target what the site says of it, if anything.
+// loadTargetState copies a target's state from the site, and reports whether the cluster has the conversation.
 func (p *plan) lookUp(t *target) bool {
 	i, known := p.earlier[t.source]
 	if known {
@@ -110,8 +110,9 @@ func (p *plan) wasDeleted(t *target) bool {
 	return t.id == 0 && slices.Contains(p.site.Deleted, t.source)
 }
 
-// continueTargets gives a conversation's messages to the place that it has. Two kinds go elsewhere: those for which an
-// import below level 8 has made further rooms, and those of a third author in a direct conversation.
+// addIncrementalTargets plans a conversation from feature level 8, assigning its messages to the conversation already
+// imported. There are two exceptions: messages in the range of an extra room created by an import below level 8, and
+// messages by a third author in a DM.
 func (p *plan) continueTargets(c *conversation) error {
 	main := p.newTarget(c, "")
 	if main.earlier.Public && !main.earlier.Done && c.kind != public {
@@ -167,7 +168,8 @@ func (p *plan) addContinued(t *target) {
 	}
 }
 
-// spread moves the first target's messages to the one whose span has them. Newer replies go with their roots.
+// distributeEntries moves each of the first target's entries to the target whose imported ts range contains it. Replies
+// outside all ranges follow their roots.
 func spread(all []*target) {
 	spans := make([][2]int64, len(all))
 	for i, t := range all {
@@ -187,8 +189,8 @@ func spread(all []*target) {
 	}
 }
 
-// hasFormer says that a direct or group conversation is with an account that a match has replaced. Its people cannot
-// change, so it is imported anew.
+// includesReplacedAccount reports whether t is a DM or group DM with an account that a match has replaced. Its
+// participants can't be changed, so it is imported again as a new conversation.
 func (p *plan) hasFormer(t *target) bool {
 	return t.id != 0 && slices.ContainsFunc(p.people.all, func(who *person) bool {
 		if who.former == 0 {
@@ -204,7 +206,7 @@ func (p *plan) hasFormer(t *target) bool {
 	})
 }
 
-// takeOutsiders moves the messages that neither partner of a direct conversation has written to a new target.
+// splitOffThirdParties moves the messages that neither participant of a DM wrote to a new target, which it returns.
 func (p *plan) takeOutsiders(pair *target) *target {
 	t := p.newTarget(pair.from, "+others")
 	t.later = true
@@ -219,7 +221,8 @@ func (p *plan) takeOutsiders(pair *target) *target {
 	return t
 }
 
-// keepKind makes a target's kind agree with what an earlier run has created, whatever this export says.
+// keepKind overrides a target's kind with that of the conversation that an earlier run created, regardless of this
+// export.
 func (t *target) keepKind() {
 	switch name := t.earlier.Name; {
 	case t.earlier.Public:

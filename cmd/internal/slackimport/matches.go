@@ -14,24 +14,25 @@ import (
 	"parley/internal/textfile"
 )
 
-// Match says that a person of the export has an account already.
+// Match maps a user in the export to an existing Parley account.
 type Match struct {
-	Slack, Account string // Slack is an id, a name or an email address
+	Slack, Account string // Slack is a user ID, name or email address
 	Line           int
 }
 
 var (
 	matchLine = regexp.MustCompile(`^(.*?)(?:->|[\s,;=])+([^\s,;=]+)[\s,;]*$`)
-	// A spreadsheet puts a comment into a cell of its own, and quotes it if it has a comma.
+	// matchComment allows a leading quote, because a spreadsheet saves a comment as a cell and quotes it if it contains
+	// a comma.
 	matchComment = regexp.MustCompile(`(^|[\s,;])"?#.*`)
-	// Excel reads the separator from such a first line.
+	// matchSeparator matches the "sep=" first line that tells Excel which separator a file uses.
 	matchSeparator = regexp.MustCompile(`(?i)^"?sep=([^\w\s"]?)"?[\s,;]*$`)
 	matchHeader    = regexp.MustCompile(`(?i)^\W*slack([\s_-]?(id|name|user|email))?\W+(parley|account)(\b|_)`)
 	swappedHeader  = regexp.MustCompile(`(?i)^(parley|account).*\bslack`)
 	matchColumns   = regexp.MustCompile(`(?:->|[\s,;=])+`)
 )
 
-// ReadMatches reads lines such as "U024BE7LH ada", also as a spreadsheet saves them.
+// ReadMatches parses lines such as "U024BE7LH ada". It also accepts CSV saved by a spreadsheet.
 func ReadMatches(file io.Reader) (matches []Match, err error) {
 	data, err := io.ReadAll(io.LimitReader(file, maxMatchBytes+1))
 	if err != nil {
@@ -66,10 +67,11 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 	return matches, nil
 }
 
-// maxMatchBytes is room for half a million people.
+// maxMatchBytes is enough for half a million users.
 const maxMatchBytes = 32 << 20
 
-// plainSpaces undoes what comes with a text that is copied from a page, or joined from several files.
+// spaceNormalizer replaces special spaces and removes the invisible characters that come from copying a web page or
+// concatenating files.
 var plainSpaces = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u3000", " ", "\u200b", "", "\ufeff", "")
 
 func unquote(field string) string {
@@ -78,7 +80,8 @@ func unquote(field string) string {
 
 const matchHint = "each line has a person's id, name or email address in Slack, and then the name of their account here"
 
-// matched finds whom a line means. An id counts before a name or an address, which several may have. nil: nobody.
+// resolveMatch returns the user that a match refers to, or nil. An ID takes precedence over a name or email address,
+// which is an error if several users share it.
 func (p *people) matched(m Match) (*person, error) {
 	if i, known := p.byID[m.Slack]; known && i != nobody {
 		return p.all[i], nil
@@ -99,13 +102,13 @@ func (p *people) matched(m Match) (*person, error) {
 	return found, nil
 }
 
-// has says whether the export has somebody with this id, name or address.
+// has reports whether the export has a user with this ID, name or email address.
 func (p *people) has(name string) bool {
 	who, ambiguous := p.matched(Match{Slack: name})
 	return who != nil || ambiguous != nil
 }
 
-// whyUnmatched explains a line whose person or whose account is unknown.
+// unmatchedError explains a line whose Slack user or Parley account doesn't exist.
 func (p *people) whyUnmatched(m Match, isAccount func(name string) bool) error {
 	columns := matchColumns.Split(m.Slack, -1)
 	inExport := p.has(m.Slack)

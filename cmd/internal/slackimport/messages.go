@@ -15,24 +15,25 @@ import (
 	"parley/realnet/progress"
 )
 
-// The second pass. One goroutine turns records into batches, and another stores each batch's files and sends it. A
-// conversation that is continued is compared first, and only what it lacks is converted. Other conversations are
-// converted whole, to number their messages.
+// This file implements the second pass as a pipeline. One goroutine converts records into batches, and another uploads
+// each batch's attachments and sends it. A conversation that is being extended is compared first, and only its missing
+// messages are converted. Other conversations are converted in full, to number their messages.
 
-// maxBatchFiles keeps the files that wait for their messages well below the cluster's limit of 1,000,
-// even after some kills.
+// maxBatchFiles keeps the number of uploads not yet attached to a message well below the cluster's limit of 1,000, even
+// after several killed runs.
 const maxBatchFiles = 64
 
 type batch struct {
-	list    []chat.ImportMessage
-	files   map[int][]*file // of the messages that have some. Their bodies lack the files' lines until those are stored
+	list []chat.ImportMessage
+	// files holds attachments by message index. The bodies get their "[file: NAME]" lines after the uploads.
+	files   map[int][]*file
 	bytes   int
-	waiting int // files to be stored
+	waiting int
 }
 
 type builder struct {
 	*run
-	checks   bool // it only counts what is there, and sends nothing
+	checks   bool // only count what is stored; send nothing
 	isErased func(*person) (bool, error)
 	batch    batch
 	send     func(batch) error
@@ -40,7 +41,7 @@ type builder struct {
 
 func (r *run) checker() *builder { return &builder{run: r, checks: true} }
 
-// importMessages says how many batches it has sent. A dry run only counts them.
+// importMessages runs the second pass and returns the number of batches sent. A dry run only counts them.
 func (r *run) importMessages() (sent int, _ error) {
 	tasks, ctx := errgroup.WithContext(r.ctx)
 	batches := make(chan batch, 4)
@@ -137,13 +138,13 @@ func (r *run) sendBatch(ctx context.Context, store *fileStore, b batch) error {
 	return fmt.Errorf("import messages: %w", err)
 }
 
-// add converts and counts one record, and sends those of its parts that the cluster lacks.
+// add converts and counts one record, and queues the parts that the cluster doesn't have.
 func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
 	want := b.convert(t, e, m)
 	if err := b.dropErasedFiles(e, want.parts); err != nil {
 		return err
 	}
-	note := b.noteFor(t, e, &want) // it depends on the presence, which changes below
+	note := b.noteFor(t, e, &want) // depends on e.presence, which changes below
 	e.seq = uint32(t.messages + 1)
 	for _, f := range want.files() {
 		f.earlier = t.wasSent(uint64(e.seq)) && (f.link != nil || t.earlier.Done)
@@ -159,7 +160,8 @@ func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
 		return err
 	}
 	if e.is(isNew) && len(want.parts) == 1 && !want.isDeleted() {
-		e.sum = sumOf(want.parts[0].text) // so the run's last comparison can check the text without the record
+		// The run's final comparison can then check the text without reading the record.
+		e.sum = sumOf(want.parts[0].text)
 	}
 	return nil
 }
@@ -172,7 +174,7 @@ func (b *builder) sendParts(t *target, e *entry, want *converted, note messageNo
 		msg.Body = part.text
 		msg.EndsThread = e.is(endsThread) && i == len(want.parts)-1
 		interruptedHere := !t.earlier.Done && msg.Seq == t.earlier.Messages
-		if interruptedHere && msg.Mark != t.earlier.Mark { // that run gave this number to another record
+		if interruptedHere && msg.Mark != t.earlier.Mark { // the interrupted run gave this number to another record
 			return t.differs()
 		}
 		if note.ts != 0 {
@@ -192,7 +194,8 @@ func (b *builder) sendParts(t *target, e *entry, want *converted, note messageNo
 	return nil
 }
 
-// asFurtherPart removes what only a record's first part has: its reactions, its pin, its quote and its thread.
+// asContinuationPart clears the fields that only a record's first part carries: reactions, pin, quote and the
+// thread-root flag.
 func asFurtherPart(msg chat.ImportMessage) chat.ImportMessage {
 	msg.Reactions = nil
 	msg.PinnedBy = 0
@@ -201,20 +204,22 @@ func asFurtherPart(msg chat.ImportMessage) chat.ImportMessage {
 	return msg
 }
 
-// takeOrdinal counts one more message, and returns its ordinal.
+// takeOrdinal counts one more message and returns its ordinal, which is its 1-based position among the target's
+// imported messages.
 func (t *target) takeOrdinal() uint64 {
 	t.tally.messages++
 	t.messages++
 	return t.messages
 }
 
-// wasSent reports whether an earlier run has sent a converted message. A continued target converts only what it lacks.
+// wasSent reports whether an earlier run already sent a converted message. It is always false for a target that is
+// being extended, because only missing messages are converted for it.
 func (t *target) wasSent(ordinal uint64) bool {
 	return !t.continued && (t.earlier.Done || ordinal <= t.earlier.Messages)
 }
 
-// noteFor gives a zero note to a message that a later run can find by its date, and of which it needs to
-// know nothing else.
+// noteFor returns the note to store with a message. It returns the zero note if a later run can identify the message by
+// its date and needs no other information.
 func (b *builder) noteFor(t *target, e *entry, want *converted) messageNote {
 	note := messageNote{ts: e.ts, parts: len(want.parts), edited: e.edited, attached: e.attached,
 		given: givenIn(want.Reactions, want.PinnedBy)}
@@ -231,9 +236,9 @@ func (b *builder) noteFor(t *target, e *entry, want *converted) messageNote {
 	return note
 }
 
-// converted is what a record becomes.
+// convertedMessage is a record converted to Parley's format.
 type converted struct {
-	chat.ImportMessage      // without a number and a body
+	chat.ImportMessage      // Seq and Body are set per part
 	parts                   []part
 	lostReactions, external int
 }
@@ -249,7 +254,7 @@ func (c *converted) files() (list []*file) {
 
 func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converted {
 	if e.is(isMissing) {
-		m = &slackarchive.Message{} // a stand-in shows nothing of an edit record
+		m = &slackarchive.Message{} // a stand-in must not show an edit record's content
 	}
 	extra := &m.Parley.Is
 	msg := chat.ImportMessage{
@@ -273,7 +278,7 @@ func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converte
 	} else if t.now.Pair[0] != 0 && (len(t.members) == 0 || !slices.Contains(t.now.Pair[:], t.members[0].uid)) {
 		msg.Author = t.now.Pair[0]
 	} else if t.from.kind == direct && len(t.members) > 0 && e.is(isMissing|isTombstone) {
-		// the system cannot write there
+		// The system user can't post in a DM.
 		msg.Author = t.members[0].uid
 	}
 	if e.is(isMissing|isTombstone) || bool(extra.Deleted) || e.presence == erased {
@@ -290,7 +295,7 @@ func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converte
 	return converted{msg, split(text, files, b.site.MaxBody), lost, len(filesOf(m)) - len(files)}
 }
 
-// dateOf is that of the ts, unless an export of Parley tells another.
+// dateOf returns a message's date in milliseconds. It comes from the ts, unless a Parley export overrides it.
 func dateOf(e *entry, m *slackarchive.Message) int64 {
 	if m.Parley.Present {
 		if date := m.Parley.Is.Date.Number(); date > 0 && date/1000 < 1<<33 {
@@ -302,8 +307,8 @@ func dateOf(e *entry, m *slackarchive.Message) int64 {
 
 var messageLink = regexp.MustCompile(`\.slack\.com/archives/(\w+)/p(\d+)(\d{6})\b`)
 
-// linkedIn gives the ts of an earlier message of the same conversation to which a record links, unless
-// the record has its quote.
+// linkedMessageTS returns the ts of an earlier message in the same conversation that the record links to, or 0. It also
+// returns 0 if the record may already include a quote.
 func linkedIn(c *conversation, e *entry, m *slackarchive.Message) int64 {
 	if link := messageLink.FindStringSubmatch(string(m.Body)); link != nil && link[1] == c.id &&
 		len(m.Attachments) == 0 && !m.Parley.Present {
@@ -314,7 +319,7 @@ func linkedIn(c *conversation, e *entry, m *slackarchive.Message) int64 {
 	return 0
 }
 
-// entryAt gives nil if no entry has that ts.
+// entryAt returns the entry with the given ts, or nil.
 func (t *target) entryAt(ts int64) *entry {
 	if i, found := slices.BinarySearchFunc(t.entries, ts, compareTS); found {
 		return &t.entries[i]
@@ -322,7 +327,7 @@ func (t *target) entryAt(ts int64) *entry {
 	return nil
 }
 
-// seqAt gives the number of the earlier message with a ts, or 0.
+// seqAt returns the ordinal of the earlier message with the given ts, or 0.
 func (t *target) seqAt(ts int64) uint64 {
 	if ts == 0 {
 		return 0
@@ -333,7 +338,8 @@ func (t *target) seqAt(ts int64) uint64 {
 	return 0
 }
 
-// pinnedBy names the author, or else a member, if the export does not say who it was.
+// pinnedBy returns the user who pinned a message, or 0 if it isn't pinned. If the export doesn't say who, it falls back
+// to the author and then to a member.
 func (b *builder) pinnedBy(t *target, e *entry, m *slackarchive.Message, author chat.UID) chat.UID {
 	listed, isListed := t.from.pins[e.ts]
 	switch who := cmp.Or(b.people.find(m.PinnedInfo.Is.By), b.people.find(listed)); {

@@ -10,11 +10,11 @@ import (
 	"parley/realnet/wire"
 )
 
-// Names that Parley does not allow, or that are taken.
+// This file adapts account and room names that are invalid in Parley or already taken.
 
 const maxAccountName = accountname.MaxLen
 
-// accountName is the valid name that comes closest to a person's.
+// accountName returns the valid account name closest to a user's Slack name.
 func accountName(p *person) string {
 	mailbox, _, _ := strings.Cut(p.email, "@")
 	name := accountname.Choose(accountname.Imported, p.wanted, mailbox)
@@ -22,19 +22,19 @@ func accountName(p *person) string {
 		return "bot"
 	}
 	if name = cmp.Or(name, accountname.Imported(p.id), "user"); !chat.ValidName(name) {
-		return name + "-slack" // it is reserved
+		return name + "-slack" // the name is reserved
 	}
 	return name
 }
 
-// roomName is the valid name that comes closest to one without its '#'.
+// roomName returns the valid room name closest to wanted, which has no leading '#'.
 func roomName(wanted string) string {
 	if name := wire.NormalRoomName("#" + wanted); chat.ValidRoomName(name) {
 		return name
 	}
 	name := wire.NormalRoomName("#" + cmp.Or(accountname.Dashed(wanted, chat.MaxRoomName), "room"))
 	if !chat.ValidRoomName(name) {
-		return withSuffix(name, "-slack", 1+chat.MaxRoomName) // it is reserved
+		return withSuffix(name, "-slack", 1+chat.MaxRoomName) // the name is reserved
 	}
 	return name
 }
@@ -44,7 +44,7 @@ func withSuffix(name, suffix string, most int) string {
 	return string(letters[:min(len(letters), most-len(suffix))]) + suffix
 }
 
-// takenNames has the keys of the names that are not free. The value is the last number that was tried behind the name.
+// takenNames maps the chat.Key of each name in use to the last numeric suffix tried for it.
 type takenNames map[string]int
 
 func (t takenNames) has(name string) bool {
@@ -52,7 +52,7 @@ func (t takenNames) has(name string) bool {
 	return taken
 }
 
-// take reports whether the name was free.
+// take reserves name and reports whether it was free.
 func (t takenNames) take(name string) bool {
 	if t.has(name) {
 		return false
@@ -61,7 +61,8 @@ func (t takenNames) take(name string) bool {
 	return true
 }
 
-// takeLike takes the name, or else the first free one of ada-2, ada-3, … or of #ops-slack, #ops-slack-2, …
+// takeSimilar reserves and returns name or, if it is taken, the first free variant: ada-2, ada-3 and so on for
+// accounts, or #ops-slack, #ops-slack-2 and so on for rooms.
 func (t takenNames) takeLike(name string) string {
 	for like := name; ; {
 		if t.take(like) {

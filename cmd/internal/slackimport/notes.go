@@ -10,26 +10,26 @@ import (
 	"parley/core/chat"
 )
 
-// The notes that an import leaves in the cluster say what the last export has said. What differs from them in a later
-// export has changed in Slack, and what differs in the cluster has changed here. They are stored data, so they only
-// gain fields.
+// This file defines the notes that an import stores in the cluster, which record the state of the previous export. They
+// are the base of a three-way merge: where a later export differs from a note, Slack has changed, and where the cluster
+// differs, Parley has. Notes are stored data, so fields may be added but never changed or removed.
 
-// messageNote belongs to one message. A first import leaves it out if the message's date tells all of it.
+// messageNote is the note of one message. A first import omits it if the message's date conveys the same information.
 type messageNote struct {
 	ts          int64
 	part, parts int
 	flags       noteFlags
-	edited      uint32   // as in entry
-	attached    uint32   // the same
-	given       []uint32 // the baseline: the sums of the reactions and the pin that the export had
+	edited      uint32   // see entry.editedAt
+	attached    uint32   // see entry.reactionsSum
+	given       []uint32 // checksums of the export's reactions and pin
 }
 
 type noteFlags uint8
 
 const (
-	noteLate       noteFlags = 1 << iota // an update has brought it, so messages before it may be younger
-	noteStandIn                          // it stands for a root that was missing or erased
-	noteNoBaseline                       // it was imported without notes, and given is only a guess
+	noteLate       noteFlags = 1 << iota // added by an update, so preceding messages may be newer
+	noteStandIn                          // placeholder for a missing or erased thread root
+	noteNoBaseline                       // imported without a note, so the baseline is unknown
 )
 
 func (n *messageNote) encode() string {
@@ -43,7 +43,7 @@ func (n *messageNote) encode() string {
 	return string(b)
 }
 
-// decodeNote gives a ts of 0 if there is no note.
+// decodeNote decodes a message note. The result's ts is 0 if text is empty.
 func decodeNote(text string) messageNote {
 	rest := []byte(text)
 	next := func() uint64 {
@@ -62,10 +62,10 @@ func decodeNote(text string) messageNote {
 	return n
 }
 
-// sumOf returns a checksum that is never 0 or pinSum.
+// checksum returns a CRC-32 of text that is never 0 or pinSum.
 func sumOf(text string) uint32 { return max(crc32.ChecksumIEEE([]byte(text)), pinSum+1) }
 
-// pinSum stands for the pin in a list of the checksums of reactions.
+// pinSum represents the pin in a list of reaction checksums.
 const pinSum = 1
 
 func reactionSum(emoji string, by chat.UID) uint32 {
@@ -84,42 +84,42 @@ func givenIn(reactions []chat.ImportedReaction, pinnedBy chat.UID) (sums []uint3
 	return sums
 }
 
-// workspaceNote has the horizons of exports: see Export.horizon.
+// workspaceNote records the age of imported exports, as values of Export.latestTime.
 type workspaceNote struct {
-	Newest   int64 `json:"newest"`            // of all whose import has begun
-	Followed int64 `json:"followed"`          // of the last that accounts and rooms have followed
-	Unnoted  int64 `json:"unnoted,omitempty"` // the last message that was imported below level 8
+	Newest   int64 `json:"newest"`            // the newest export whose import has started
+	Followed int64 `json:"followed"`          // the last export that accounts and rooms were synced to
+	Unnoted  int64 `json:"unnoted,omitempty"` // the last message imported below feature level 8
 }
 
-// accountNote is missing for an active member.
+// accountNote records an account's state in the previous export. It is omitted for an active member.
 type accountNote struct {
 	Guest       bool `json:"guest,omitempty"`
 	Deactivated bool `json:"deactivated,omitempty"`
-	Suspended   bool `json:"suspended,omitempty"` // by an import
-	// only an older export has it, and its import has not suspended it yet
+	Suspended   bool `json:"suspended,omitempty"` // suspended by an import
+	// ToSuspend means that the account appears only in an older export, whose import hasn't suspended it yet.
 	ToSuspend bool `json:"to_suspend,omitempty"`
 }
 
 type roomNote struct {
-	Unnoted  uint64     `json:"unnoted,omitempty"` // so many messages were imported below level 8
+	Unnoted  uint64     `json:"unnoted,omitempty"` // number of messages imported below feature level 8
 	Members  []chat.UID `json:"members,omitempty"`
-	Removed  []chat.UID `json:"removed,omitempty"` // by an import
+	Removed  []chat.UID `json:"removed,omitempty"` // members removed by an import
 	Name     string     `json:"name,omitempty"`
-	Topic    uint32     `json:"topic,omitempty"` // its sum
+	Topic    uint32     `json:"topic,omitempty"` // checksum of the topic
 	Archived bool       `json:"archived,omitempty"`
-	AutoJoin bool       `json:"auto_join,omitempty"` // an import has set that option
+	AutoJoin bool       `json:"auto_join,omitempty"` // an import has enabled auto-join
 }
 
 func (p *plan) workspaceKey() string          { return "workspace " + p.people.source("") }
 func (p *plan) accountKey(who *person) string { return "account " + p.people.sourceOf(who) }
 func (t *target) key() string                 { return fmt.Sprint("room ", t.id) }
 
-// readNote decodes the note with that key, and reports whether there is one.
+// readNote decodes the note with the given key, and reports whether it exists.
 func (p *plan) readNote(key string, into any) bool {
 	return json.Unmarshal([]byte(p.notes[key]), into) == nil
 }
 
-// writeNote stores a note that has changed. It does nothing in a dry run, in Verify, or below level 8.
+// writeNote stores a note if it has changed. It does nothing in DryRun, in Verify or below feature level 8.
 func (r *run) writeNote(key string, note any) error {
 	text, err := json.Marshal(note)
 	was := r.notes[key]

@@ -7,10 +7,11 @@ import (
 	"parley/core/chat"
 )
 
-// A comparison pairs each stored message with its entry in the first way that works: by the ts in its note, by its
-// date, by its text, or by its order within its millisecond. compare.go explains the terms.
+// This file pairs each stored message with its index entry, using the first method that works: the ts in its note, its
+// date, its text, or its order within its millisecond. compare.go defines the terms.
 
-// take pairs a message with its entry by its note. One without a note waits until all of its millisecond are read.
+// addStored pairs a message that was read back with its entry, using its note. A message without a note is buffered
+// until all messages in its millisecond have been read.
 func (c *comparison) take(read *chat.ImportedMessage) {
 	t := c.t
 	m := newStored(read)
@@ -18,7 +19,7 @@ func (c *comparison) take(read *chat.ImportedMessage) {
 	if isOldestKept {
 		t.compared.expiredMs = m.date()
 	}
-	// A late message ends the wait too. It may be a root, whose stand-in must be paired before it.
+	// A late message also flushes the buffer, because it may be a root whose stand-in must be paired first.
 	endsWait := len(c.sameAge) > 0 && (c.sameAge[0].date() != m.date() || m.isLate())
 	if endsWait {
 		c.pairByDate()
@@ -31,21 +32,22 @@ func (c *comparison) take(read *chat.ImportedMessage) {
 	}
 }
 
-// inferNote fills in what can be known of a message without a note.
+// inferNote reconstructs as much of a missing note as possible.
 func (c *comparison) inferNote(m *stored) {
 	m.note.parts = 1
 	if m.Ordinal <= c.t.note.Unnoted {
 		m.note.flags = noteNoBaseline
 	}
-	if m.cameDeleted() && m.date() < c.first/1e6 { // it is older than its export's first record
+	if m.cameDeleted() && m.date() < c.first/1e6 { // older than the first record of its export
 		m.note.flags |= noteStandIn
 	}
-	if m.Edited && !m.isRevised() { // its export had all edits from before its last message
+	// Its export included every edit made before the export's last message.
+	if m.Edited && !m.isRevised() {
 		m.note.edited = max(uint32(c.workspace.Unnoted/1e9), undatedEdit+1)
 	}
 }
 
-// pair settles entry i if its message agrees with it. Otherwise it keeps the message for examine.
+// pair settles entry i if m is up to date. Otherwise it keeps m for compareWithRecord.
 func (c *comparison) pair(i int, m *stored) {
 	e := &c.t.entries[i]
 	if e.presence == settled {
@@ -63,7 +65,8 @@ func (c *comparison) isPaired(i int) bool {
 	return c.t.entries[i].presence == settled || slices.ContainsFunc(c.parts[i], (*stored).isFirstPart)
 }
 
-// pairByDate pairs the waiting message with its entry if only one fits. Otherwise it leaves the messages to pairUnsure.
+// pairByDate flushes the buffered messages. It pairs a single message with a single matching entry, and leaves other
+// cases to pairUnresolved.
 func (c *comparison) pairByDate() {
 	if len(c.sameAge) == 0 {
 		return
@@ -84,7 +87,7 @@ func (c *comparison) pairByDate() {
 	c.sameAge = c.sameAge[:0]
 }
 
-// entriesAt returns the indexes of the entries to which the first import may have given this date.
+// entriesAt returns the indexes of the entries that the first import may have stored with this date.
 func (c *comparison) entriesAt(date int64) (list []int) {
 	entries := c.t.entries
 	i, _ := slices.BinarySearchFunc(entries, date*1e6, compareTS)
@@ -102,19 +105,20 @@ func (c *comparison) entriesAt(date int64) (list []int) {
 	return list
 }
 
-// mayBeBy reports whether the entry's author may have written the message.
+// authorMayMatch reports whether m could have been written by the entry's author.
 func (c *comparison) mayBeBy(e *entry, m *stored) bool {
-	if e.author == nobody || m.cameDeleted() { // one side does not know the author
+	if e.author == nobody || m.cameDeleted() { // the author is unknown on one side
 		return true
 	}
 	who := c.people.all[e.author]
 	author := m.author()
-	// A label fits everybody, because an app may have got another name, and a huddle its starter.
+	// A label (an author name without an account) matches any author, because an app may have been renamed, or a huddle
+	// reattributed to the user who started it.
 	return author == who.uid || author == who.former || c.labels[author]
 }
 
-// pairUnsure pairs the messages that their dates do not tell apart. Those with a unique text go first, so that an
-// entry that is paired by order cannot take one of them.
+// pairUnresolved pairs the messages that can't be identified by date. Those with a unique text are paired first, so
+// that an entry paired by order can't claim one of them.
 func (c *comparison) pairUnsure() error {
 	var entries []int
 	for date := range c.unsure {
@@ -136,8 +140,8 @@ func (c *comparison) pairUnsure() error {
 	return nil
 }
 
-// pairByText gives entry i the first unsure message with its text, or else the first by its author.
-// With onlyCertain, exactly one message must have the text.
+// pairByText pairs entry i with the first unresolved message that has its text, or else with the first one by its
+// author. If onlyCertain is set, it pairs only when exactly one message has the text.
 func (c *comparison) pairByText(i int, want *converted, onlyCertain bool) {
 	e := &c.t.entries[i]
 	messages := c.unsure[want.Date]
@@ -166,14 +170,15 @@ func (c *comparison) pairByText(i int, want *converted, onlyCertain bool) {
 	c.unsure[want.Date] = slices.Delete(messages, from, to)
 }
 
-// findText returns the index of the first unsure message of the entry's date that has its text, or -1.
+// findText returns the index of the first unresolved message with the entry's date and text, or -1, and whether it is
+// the only one.
 func (c *comparison) findText(e *entry, want *converted, unpairedEntries int) (index int, unique bool) {
 	messages := c.unsure[want.Date]
 	text := textIn(want.parts[0].text)
 	noneDeleted := len(messages) <= unpairedEntries
 	anyRevised := slices.ContainsFunc(messages, (*stored).isRevised)
 	hasText := func(m *stored) bool {
-		// An edit may have given one message the text of another, but only a deletion disturbs their order.
+		// An edit can give one message the text of another, whereas only a deletion disturbs their order.
 		orderIsSafer := noneDeleted && (anyRevised || c.isNewerEdit(e, m))
 		textUnknown := m.isRevised() || (e.is(isMissing) && !m.Basis.Unsent)
 		return c.mayBeBy(e, m) && !textUnknown && !orderIsSafer && sameText(textIn(m.Body), text)
@@ -182,11 +187,11 @@ func (c *comparison) findText(e *entry, want *converted, unpairedEntries int) (i
 	return index, index >= 0 && !slices.ContainsFunc(messages[index+1:], hasText)
 }
 
-// numberParts numbers the messages that continue the first one, and returns how many parts that makes.
+// numberParts assigns part numbers to the messages that continue messages[0], and returns the total number of parts.
 func (c *comparison) numberParts(messages []*stored, wanted int, foundText bool) int {
 	n := 1
 	for ; n < len(messages) && messages[n].follows(messages[n-1]); n++ {
-		mayHaveBeenLonger := !foundText && c.mayGoOn(messages[n-1]) // before an edit in Slack
+		mayHaveBeenLonger := !foundText && c.mayGoOn(messages[n-1]) // before it was edited in Slack
 		if n >= wanted && !mayHaveBeenLonger {
 			break
 		}
@@ -195,16 +200,16 @@ func (c *comparison) numberParts(messages []*stored, wanted int, foundText bool)
 	return n
 }
 
-// follows reports whether m comes right after a message of the same author.
+// follows reports whether m immediately follows before and has the same author.
 func (m *stored) follows(before *stored) bool {
 	return m.Ordinal == before.Ordinal+1 && m.author() == before.author()
 }
 
-// mayGoOn reports whether m is long enough to have a further part.
+// mayHaveNextPart reports whether m is long enough to have been split from a following part.
 func (c *comparison) mayGoOn(m *stored) bool { return len(m.Body) >= c.site.MaxBody/2 }
 
-// outnumber reports whether the first message's author has more of these messages than of these entries.
-// Then Slack has deleted one of them.
+// hasSurplusMessages reports whether the author of messages[0] has more of these stored messages than entries, which
+// means that one was deleted in Slack.
 func (c *comparison) outnumber(messages []*stored, entries []int) bool {
 	first := messages[0]
 	inCluster := 1
@@ -224,8 +229,9 @@ func (c *comparison) outnumber(messages []*stored, entries []int) bool {
 	return inCluster > inExport
 }
 
-// markSpare marks all messages by the first one's author. If one is revised, any of that author's entries may have
-// its earlier text, which must not come back. So all of them count as revised: see withhold.
+// markAmbiguous marks all messages by the author of messages[0] as ambiguous. If one was revised in Parley, any of that
+// author's entries may hold its original text, which must not reappear. All of them therefore count as revised; see
+// findWithheld.
 func (c *comparison) markSpare(messages []*stored, entries []int) {
 	first := messages[0]
 	anyRevised := false

@@ -12,43 +12,44 @@ import (
 	"parley/core/chat"
 )
 
-// person is a user of the export, or an author that users.json lacks.
+// person is a user from users.json, or an author who is missing from that file.
 type person struct {
 	id     string
-	wanted string // the name in the export; empty while only the id is known
-	listed bool   // in users.json
+	wanted string // empty while only the ID is known
+	listed bool   // appears in users.json
 	role   chat.ImportRole
 
 	team, displayName, title, email string
 	admin, suspended, foreign       bool
 
-	// The plan sets these. It also gives role what the account is here.
-	listedRole chat.ImportRole // in the export
+	// The plan sets the following fields. It also changes role to the account's role in Parley.
+	listedRole chat.ImportRole
 	name       string
 	uid        chat.UID
-	existing   bool // the operator has matched an account
-	made       bool // by an earlier run
-	unclaimed  bool // the account waits for its person
+	existing   bool // the operator matched this user to an existing account
+	made       bool // an earlier run imported this user
+	unclaimed  bool // the account needs an invite
 	erased     bool
-	namesake   string // an account of that name exists, and may be this person's
+	namesake   string // an existing account with the same name, possibly this user's
 
-	// As in chat.ImportedAccount.
+	// These fields mirror those of chat.ImportedAccount.
 	mayRematch bool
 	former     chat.UID
 	formerName string
 }
 
-// nobody is the author of what the system wrote, and of roots that are deleted or missing.
+// noAuthor is the author index of system messages and of deleted or missing thread roots.
 const nobody = -1
 
-// people are those of users.json in its order, and then the others as the first pass meets them.
+// people indexes the export's users: those of users.json in order, followed by others in the order that the first pass
+// finds them.
 type people struct {
 	team    string
-	updated int64 // the last change of a profile, in nanoseconds
+	updated int64 // Unix nanoseconds
 	all     []*person
 	byID    map[string]int32
 	byBotID map[string]int32
-	apps    map[string]string // names of bots by their ids, as notices tell them
+	apps    map[string]string // by bot ID, from bot_add notices
 }
 
 func readPeople(list *slackarchive.File) (*people, error) {
@@ -73,7 +74,8 @@ func readPeople(list *slackarchive.File) (*people, error) {
 			p.byBotID[string(u.Profile.Is.BotID)] = i
 		}
 	})
-	// a shared channel's people are no members of this workspace, and must not read its other channels
+	// Users from shared channels belong to other workspaces, and must not be able to read this workspace's other
+	// channels.
 	for _, who := range p.all {
 		if who.role == chat.AsMember && who.team != "" && who.team != p.team {
 			who.role = chat.AsGuest
@@ -83,8 +85,8 @@ func readPeople(list *slackarchive.File) (*people, error) {
 	return p, err
 }
 
-// vote is a user's weight in finding the export's own workspace. Those of shared channels may outnumber its people, but
-// do not run it.
+// workspaceVoteWeight returns a user's weight in the vote that determines the export's own workspace. Users from shared
+// channels may outnumber its members, so owners and admins count for far more.
 func vote(u *slackarchive.User) int64 {
 	switch {
 	case bool(u.PrimaryOwner):
@@ -135,7 +137,7 @@ func (p *people) add(new *person) int32 {
 	return p.byID[new.id]
 }
 
-// find gives the person with an id, or nil.
+// find returns the user with the given ID, or nil.
 func (p *people) find(id slackarchive.String) *person {
 	if i, known := p.byID[string(id)]; known && i != nobody {
 		return p.all[i]
@@ -143,8 +145,8 @@ func (p *people) find(id slackarchive.String) *person {
 	return nil
 }
 
-// meet finds the person with an id, or adds one who cannot sign in. The profile in their message, if there is one,
-// gives a name.
+// findOrAdd returns the index of the user with the given ID, adding an unknown user as one who can't sign in. If the
+// user has no name yet and m is not nil, the name is taken from the profile in m.
 func (p *people) meet(id slackarchive.String, m *slackarchive.Message) int32 {
 	i, known := p.byID[string(id)]
 	switch {
@@ -172,7 +174,7 @@ func (p *people) authorOf(m *slackarchive.Message) int32 {
 		}
 	}
 	id := cmp.Or(m.User, m.Comment.Is.User, m.File.Is.User)
-	if huddle := &m.Room.Is; m.Room.Present && (id == slackbot || id == "") { // Slack files it under Slackbot
+	if huddle := &m.Room.Is; m.Room.Present && (id == slackbot || id == "") { // Slack attributes huddles to Slackbot
 		id = cmp.Or(huddle.Creator, cmp.Or(huddle.People...), id)
 	}
 	if id == "" && m.BotID == "" && m.Username == "" && len(m.Files) > 0 {
@@ -188,14 +190,14 @@ func (p *people) authorOf(m *slackarchive.Message) int32 {
 	case m.BotID == "" && name == "":
 		return p.meet("unknown", nil)
 	}
-	label := string(m.BotID) + "/" + name // one program may write under many names
+	label := string(m.BotID) + "/" + name // one bot can post under many names
 	if i, known := p.byID[label]; known {
 		return i
 	}
 	return p.add(&person{id: label, wanted: name, displayName: name, role: chat.AsLabel})
 }
 
-// nameUnknown names those of whom the export has only an id.
+// assignFallbackNames names the users for whom the export has only an ID.
 func (p *people) nameUnknown() {
 	for _, who := range p.all {
 		if who.wanted == "" && who.role == chat.AsLabel {
@@ -205,7 +207,8 @@ func (p *people) nameUnknown() {
 	}
 }
 
-// source is what the cluster remembers an account or a conversation by. Ids are unique only within a workspace.
+// sourceKey returns the key under which the cluster records an imported account or conversation. It includes the
+// workspace, because Slack IDs are unique only within one.
 func (p *people) source(id string) string {
 	source := cmp.Or(p.team, "slack") + "/" + id
 	if len(source) > maxSource || strings.ContainsFunc(source, func(r rune) bool { return r < ' ' || r > '~' }) {
@@ -214,9 +217,10 @@ func (p *people) source(id string) string {
 	return source
 }
 
-const maxSource = 200 // bytes
+const maxSource = 200
 
-// sourceOf adds the name where an export does not tell its workspace, or two such exports would mix up their people.
+// userSourceKey returns a user's source key. If the export has no workspace ID, the key includes the user's name, so
+// that users from two such exports aren't confused.
 func (p *people) sourceOf(who *person) string {
 	if p.team == "" && who.listed {
 		return p.source(who.id + "/" + who.wanted)

@@ -14,48 +14,49 @@ import (
 	"parley/realnet/slack"
 )
 
-// plan says what each person and conversation becomes. Making it changes nothing in the cluster.
+// plan maps each user and conversation in the export to an account or conversation in the cluster. Computing it doesn't
+// change the cluster.
 //
-// Names are given in two rounds: first those that are free as they are, then the others in the export's order. An
-// account or a room of an earlier run has the name that this gave it. So the names of the rest come out the same,
-// however many are made already.
+// Names are assigned in two rounds: first the names that are valid and free, and then the rest in export order.
+// Accounts and rooms from an earlier run keep the names that it assigned, so the remaining names come out the same no
+// matter where that run stopped.
 type plan struct {
 	*Export
 	site        chat.ImportSite
 	targets     []*target
 	roomNames   takenNames
 	names       slack.Names
-	resumed     bool // an earlier run has begun a conversation, so it has made all accounts
-	withDeleted bool // as in Options
+	resumed     bool // an earlier run began a conversation, so it created all accounts
+	withDeleted bool // Options.WithDeletedRooms
 
-	// These index the site.
-	earlier        map[string]int // conversations, by source
+	// The following maps index site.
+	earlier        map[string]int // index into site.Conversations
 	notes          map[string]string
 	living         map[chat.UID]chat.Account
 	erased, labels map[chat.UID]bool
-	rematched      map[chat.UID]chat.UID // by former account
+	rematched      map[chat.UID]chat.UID // former account -> its replacement
 
-	// How the export relates to earlier ones: see relate.
+	// The following fields describe how the export relates to earlier ones, and are set by classifyExport.
 	workspace    workspaceNote
 	older, newer bool
-	unnoted      bool // they were imported below level 8
-	foreign      bool // the cluster's first import was of another workspace
+	unnoted      bool // earlier exports were imported below feature level 8
+	foreign      bool // the cluster's first import came from another workspace
 }
 
-// target is a conversation in the cluster. A conversation of the export can have several: see addTargets and
-// continueTargets.
+// target is a destination conversation in the cluster. One exported conversation can have several: see addLegacyTargets
+// and addIncrementalTargets.
 type target struct {
 	from    *conversation
 	source  string
 	entries []entry
-	first   int64                     // the ts of its first record. A missing root may be much older than the export
-	earlier chat.ImportedConversation // zero if it is new
-	later   bool                      // it has what an earlier target of the conversation lacks
+	first   int64                     // ts of the first record; a missing root may be much older
+	earlier chat.ImportedConversation // state from earlier runs; zero if the target is new
+	later   bool                      // holds messages that the conversation's main target can't take
 
-	kind     kind // here
+	kind     kind // kind in Parley
 	name     string
-	wanted   string // the name that it would have, if that were free
-	whyRoom  string // why a direct or group conversation becomes a private room
+	wanted   string // the room name to use if it is free
+	whyRoom  string // why a DM or group DM becomes a private room
 	members  []*person
 	archived bool
 	id       chat.ConversationID
@@ -63,36 +64,37 @@ type target struct {
 	now      chat.ImportedState
 	note     roomNote
 	restored restoreNote
-	noted    bool           // the cluster had that note
-	replaces []*target      // see hasFormer
-	withheld map[int64]bool // by ts: see withhold
+	noted    bool           // note was read from the cluster
+	replaces []*target      // see includesReplacedAccount
+	withheld map[int64]bool // by ts; see findWithheld
 
-	continued bool                        // its messages are steps of an update
-	compared  *compared                   // nil: not yet
+	continued bool                        // messages are sent as steps of a chat.UpdateImport
+	compared  *compared                   // nil before the first comparison
 	roots     map[uint64]chat.ImportBasis // by ordinal
-	messages  uint64                      // the last ordinal that is given
+	messages  uint64
 	tally     tally
 }
 
-// tally is what the report tells of a target. Each comparison counts anew.
+// targetStats holds a target's counts for the report. Each comparison resets them.
 type tally struct {
 	messages, split, lostReactions int
 	files                          Files
 	leftOut                        []*file
 	hiddenFiles                    int
 
-	revised     []int64 // the ts of messages that were edited here
-	editedTwice int     // here and in Slack
-	otherTexts  int     // although nobody has edited them
-	outdated    int     // messages that lack an edit, a reaction or a pin
-	spare       int     // those of them that no import can amend
-	doubted     int     // see merge.admitOrDoubt
-	lateRoots   int     // that came after their stand-ins
+	revised     []int64 // ts of each message edited in Parley
+	editedTwice int     // messages edited in both Parley and Slack
+	otherTexts  int     // texts that differ without any recorded edit
+	outdated    int     // messages missing an edit, reaction or pin
+	spare       int     // outdated messages that no import can amend
+	doubted     int     // see reactionMerge.shouldAdd
+	lateRoots   int     // roots imported after their stand-ins
 
-	guessedRoots int // see stored.guessed
+	guessedRoots int // see storedMessage.guessed
 }
 
-// provisionalUID is the first of the uids that the plan gives to accounts that are not made yet. No log is as long.
+// provisionalUID is the first temporary UID that the plan assigns to accounts not yet created. Real UIDs are log
+// indexes and never get this high.
 const provisionalUID = chat.UID(1) << 62
 
 func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
@@ -148,7 +150,7 @@ func (p *plan) takeSite(site chat.ImportSite) {
 	}
 }
 
-// planAccounts gives each person an account: that of an earlier import, the one that a match names, or a new one.
+// planAccounts assigns each user an account: one from an earlier import, the one that a match names, or a new one.
 func (p *plan) planAccounts(matches []Match) error {
 	p.findEarlierAccounts()
 	living := map[string]chat.Account{}
@@ -170,7 +172,7 @@ func (p *plan) planAccounts(matches []Match) error {
 	return nil
 }
 
-// findEarlierAccounts gives people the accounts that earlier imports have given them. The others get provisional uids.
+// findEarlierAccounts assigns users the accounts from earlier imports. All other users get provisional UIDs.
 func (p *plan) findEarlierAccounts() {
 	earlier := map[string]chat.ImportedAccount{}
 	for _, a := range p.site.Accounts {
@@ -193,7 +195,7 @@ func (p *plan) findEarlierAccounts() {
 	}
 }
 
-// giveFreeNames is the first round of naming accounts: see plan. It returns the names that are taken after it.
+// assignFreeNames is the first round of naming accounts (see plan). It returns the names in use afterwards.
 func (p *plan) giveFreeNames() takenNames {
 	taken := takenNames{}
 	for _, a := range p.site.Living {
@@ -206,8 +208,8 @@ func (p *plan) giveFreeNames() takenNames {
 		switch {
 		case who.name != "": // from an earlier import or a match
 		case who.role == chat.AsDeleted && p.userGroupCalled(accountName(who)) != 0:
-			// texts that name the person would name the group
-		case !who.role.Lives(): // only living accounts need unique names
+			// Leave this to the second round, or mentions of the user would resolve to the group.
+		case !who.role.Lives(): // deleted accounts don't need unique names
 			who.name = accountName(who)
 		case chat.ValidName(who.wanted):
 			wasFree := taken.take(who.wanted)
@@ -219,7 +221,7 @@ func (p *plan) giveFreeNames() takenNames {
 	return taken
 }
 
-// giveSimilarNames is the second round, for those whose names are taken or invalid. living is indexed by chat.Key.
+// assignSimilarNames is the second round, for users whose names are taken or invalid. living is indexed by chat.Key.
 func (p *plan) giveSimilarNames(taken takenNames, living map[string]chat.Account) {
 	for _, who := range p.people.all {
 		if who.name != "" {
@@ -273,8 +275,8 @@ func roleOf(a chat.Account) chat.ImportRole {
 	return chat.AsMember
 }
 
-// A mark has the ts of its message, and that of the conversation's first. So the last mark tells which
-// span of time the cluster has.
+// encodeMark returns the mark sent with each imported message: its ts and that of the conversation's first message. A
+// conversation's last mark therefore gives the ts range that the cluster has.
 func markOf(first, ts int64) string { return formatTS(ts) + " " + formatTS(first) }
 
 func spanOf(mark string) (first, last int64) {
@@ -282,8 +284,8 @@ func spanOf(mark string) (first, last int64) {
 	return slackarchive.String(since).Time(), slackarchive.String(ts).Time()
 }
 
-// addTargets has the rules below level 8. It gives each finished import of a conversation its span of the messages. The
-// rest goes to the next target.
+// addLegacyTargets plans a conversation below feature level 8, where a finished import can't be extended. Each finished
+// target takes the messages in its ts range, and the rest go to the next target.
 func (p *plan) addTargets(c *conversation) error {
 	rest := c.entries
 	c.entries = nil
@@ -315,11 +317,13 @@ func (p *plan) addTargets(c *conversation) error {
 	return nil
 }
 
-// continues says whether the messages fit what an earlier run has imported, from first to last.
+// matchesEarlierImport reports whether the target's entries are consistent with an earlier run that imported the ts
+// range from first to last.
 func (t *target) continues(first, last int64, records int) bool {
 	_, hasLast := slices.BinarySearchFunc(t.entries, last, compareTS)
 	hasFirst := t.first == first
-	if t.earlier.Done { // Slack may have lost old messages since, or people have deleted some
+	// Since then, Slack may have dropped old messages, or users may have deleted some.
+	if t.earlier.Done {
 		return records == 0 || ((hasFirst || hasLast) && uint64(records) <= t.earlier.Messages)
 	}
 	return t.earlier.Messages == 0 || (hasFirst && hasLast)
@@ -331,7 +335,8 @@ func (t *target) differs() error {
 	)
 }
 
-// conflict refuses to go on with what an earlier import has left. The format gets the conversation's title.
+// conflictError returns the error for a conversation that conflicts with an earlier import. format receives the
+// conversation's title.
 func (t *target) conflict(format string) error {
 	hint := "give the export that was imported before, or use a new cluster"
 	if name, isRoom := strings.CutPrefix(t.earlier.Name, "#"); isRoom {
@@ -345,7 +350,7 @@ func (t *target) conflict(format string) error {
 	return refusal(hint, format, t.from.title())
 }
 
-// title names a conversation as the export does.
+// title describes the conversation for messages to the operator, using its name or ID in the export.
 func (c *conversation) title() string {
 	if c.kind > group {
 		return fmt.Sprintf("the channel %q", c.wantedName())
@@ -359,7 +364,8 @@ func (c *conversation) wantedName() string {
 	return norm.NFC.String(strings.TrimPrefix(string(cmp.Or(c.record.Parley.Is.Name, c.record.Name, c.record.ID)), "#"))
 }
 
-// planKinds finds the direct and group conversations that must become rooms.
+// planKinds sets each target's kind and members, and turns DMs and group DMs that Parley can't represent into private
+// rooms.
 func (p *plan) planKinds() {
 	taken := map[string]bool{}
 	for _, pair := range p.site.Pairs {
@@ -397,8 +403,8 @@ func (p *plan) planKinds() {
 
 const haveOne = "these people have one already"
 
-// membersOf leaves out programs without an account, which can be members of nothing. Without a list, the members are
-// the authors who have not left since.
+// membersOf returns a target's members. It omits labels (bots without an account), which can't be members, and reports
+// whether there were any. If the export has no member list, the members are the authors who haven't left since posting.
 func (p *plan) membersOf(t *target) (members []*person, hasLabel bool) {
 	seen := map[chat.UID]bool{}
 	add := func(who *person) {
@@ -428,7 +434,7 @@ func (p *plan) membersOf(t *target) (members []*person, hasLabel bool) {
 	return members, hasLabel
 }
 
-// misfit says why the export's direct or group conversation cannot be one here, if it cannot.
+// whyNotDM returns the reason why an exported DM or group DM can't be one in Parley, or "".
 func (p *plan) misfit(t *target, hasLabel bool) string {
 	keys := takenNames{}
 	outside := func(e entry) bool {
@@ -463,7 +469,8 @@ func (p *plan) planNames() {
 	for _, name := range p.site.RoomNames {
 		p.roomNames.take(name)
 	}
-	// New accounts join #general, so only a public room may have that name. An empty one gives way.
+	// New accounts join #general, so only a public room may have that name. An existing #general is replaced if it is
+	// empty.
 	generalIsFree := p.site.EmptyGeneral || !p.roomNames.has(chat.General)
 	p.roomNames.take(chat.General)
 	for _, t := range p.targets {
@@ -472,7 +479,7 @@ func (p *plan) planNames() {
 			t.name = t.earlier.Name
 			if !t.sharesName() {
 				generalIsFree = generalIsFree && chat.Key(t.name) != chat.General
-				p.roomNames.take(t.name) // the cluster does not list it if it is archived
+				p.roomNames.take(t.name) // the site doesn't list archived rooms' names
 			}
 		}
 	}
@@ -496,7 +503,7 @@ func (p *plan) planNames() {
 	}
 }
 
-// namesInTexts tells what mentions and links to channels become.
+// mentionNames returns the functions that resolve user, channel and group mentions to Parley names.
 func (p *plan) namesInTexts() slack.Names {
 	rooms := map[string]string{}
 	for _, t := range p.targets {
@@ -514,17 +521,18 @@ func (p *plan) namesInTexts() slack.Names {
 	}}
 }
 
-// wantsOwnName says that it is a channel whose name is allowed as it is.
+// wantsOwnName reports whether t is the main target of a channel whose name is valid in Parley without changes.
 func (t *target) wantsOwnName() bool {
 	return t.from.kind > group && !t.later && strings.EqualFold(t.wanted[1:], t.from.wantedName())
 }
 
-// sharesName is for an archived room of Parley, which may have the name of another room.
+// mayShareName reports whether t is an archived room from a Parley export, which may have the same name as another
+// room.
 func (t *target) sharesName() bool {
 	return t.archived && t.from.record.Parley.Present && t.wantsOwnName()
 }
 
-// wantedName is the name that it would have as a room.
+// wantedName returns the preferred room name for t.
 func (t *target) wantedName() string {
 	switch t.from.kind {
 	case direct:
@@ -551,11 +559,11 @@ func (t *target) shownName() string {
 	return t.memberNames(",")
 }
 
-// topicOf has both of Slack's lines about a channel. whole is longer if it had to be cut.
+// topicOf joins a channel's Slack topic and purpose. topic is truncated to Parley's limit, and whole is the full text.
 func (p *plan) topicOf(t *target) (topic, whole string) {
 	r := t.from.record
 	switch {
-	case t.from.kind <= group: // Slack's own words: "Group messaging with: …"
+	case t.from.kind <= group: // ignore Slack's generated "Group messaging with: …"
 	case r.Parley.Present:
 		whole = strings.ReplaceAll(string(r.Parley.Is.Topic), "\x00", "")
 	default:
@@ -583,7 +591,7 @@ func (p *plan) ownersOf(t *target) (owners []chat.UID) {
 			owners = append(owners, who.uid)
 		}
 	}
-	if t.from.kind <= group { // nobody was above the others there
+	if t.from.kind <= group { // all members of a DM are equal, so all become owners
 		return uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool {
 			return who.role != chat.AsMember
 		}))

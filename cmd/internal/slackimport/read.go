@@ -24,7 +24,7 @@ import (
 	"parley/realnet/slack"
 )
 
-// Export is an export that has been checked. It can be imported once.
+// Export is a validated and indexed export. It can be imported only once.
 type Export struct {
 	archive       *slackarchive.Archive
 	days          []*slackarchive.File
@@ -32,25 +32,26 @@ type Export struct {
 	conversations []*conversation
 	userGroups    []*slackarchive.UserGroup
 	report        Report
-	// the latest time that it mentions, in nanoseconds, apart from future ones. No export tells when it was made
+	// latestTime is the latest time in the export, in Unix nanoseconds, ignoring future times. It approximates the
+	// export's age, because exports don't record when they were created.
 	horizon      int64
-	samples      []*file  // see tryLinks
-	unread       []string // what it has beside messages, for Report.Lost
-	blankRecords int      // among those without a ts
+	samples      []*file  // see checkDownloadToken
+	unread       []string // content other than messages that is lost, for Report.Lost
+	blankRecords int      // empty records among those without a ts
 }
 
-// conversation is one of the export.
+// exportedConversation is a conversation in the export, with the index of its messages.
 type conversation struct {
 	record   *slackarchive.Conversation
 	id       string
 	kind     kind
 	days     []*slackarchive.File
-	entries  []entry                       // by ts, which is unique
+	entries  []entry                       // sorted by ts, which is unique
 	edits    []entry                       // see indexEdit
-	leftAt   map[string]int64              // when each person has last left it; only if it has no list of members
-	joinedAt map[string]int64              // the same for joins, in any conversation
-	pins     map[int64]slackarchive.String // who pinned which ts, as its list tells
-	redated  map[int64][]int64             // the ts of messages whose dates are others, by date
+	leftAt   map[string]int64              // each user's last leave time; nil if there is a member list
+	joinedAt map[string]int64              // each user's last join time
+	pins     map[int64]slackarchive.String // who pinned each ts, from the conversation's record
+	redated  map[int64][]int64             // date -> ts of messages whose date differs from their ts
 }
 
 type kind uint8
@@ -62,17 +63,17 @@ const (
 	public
 )
 
-// entry stands for a message between the passes. There are millions, so it is small and has no pointer.
+// entry indexes one message between the two passes. There can be millions, so it is small and contains no pointers.
 type entry struct {
-	ts, thread int64 // in nanoseconds; thread is the ts of its root, or 0
+	ts, thread int64 // Unix nanoseconds; threadTS is the root's ts, or 0
 	offset     int64
 	size       int32
-	day        int32  // in Export.days
-	author     int32  // in people.all, or nobody
-	seq        uint32 // the ordinal of its first part, once that is known
-	edited     uint32 // when, in seconds, or undatedEdit; 0: never
-	attached   uint32 // a sum of its reactions and its pin; 0: it has none
-	sum        uint32 // of its text here, if that is known without its record; else 0
+	day        int32  // index into Export.days
+	author     int32  // index into people.all, or noAuthor
+	seq        uint32 // ordinal of the first part, once known
+	edited     uint32 // Unix seconds, undatedEdit, or 0 if never edited
+	attached   uint32 // checksum of the reactions and pin; 0 if there are none
+	sum        uint32 // checksum of the converted text; 0 if that needs the record
 	flags      entryFlags
 	presence   presence
 }
@@ -83,17 +84,17 @@ type entryFlags uint16
 
 const (
 	isEdited    entryFlags = 1 << iota
-	isTombstone            // Slack has deleted it
-	isMissing              // it has no record, and only replies or edits name it
+	isTombstone            // deleted in Slack
+	isMissing              // has no record; only replies or edits refer to it
 	isNotice
 	opensThread
 	endsThread
-	needsRecord   // the report counts something of it, such as files
-	sharesDate    // with another one, to the millisecond
-	needsStandIn  // it is erased here, and has new replies
-	hasStandIn    // the cluster has it only as a deleted message
-	isNew         // this run has brought it
-	hasEditRecord // with isMissing: day and offset locate the record of its last edit
+	needsRecord   // the record must be read for the report, e.g. to count attachments
+	sharesDate    // another entry is in the same millisecond
+	needsStandIn  // erased in Parley, but has new replies
+	hasStandIn    // stored only as a deleted placeholder
+	isNew         // imported by this run
+	hasEditRecord // with isMissing: dayIndex and offset locate its last edit record
 )
 
 func (e *entry) is(f entryFlags) bool { return e.flags&f != 0 }
@@ -111,7 +112,7 @@ func (e *entry) place() slackarchive.Place { return slackarchive.Place{Offset: e
 
 func compareTS(e entry, ts int64) int { return cmp.Compare(e.ts, ts) }
 
-// skippedSubtypes are the records that are no messages, with their reasons.
+// skippedSubtypes maps the record subtypes that aren't messages to the reason reported for skipping them.
 var skippedSubtypes = map[slackarchive.String]Reason{
 	"channel_join": joined, "group_join": joined, "channel_leave": left, "group_leave": left,
 	"channel_topic": topicSet, "group_topic": topicSet, "channel_purpose": topicSet, "group_purpose": topicSet,
@@ -121,7 +122,8 @@ var skippedSubtypes = map[slackarchive.String]Reason{
 	"message_changed": changeNotice, "message_deleted": changeNotice, "message_replied": changeNotice,
 }
 
-// Read checks all that an import will read. Its errors about the export are *slackarchive.Error.
+// Read validates and indexes everything that an import will read. Problems with the export are returned as
+// *slackarchive.Error.
 func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 	x := &Export{archive: archive, report: newReport()}
 	var err error
@@ -141,7 +143,7 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 	defer progress.From(ctx).Start("checking the export", total, progress.Bytes)()
 	days, stop := decodeDays(ctx, x.days)
 	defer stop()
-	shared := map[string]bool{} // the ids of files in messages
+	shared := map[string]bool{} // IDs of the attachments that messages refer to
 	next := int32(0)
 	x.horizon = x.people.updated
 	for _, c := range x.conversations {
@@ -158,7 +160,8 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 		}
 		x.sort(c)
 		c.sortEdits()
-		if c.kind <= group && len(c.entries) > 0 { // these need their members, even those whom users.json lacks
+		// DMs and group DMs need all their members, even those missing from users.json.
+		if c.kind <= group && len(c.entries) > 0 {
 			for _, id := range append(slices.Clip(c.record.Members), c.record.User) {
 				x.people.meet(id, nil)
 			}
@@ -172,7 +175,7 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 	return x, nil
 }
 
-// decodeAll calls each for the records of a list, unless they hold nothing.
+// decodeAll calls each for every non-blank record of a list file.
 func decodeAll[T slackarchive.User | slackarchive.UserGroup | slackarchive.Conversation | slackarchive.Shared](
 	list *slackarchive.File, each func(*T),
 ) error {
@@ -193,7 +196,7 @@ func decodeAll[T slackarchive.User | slackarchive.UserGroup | slackarchive.Conve
 
 // readLists finds the export's conversations, and the day files of each.
 func (x *Export) readLists() error {
-	// The private lists come first: what two lists claim must not become public.
+	// Read the private lists first, so that a conversation that appears in two lists doesn't become public.
 	lists := []string{
 		direct:  slackarchive.Directs,
 		group:   slackarchive.Multiple,
@@ -220,7 +223,8 @@ func (x *Export) readLists() error {
 	return nil
 }
 
-// addListed adds a list's record, unless known has it already. Records with one id and two names count as two.
+// addListed adds the conversation for a list record, unless it is already in known. Records with the same ID but
+// different names are treated as separate conversations.
 func (x *Export) addListed(r *slackarchive.Conversation, listed kind, known map[string]*slackarchive.Conversation) {
 	id := string(cmp.Or(r.ID, r.Name))
 	first := known[id]
@@ -234,7 +238,7 @@ func (x *Export) addListed(r *slackarchive.Conversation, listed kind, known map[
 	}
 }
 
-// takeFolders gives each conversation that has no folder yet the one with its name, or else with its id.
+// takeFolders assigns each conversation without a folder the one that matches its name, or else its ID.
 func (x *Export) takeFolders(exact bool) error {
 	var without []string
 	for _, c := range x.conversations {
@@ -316,7 +320,7 @@ func (x *Export) readDay(
 	return day.err
 }
 
-// skips counts a record, and says whether it is no message.
+// countAndSkip counts a record and reports whether it should be skipped because it isn't a message.
 func (x *Export) skips(c *conversation, m decoded) bool {
 	reason := skipReason(m.Message)
 	ts := m.TS.Time()
@@ -337,7 +341,8 @@ func (x *Export) skips(c *conversation, m decoded) bool {
 	return true
 }
 
-// summarize gives an entry what a comparison needs, so that most records are not read again.
+// summarize stores the checksums and flags that a comparison needs in the entry, so that most records don't have to be
+// read again.
 func (c *conversation) summarize(e *entry, m *slackarchive.Message) {
 	if e.is(isEdited) {
 		e.setEdited(m.Edited.Time)
@@ -348,7 +353,7 @@ func (c *conversation) summarize(e *entry, m *slackarchive.Message) {
 	reactions := 0
 	for _, r := range m.Reactions {
 		for _, id := range r.Is.Users {
-			// twice, or the sums of swapped reactions could add up alike
+			// Hash twice, because CRCs are linear and swapped reactions could otherwise have the same total.
 			e.attached += sumOf(fmt.Sprint(sumOf(string(r.Is.Name + " " + id))))
 		}
 		reactions += len(r.Is.Users)
@@ -384,7 +389,7 @@ func (x *Export) entryOf(m *slackarchive.Message) entry {
 	if e.thread >= e.ts {
 		e.thread = 0
 	}
-	if m.Subtype == "tombstone" && !m.Parley.Is.Deleted { // its user is Slackbot
+	if m.Subtype == "tombstone" && !m.Parley.Is.Deleted { // Slack attributes tombstones to Slackbot
 		e.flags = isTombstone
 		return e
 	}
@@ -417,8 +422,8 @@ func (x *Export) checkUploads(m *slackarchive.Message, shared map[string]bool) e
 	return nil
 }
 
-// sort orders the messages, whichever day they were filed under. Of those with one ts it keeps the last
-// edit, or else the first.
+// sortAndDedupe sorts the entries by ts, regardless of which day file they were in. Among entries with the same ts, it
+// keeps the most recently edited, or else the first. It also drops tombstones without replies.
 func (x *Export) sort(c *conversation) {
 	slices.SortFunc(c.entries, func(a, b entry) int {
 		if a.ts != b.ts {
@@ -427,7 +432,7 @@ func (x *Export) sort(c *conversation) {
 		return cmp.Or(cmp.Compare(a.flags&isTombstone, b.flags&isTombstone), cmp.Compare(b.edited, a.edited),
 			cmp.Compare(a.day, b.day), cmp.Compare(a.offset, b.offset))
 	})
-	roots := map[int64]bool{} // of the tombstones, whether they have replies
+	roots := map[int64]bool{} // for each tombstone, whether it has replies
 	kept := c.entries[:0]
 	for _, e := range c.entries {
 		if len(kept) > 0 && kept[len(kept)-1].ts == e.ts {
@@ -450,8 +455,8 @@ func (x *Export) sort(c *conversation) {
 	})
 }
 
-// linkThreads gives every reply a root that is no reply, adds the roots that are missing, and marks where
-// threads begin and end.
+// linkThreads points every reply at a top-level root, adds entries for missing roots, and flags the root and last reply
+// of each thread.
 func linkThreads(entries []entry) []entry {
 	var missing []entry
 	for i := range entries {
@@ -485,7 +490,7 @@ func linkThreads(entries []entry) []entry {
 	return entries
 }
 
-// formatTS writes a time as Slack does.
+// formatTS formats Unix nanoseconds as a Slack ts.
 func formatTS(ns int64) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d.%09d", ns/1e9, ns%1e9), "000")
 }

@@ -10,16 +10,17 @@ import (
 	"parley/realnet/slack"
 )
 
-// Report says what an import has done, or would do. It is the same after any number of interrupted runs, but for
-// Already, Changes and the adaptations of access. Scripts read it as JSON, so it only gains fields.
+// Report describes what an import did or would do. It is the same after any number of interrupted runs, except for
+// Already, Changes and the "access" adaptations. Scripts read it as JSON, so fields may be added but never changed or
+// removed.
 type Report struct {
-	// The balance counts the records of the day files. Invariant: Read = Imported + Skipped, and Reasons
-	// adds up to Skipped.
+	// These fields count the records in the day files. Read = Imported + Skipped, and the values of Reasons add up to
+	// Skipped.
 	Read     int            `json:"read"`
 	Imported int            `json:"imported"`
 	Skipped  int            `json:"skipped"`
 	Reasons  map[Reason]int `json:"reasons"`
-	Already  int            `json:"already"` // of Imported, those that an earlier run has brought
+	Already  int            `json:"already"` // the part of Imported that earlier runs imported
 
 	Accounts      []Account      `json:"accounts"`
 	Conversations []Conversation `json:"conversations"`
@@ -28,24 +29,24 @@ type Report struct {
 
 	Changes  Changes  `json:"changes"`
 	Verified bool     `json:"verified"` // the numbers were read back from the cluster
-	Lost     []string `json:"lost"`     // what the export has, or names, and the cluster has not
+	Lost     []string `json:"lost"`     // content of the export that the cluster doesn't have
 
-	UserGroups int `json:"user_groups,omitempty"` // those of the export that the cluster has got
-	Emoji      int `json:"emoji,omitempty"`       // likewise
+	UserGroups int `json:"user_groups,omitempty"` // the export's user groups that the cluster has
+	Emoji      int `json:"emoji,omitempty"`       // the export's custom emoji that the cluster has
 
 	Outdated int `json:"-"` // messages, user groups and emoji that an import would amend or add
 }
 
-// Changes is what this run has added to what was there.
+// Changes counts what this run added to the cluster.
 type Changes struct {
 	Export    Relation `json:"export"`
-	Messages  int      `json:"messages"`  // records
-	Edits     int      `json:"edits"`     // of messages that were there already
-	Reactions int      `json:"reactions"` // and pins, added to such messages or withdrawn
+	Messages  int      `json:"messages"`  // new records
+	Edits     int      `json:"edits"`     // edits to existing messages
+	Reactions int      `json:"reactions"` // reactions and pins added to or removed from existing messages
 	Files     int      `json:"files"`
 }
 
-// Relation says what an export is to those that were imported before.
+// Relation describes how an export relates to those imported before.
 type Relation string
 
 // The relations.
@@ -71,10 +72,11 @@ func (c *Changes) count(b batch) {
 	}
 }
 
-// Verdict says in one sentence whether Slack can be closed.
+// Verdict returns one sentence that says what closing the Slack workspace would lose.
 func (r *Report) Verdict() string {
 	end := "."
-	if n := r.Reasons[erasedHere]; n > 0 { // a deleted room's channel may have gone on in Slack
+	// The channel of a room deleted in Parley may still have been in use in Slack.
+	if n := r.Reasons[erasedHere]; n > 0 {
 		end = ", apart from " + overview.Count(n, "message") + " left out because of deletions or retention in Parley."
 	}
 	if len(r.Lost) == 0 {
@@ -83,7 +85,7 @@ func (r *Report) Verdict() string {
 	return "Closing Slack would lose " + strings.Join(r.Lost, ", ") + end
 }
 
-// Advice says what to do about the losses that Verify has found. It offers an import only for what that would add.
+// Advice says what to do about the losses that Verify found. It suggests an import only if that would add something.
 func (r *Report) Advice() string {
 	switch {
 	case r.Files.AtSlack > 0:
@@ -101,7 +103,7 @@ func appendCount(list []string, n int, noun, rest string) []string {
 	return append(list, overview.Count(n, noun)+rest)
 }
 
-// Reason says why a record is skipped.
+// Reason is the reason for skipping a record.
 type Reason string
 
 const (
@@ -119,7 +121,7 @@ const (
 	notThere      Reason = "missing"
 )
 
-// Words completes a line that begins with a number of records.
+// Words describes the reason, as a phrase to print after the number of skipped records.
 func (r Reason) Words() string {
 	return map[Reason]string{
 		joined: "notices that somebody joined", left: "notices that somebody left",
@@ -134,42 +136,42 @@ func (r Reason) Words() string {
 	}[r]
 }
 
-// Account is what a person or a program of the export is here.
+// Account describes the Parley account of a user or bot in the export.
 type Account struct {
-	ID       string `json:"id"` // in the export
+	ID       string `json:"id"` // Slack ID
 	Name     string `json:"name"`
 	Role     string `json:"role"`
 	Email    string `json:"email,omitempty"`
-	Existing bool   `json:"existing,omitempty"` // the operator has matched it
+	Existing bool   `json:"existing,omitempty"` // matched to an existing account by the operator
 	Admin    bool   `json:"slack_admin,omitempty"`
-	// Unclaimed says that the account waits for its person, who needs an invite.
+	// Unclaimed means that the user needs an invite to claim the account.
 	Unclaimed bool `json:"unclaimed,omitempty"`
 }
 
 var roleWords = map[chat.ImportRole]string{chat.AsMember: "member", chat.AsGuest: "guest", chat.AsBot: "bot",
 	chat.AsDeleted: "deleted", chat.AsLabel: "program"}
 
-// Conversation is what a conversation of the export is here.
+// Conversation describes the Parley conversation that an exported conversation became.
 type Conversation struct {
-	ID       string `json:"id"`   // in the export
-	Name     string `json:"name"` // "#ops", or the names of its people
+	ID       string `json:"id"`   // Slack ID
+	Name     string `json:"name"` // "#ops", or the participants' names
 	Kind     string `json:"kind"` // public, private, group or direct
 	Archived bool   `json:"archived,omitempty"`
 	Records  int    `json:"records"`
-	Messages int    `json:"messages"` // with the parts of long ones, and the roots that were missing
+	Messages int    `json:"messages"` // includes continuation parts and placeholder roots
 }
 
-// Files counts the files in messages. Each of the others leaves its name in the text.
+// Files counts attachments by outcome. An attachment that isn't imported leaves its name in the message text.
 type Files struct {
 	Imported    int `json:"imported"`
-	AtSlack     int `json:"at_slack"`    // they were not to be downloaded
+	AtSlack     int `json:"at_slack"`    // only at Slack, and downloads were disabled
 	External    int `json:"external"`    // links to other services
-	Unavailable int `json:"unavailable"` // deleted, erased, hidden, empty, too large, or refused
-	Earlier     int `json:"earlier"`     // in messages of an earlier run, if those cannot be read back
-	Missing     int `json:"missing"`     // the export or Slack has them, but the cluster lacks them
+	Unavailable int `json:"unavailable"` // deleted, erased, hidden, empty, too large or denied
+	Earlier     int `json:"earlier"`     // in an earlier run's messages, which can't be read back
+	Missing     int `json:"missing"`     // in the export or at Slack, but not in the cluster
 }
 
-// Adaptation is one thing that did not fit as it was.
+// Adaptation describes something that the import had to change or leave out.
 type Adaptation struct {
 	Kind string `json:"kind"`
 	Text string `json:"text"`
@@ -185,7 +187,8 @@ func (r *Report) skip(why Reason) {
 	r.Reasons[why]++
 }
 
-// adapt needs %q for all that comes from the export: it goes to a terminal.
+// addAdaptation adds an adaptation to the report. The text is printed at a terminal, so callers must format anything
+// from the export with %q.
 func (r *Report) adapt(kind, format string, args ...any) {
 	r.Adaptations = append(r.Adaptations, Adaptation{kind, slack.Redact(fmt.Sprintf(format, args...))})
 }

@@ -8,29 +8,29 @@ import (
 	"parley/cmd/internal/slackarchive"
 )
 
-// The second pass needs the records by date, over all conversations, and a zip gives each file only from its beginning.
-// So it takes a window of the next records, reads them in the order in which they lie, and then visits them by date. A
-// file that has more than one window stays open.
+// The second pass needs records in date order across all conversations, but a file in a zip can only be read
+// sequentially. The rereader therefore takes a window of upcoming records, reads them in file order and then visits
+// them in date order. A file that spans several windows is kept open.
 
 const (
 	windowBytes  = 16 << 20
 	maxOpenFiles = 200
 )
 
-// ref is an entry of a target.
+// entryRef identifies an entry by its target index and entry index.
 type ref struct{ target, entry int32 }
 
 type rereader struct {
 	*Export
 	targets []*target
-	unread  map[int32]int32 // how many entries each day file still has
+	unread  map[int32]int32 // records still to be read, by day file
 	cursors map[int32]*slackarchive.Cursor
 	buffer  []byte
 }
 
 func (r *rereader) entryAt(at ref) *entry { return &r.targets[at.target].entries[at.entry] }
 
-// isDue says whether an entry is to be converted.
+// needsConversion reports whether the second pass must convert an entry.
 func (t *target) isDue(e *entry) bool {
 	if t.compared == nil {
 		return true
@@ -38,7 +38,7 @@ func (t *target) isDue(e *entry) bool {
 	return t.continued && (e.presence == absent || (e.is(needsStandIn) && e.seq == 0))
 }
 
-// byDate lists the entries that are due.
+// entriesByDate returns the entries of all targets that need conversion, sorted by ts.
 func (p *plan) byDate() []ref {
 	total := 0
 	for _, t := range p.targets {
@@ -64,7 +64,7 @@ func (p *plan) byDate() []ref {
 // recordVisitor is called with an entry of a target, and its record.
 type recordVisitor func(*target, *entry, *slackarchive.Message) error
 
-// reread visits the entries with their records, a window of so many bytes at a time.
+// reread calls visit for each entry in order with its record. It reads about window bytes of records at a time.
 func (p *plan) reread(targets []*target, order []ref, window int, visit recordVisitor) error {
 	r := newRereader(p.Export, targets, order)
 	defer r.closeAll()
@@ -99,7 +99,7 @@ func newRereader(x *Export, targets []*target, order []ref) *rereader {
 	return r
 }
 
-// decode returns an entry's record. A missing message has an empty one, or its last edit.
+// decode returns an entry's record. For a missing message, it returns the last edit, or an empty record.
 func (r *rereader) decode(e *entry, raw []byte) (*slackarchive.Message, error) {
 	if !e.hasPlace() {
 		return &slackarchive.Message{}, nil
@@ -108,13 +108,13 @@ func (r *rereader) decode(e *entry, raw []byte) (*slackarchive.Message, error) {
 	if e.is(hasEditRecord) {
 		m = m.Changed()
 	}
-	if err != nil || m.TS.Time() != e.ts { // the first pass has decoded this ts at this place
+	if err != nil || m.TS.Time() != e.ts { // the first pass found this ts at this offset
 		return nil, fmt.Errorf("%q has changed since it was checked", r.days[e.day].Name)
 	}
 	return m, nil
 }
 
-// window reads the first records of order, until they have most bytes.
+// readWindow reads the leading records of order until their total size reaches most bytes.
 func (r *rereader) window(order []ref, most int) (records [][]byte, err error) {
 	n := 0
 	size := 0

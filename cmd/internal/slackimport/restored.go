@@ -8,24 +8,25 @@ import (
 	"parley/core/chat"
 )
 
-// A room that comes back from a backup is a copy, in which all looks as if an import had made it. So the restore notes
-// what people and retention had done there. Otherwise a later export would undo that.
+// This file supports rooms restored from a backup. A restored room is a copy in which everything appears to have come
+// from an import. The restore therefore writes notes about the changes that users and retention had made, so that a
+// later export doesn't undo them.
 
-// restoreNote belongs to such a room.
+// restoreNote is the note of a restored room.
 type restoreNote struct {
-	Trimmed bool       `json:"trimmed,omitempty"` // retention had erased its first imported messages
-	Added   []chat.UID `json:"added,omitempty"`   // members that no import had added
+	Trimmed bool       `json:"trimmed,omitempty"` // retention had erased the oldest imported messages
+	Added   []chat.UID `json:"added,omitempty"`   // members who weren't added by an import
 }
 
 func (t *target) restoreKey() string { return fmt.Sprint("restored ", t.id) }
 
-// wasAdded reports whether somebody has become a member in Parley.
+// addedInParley reports whether m became a member in Parley rather than through an import.
 func (t *target) wasAdded(m chat.ImportedMember) bool {
 	return m.Added || slices.Contains(t.restored.Added, m.UID)
 }
 
-// NotesOfCopy returns the notes for the copy of an imported room. backup is the site that has the room. The copy has
-// these members, and lacks so many of the first imported messages.
+// NotesOfCopy returns the notes for the restored copy of an imported room. backup is the site that contains the
+// original, members are the copy's members, and lacking is the number of oldest imported messages that the copy omits.
 func NotesOfCopy(
 	backup chat.ImportSite, from, to chat.ConversationID, members []chat.UID, lacking uint64,
 ) []chat.NoteImport {
@@ -51,12 +52,12 @@ func NotesOfCopy(
 }
 
 func encodeNote(key string, note any) chat.NoteImport {
-	text, _ := json.Marshal(note) // texts, numbers and lists cannot fail
+	text, _ := json.Marshal(note) // plain data can't fail to marshal
 	return chat.NoteImport{Key: key, Note: string(text)}
 }
 
-// earlierChanges is what people had done to a message before it was copied. If they had done anything, its note begins
-// with a zero byte and this one. No other note does, because no ts is 0.
+// restoredChanges records what users had done to a message before it was restored. If it is non-zero, the message's
+// note is prefixed with a zero byte and this value. No other note starts with zero, because a ts is never 0.
 type earlierChanges byte
 
 const (
@@ -78,7 +79,7 @@ func splitNote(note string) (c earlierChanges, rest string) {
 	return earlierChanges(note[1]), note[2:]
 }
 
-// NoteOfCopy returns the note for the copy of an imported message.
+// NoteOfCopy returns the note for the restored copy of an imported message.
 func NoteOfCopy(m *chat.ImportedMessage) string {
 	changes, note := splitNote(m.Note)
 	if m.Basis.Revised {
@@ -90,7 +91,7 @@ func NoteOfCopy(m *chat.ImportedMessage) string {
 	return changes.prefix() + note
 }
 
-// newStored decodes a message that was read back. A copy looks as its original would.
+// newStoredMessage decodes a message that was read back. A restored copy is made to look like its original.
 func newStored(read *chat.ImportedMessage) *stored {
 	m := &stored{ImportedMessage: *read}
 	m.earlier, m.Note = splitNote(m.Note)

@@ -13,14 +13,14 @@ import (
 	"parley/realnet/slack"
 )
 
-// What one record becomes: its text, its reactions, and the parts into which it is split.
+// This file converts a record's text and reactions, and splits long messages into parts.
 
-// textOf is the text without files.
+// textOf returns a record's converted text, without attachments.
 func textOf(m *slackarchive.Message, names slack.Names, fromProgram bool) string {
 	if exact := strings.ReplaceAll(string(m.Parley.Is.Text), "\x00", ""); exact != "" {
 		return exact
 	}
-	text, _ := m.TextAndLiterals(names, fromProgram) // imported messages mention nobody
+	text, _ := m.TextAndLiterals(names, fromProgram) // literals aren't needed: imported messages mention nobody
 	if text == "" && m.Comment.Present {
 		text = convert(m.Comment.Is.Text, names)
 	}
@@ -37,15 +37,15 @@ var (
 	addedAddress      = regexp.MustCompile(` \([a-z]+:[^\s)]+\)`)
 )
 
-// withoutCodeAddresses drops the addresses of the links in code.
+// stripURLsInCode removes the " (URL)" suffixes of links inside code.
 func withoutCodeAddresses(text string) string {
 	return codeWithAddresses.ReplaceAllStringFunc(text, func(code string) string {
 		return addedAddress.ReplaceAllString(code, "")
 	})
 }
 
-// sameText allows for what version 0.4 has imported: plain text with ＠ for @, no space between a mention and a
-// letter such as é, and links in code without their addresses.
+// sameText compares texts, ignoring the differences in how version 0.4 imported them: ＠ instead of a literal @, no
+// space between a mention and a non-ASCII letter such as é, and no URLs for links in code.
 func sameText(a, b string) bool {
 	plain := func(text string) string {
 		return spaceAfterName.ReplaceAllString(strings.ReplaceAll(text, "＠", "@"), "$1$2")
@@ -62,7 +62,8 @@ func convert[T ~string](text T, names slack.Names) string {
 	return slack.Content{Body: slack.String(text)}.Text(names, false)
 }
 
-// filesOf lists the files that a message shares or forwards. A comment on a file only refers to it.
+// filesOf returns the attachments that a message shares or forwards. It excludes a file that the message only comments
+// on or mentions.
 func filesOf(m *slackarchive.Message) (files []*slackarchive.Shared) {
 	for i := range m.Files {
 		if m.Files[i].Present {
@@ -75,14 +76,14 @@ func filesOf(m *slackarchive.Message) (files []*slackarchive.Shared) {
 	return append(files, m.ForwardedFiles()...)
 }
 
-// part is one message in Parley. Its body is the text and a line for each file, whether the file's bytes arrive or not.
-// So the numbers of messages do not depend on downloads.
+// messagePart is one Parley message produced from a record. Its body consists of the text and one line per attachment,
+// whether or not the attachment can be fetched. Message numbering therefore doesn't depend on downloads.
 type part struct {
 	text  string
 	files []*file
 }
 
-// split cuts a text and its files into messages of at most maxBody bytes. There is at least one.
+// splitIntoParts splits a text and its attachments into one or more parts of at most maxBody bytes.
 func split(text string, files []*file, maxBody int) (parts []part) {
 	for len(text) > maxBody {
 		var head string
@@ -109,8 +110,8 @@ func split(text string, files []*file, maxBody int) (parts []part) {
 
 const fence = "```"
 
-// cutText cuts at the end of a line if it can, or else of a word. A block of code is closed, and opened
-// again in the rest.
+// cutText splits text so that head has at most the given number of bytes, preferably at a line break, or else at a
+// space. A code block that spans the cut is closed in head and reopened in rest.
 func cutText(text string, most int) (head, rest string) {
 	keepsCode := most >= 64 && strings.Contains(text[:most], fence)
 	if keepsCode {
@@ -120,7 +121,7 @@ func cutText(text string, most int) (head, rest string) {
 	for end > 0 && !utf8.RuneStart(text[end]) {
 		end--
 	}
-	if end == 0 { // a max-body below 4
+	if end == 0 { // max-body is smaller than this character
 		_, size := utf8.DecodeRuneInString(text)
 		return "?", text[size:]
 	}
@@ -139,8 +140,8 @@ func cutText(text string, most int) (head, rest string) {
 	return head, rest
 }
 
-// reactionsOf merges the names that give one emoji, such as +1 and thumbsup. It counts the reactions that
-// cannot be kept.
+// reactionsOf converts a record's reactions, merging names for the same emoji, such as +1 and thumbsup. lost counts the
+// reactions that can't be kept.
 func (p *people) reactionsOf(m *slackarchive.Message) (list []chat.ImportedReaction, lost int) {
 	total := 0
 	for _, reaction := range m.Reactions {
@@ -168,12 +169,12 @@ func (p *people) reactionsOf(m *slackarchive.Message) (list []chat.ImportedReact
 	return list, lost
 }
 
-// sameEmoji ignores the variation selector, as the chat does.
+// sameEmoji compares emoji, ignoring variation selectors as package chat does.
 func sameEmoji(a, b string) bool {
 	return strings.ReplaceAll(a, "\ufe0f", "") == strings.ReplaceAll(b, "\ufe0f", "")
 }
 
-// emojiOf is empty if the reaction has no name.
+// emojiOf returns the Parley emoji for a reaction, or "" if the reaction has no name.
 func emojiOf(r *slackarchive.Reaction) string {
 	if exact := string(r.Parley.Is.Emoji); chat.ValidImportedEmoji(exact) {
 		return exact

@@ -7,8 +7,9 @@ import (
 	"parley/cmd/internal/slackarchive"
 )
 
-// nameUnread names what the export has beside its messages and their files. known has the ids of the files in messages.
-// It gets those that are named here too, so that each counts once.
+// reportUnsupported reports the content that isn't imported, such as canvases, lists and files that no message refers
+// to. known holds the IDs of message attachments. The IDs of reported files are added to it, so that each is counted
+// once.
 func (x *Export) nameUnread(known map[string]bool) error {
 	for _, list := range []struct{ file, one, many string }{
 		{"canvases.json", "canvas", "canvases"}, {"lists.json", "list", "lists"},
@@ -44,7 +45,8 @@ func (x *Export) nameUnread(known map[string]bool) error {
 		}
 	}
 	for _, c := range x.conversations {
-		c.eachTab("folder", func(_ slackarchive.String, title string) { // it may be empty, so it counts as no loss
+		// A bookmark folder may be empty, so it doesn't count as a loss.
+		c.eachTab("folder", func(_ slackarchive.String, title string) {
 			x.report.adapt("unread", "the bookmarks %s are not in the export: save them from Slack", title)
 		})
 	}
@@ -57,11 +59,12 @@ func (x *Export) nameUnread(known map[string]bool) error {
 	return x.archive.RefuseGarbled()
 }
 
-// eachTab visits the tabs of one type, which Slack shows above a conversation's messages. It leaves out a canvas that
-// is known to be empty.
+// eachTab calls visit for each tab of the given type. Slack shows tabs above a conversation's messages. A canvas that
+// is known to be empty is skipped.
 func (c *conversation) eachTab(tabType string, visit func(file slackarchive.String, title string)) {
 	canvas := c.record.Properties.Is.Canvas.Is
-	var own slackarchive.String // a channel's own canvas has a tab too. If tabs have no ids, the first is taken for it
+	// A channel's own canvas also has a tab. If the tabs have no file IDs, the first is assumed to be that one.
+	var own slackarchive.String
 	if tabType == "canvas" && canvas.File != "" && !bool(canvas.Empty) {
 		own = canvas.File
 		visit(own, "of "+c.title())

@@ -1,7 +1,8 @@
 package slackimport
 
-// Parley's exports have user groups, and an operator can add those of Slack to its export. Each is made once: what
-// people change or delete here stays so. Its note leads from Slack's id to the group, for the programs that mention it.
+// This file imports user groups. Parley's exports include them, and an operator can add them to a Slack export. Each
+// group is created only once, so changes and deletions in Parley are preserved. A group's note maps its Slack ID to its
+// Parley ID, for bots that mention it by Slack ID.
 
 import (
 	"fmt"
@@ -12,7 +13,8 @@ import (
 	"parley/core/chat"
 )
 
-// readUserGroups does not refuse the export for a list that it cannot read, because the messages do not depend on it.
+// readUserGroups reads usergroups.json. An unreadable file is reported but isn't fatal, because messages don't depend
+// on it.
 func (x *Export) readUserGroups() {
 	list := x.archive.List(slackarchive.UserGroups)
 	err := decodeAll(list, func(g *slackarchive.UserGroup) {
@@ -27,7 +29,7 @@ func (x *Export) readUserGroups() {
 	}
 }
 
-// handleOf returns the name that the user group with an id has in the export, or nothing.
+// handleOf returns the name of the exported user group with the given ID, or "".
 func (x *Export) handleOf(id string) string {
 	for _, g := range x.userGroups {
 		if string(g.ID) == id && chat.ValidName(string(g.Handle)) {
@@ -67,14 +69,14 @@ func (r *run) bringUserGroups() error {
 	return nil
 }
 
-// The causes that user groups and emoji have in common.
+// Reasons for not importing a user group or custom emoji.
 const (
 	needsEveryday = "that needs feature level 10. Run parleyd upgrade, and import again"
 	notInCluster  = "it is not in the cluster"
 )
 
-// bringUserGroup takes a group of the same name for this one, and leaves it as it is. The note is 0 while
-// a group is being made.
+// importUserGroup creates a user group, or returns the reason why it can't. An existing group with the same name is
+// adopted unchanged. The group's note is 0 while it is being created, so that an interrupted run can finish the job.
 func (r *run) bringUserGroup(g *slackarchive.UserGroup) (whyNot string, err error) {
 	key := chat.UserGroupNote + r.people.source(string(g.ID))
 	name := string(g.Handle)
@@ -121,7 +123,8 @@ func (r *run) bringUserGroup(g *slackarchive.UserGroup) (whyNot string, err erro
 	return "", r.writeNote(key, id)
 }
 
-// setManagers leaves a group to the administrators if the cluster refuses its managers, as it does a guest.
+// setManagers sets a group's managers. If the cluster rejects them, for example because one is a guest, only
+// administrators can manage the group.
 func (r *run) setManagers(id chat.UserGroupID, g *slackarchive.UserGroup) error {
 	if !g.Parley.Present {
 		return nil
