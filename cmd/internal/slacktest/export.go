@@ -14,20 +14,20 @@ import (
 	"time"
 )
 
-// FileToken stands in the links of all files. It must never be shown or stored.
+// FileToken is the access token in every attachment URL. Tests check that it is never printed or stored.
 const FileToken = "xoxe-1111-2222-3333-notarealtoken"
 
-// Counts says what an export has.
+// Counts describes the contents of a generated export.
 type Counts struct {
-	Records  int // in the day files of listed conversations
-	Messages int // those of them that somebody wrote. The others are joins, leaves, and notes of changes
+	Records  int // records in the day files of listed conversations
+	Messages int // records other than joins, leaves and change notices
 }
 
-// WriteFile writes an export with so many ordinary messages. The same number gives the same bytes.
+// WriteFile writes an export with the given number of ordinary messages. The output is deterministic.
 func WriteFile(path string, ordinary int) (Counts, error) { return write(path, ordinary, 0) }
 
-// WriteLater writes a later export of the same workspace. It has 1 % more messages, and one in 500 of the others has
-// got an edit or a reaction.
+// WriteLater writes a later export of the same workspace. It has 1% more messages, and one in 500 of the earlier
+// messages has a new edit or reaction.
 func WriteLater(path string, ordinary int) (Counts, error) {
 	return write(path, ordinary+ordinary/100, 10)
 }
@@ -42,11 +42,11 @@ func write(path string, ordinary, changedEvery int) (Counts, error) {
 	w.lists()
 	w.oddities()
 	w.ordinary(ordinary, changedEvery)
-	// else the system writes it while a benchmark runs
+	// Sync now, so that writeback doesn't disturb a benchmark.
 	return w.counts, errors.Join(w.err, w.zip.Close(), f.Sync(), f.Close())
 }
 
-// writer keeps its first error.
+// writer writes an export and accumulates errors in err.
 type writer struct {
 	zip    *zip.Writer
 	flate  *flate.Writer
@@ -56,7 +56,7 @@ type writer struct {
 
 type object = map[string]any
 
-// topFolder is there because people unpack an export, and zip it again.
+// topFolder imitates the extra folder that appears when users unpack an export and zip it again.
 const topFolder = "Example Slack export/"
 
 func (w *writer) compressor(to io.Writer) (_ io.WriteCloser, err error) {
@@ -68,7 +68,7 @@ func (w *writer) compressor(to io.Writer) (_ io.WriteCloser, err error) {
 	return w.flate, err
 }
 
-// file adds one whose name is UTF-8 without the flag that says so, as Slack's are.
+// addFile adds a zip entry. As in Slack's exports, its name is UTF-8 but the UTF-8 flag is not set.
 func (w *writer) file(name string, data []byte) {
 	to, err := w.zip.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, NonUTF8: true})
 	if err == nil {
@@ -83,17 +83,17 @@ func (w *writer) json(name string, v any) {
 	w.file(topFolder+name, data)
 }
 
-// pacific is where Slack cuts its days.
+// pacific is the time zone in which Slack splits messages into day files.
 var pacific = time.FixedZone("PST", -8*3600)
 
-// firstDay is when the team began to write.
+// firstDay is the date of the workspace's first messages.
 var firstDay = time.Date(2021, time.March, 1, 0, 0, 0, 0, pacific)
 
 func dayFile(folder string, day int) string {
 	return folder + "/" + firstDay.AddDate(0, 0, day).Format(time.DateOnly) + ".json"
 }
 
-// ts is the id of a message at a second of a day.
+// ts returns the Slack timestamp for the given second of the given day.
 func ts(day, second int) string {
 	return fmt.Sprintf("%d.%06d", firstDay.Unix()+int64(day*24*3600+second), second%1000*100)
 }

@@ -24,7 +24,7 @@ func channel(id, name string, more object, members ...string) object {
 	return c
 }
 
-// lists writes the people and the conversations.
+// writeLists writes users.json and the conversation lists.
 func (w *writer) lists() {
 	w.json("users.json", append([]object{
 		person("UADA", "ada", "Ada", object{"is_admin": true}),
@@ -64,7 +64,7 @@ func (w *writer) lists() {
 	})
 }
 
-// record is a message at a second of the first day, unless more gives it another ts.
+// record returns a message at the given second of the first day. The fields in more are added, and may override its ts.
 func record(second int, user, text string, more ...object) object {
 	r := object{"type": "message", "ts": ts(0, second), "text": text}
 	if user != "" {
@@ -88,7 +88,7 @@ func linked(id, name string) object {
 
 func files(list ...object) object { return object{"files": list} }
 
-// day writes records, of which so many are no messages.
+// writeDay writes a day file. others is the number of its records that aren't messages.
 func (w *writer) day(folder string, day, others int, records ...object) {
 	w.json(dayFile(folder, day), records)
 	w.counts.Records += len(records)
@@ -98,7 +98,7 @@ func (w *writer) day(folder string, day, others int, records ...object) {
 func (w *writer) oddities() {
 	w.general()
 	w.programs()
-	w.day("cafe\u0301", 0, 0, // the other normal form
+	w.day("cafe\u0301", 0, 0, // NFD, whereas the channel's name is NFC
 		record(10, "UZOE", "Grüße, 世界 :coffee:"),
 		record(20, "UGUEST", strings.Repeat("This goes on and on. ", 1500)+"The end."))
 	w.day("_drafts", 0, 0, record(10, "USCORE", "A draft"))

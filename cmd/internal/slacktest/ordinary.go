@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// Ordinary messages have all the fields that Slack writes today, so that they are as long as real ones: about 900 bytes
-// each. A fifth are replies, a tenth have a reaction, and one in twenty is edited.
+// Ordinary messages have all the fields that Slack currently writes, so their size is realistic: about 900 bytes each.
+// A fifth are replies, a tenth have a reaction, and one in twenty is edited.
 
 const (
 	people   = 50
 	channels = 20
-	perFile  = 50 // messages of a channel on one day
+	perFile  = 50 // per channel and day
 )
 
 func personID(n int) string { return fmt.Sprintf("U%09d", n) }
@@ -35,7 +35,8 @@ func ordinaryChannels() (list []object) {
 	return list
 }
 
-// ordinary changes one message in every so many files, unless that is 0.
+// writeOrdinary writes n ordinary messages. If changedEvery is not 0, one message in every changedEvery day files gets
+// a new edit or reaction.
 func (w *writer) ordinary(n, changedEvery int) {
 	w.counts.Records += n
 	w.counts.Messages += n
@@ -54,7 +55,8 @@ func (w *writer) ordinary(n, changedEvery int) {
 	}
 }
 
-// appendOrdinary appends message i of a day. The first five may get replies, on that day and the next.
+// appendOrdinary appends message i of a day to b. The first five messages of a day can receive replies, on that day and
+// the next.
 func appendOrdinary(b []byte, random *rand.Rand, words *rand.Zipf, day, i int, newEdit, newReaction bool) []byte {
 	const (
 		roots = 5
@@ -104,7 +106,8 @@ const ordinaryRecord = `
         },
         "blocks": [{"type": "rich_text", "block_id": "aB3", "elements": [{"type": "rich_text_section", "elements": [{"type": "text", "text": %[5]q}]}]}]`
 
-// sentence has some words that are common, and some that are rare, as a search index meets them.
+// sentence returns random words with a Zipf distribution, which gives the search index a realistic mix of common and
+// rare terms.
 func sentence(random *rand.Rand, words *rand.Zipf) string {
 	const (
 		consonants = "bdfgklmnprst"
