@@ -40,8 +40,8 @@ func BySpelling(word string, names []string) (closest []string) {
 	return closest[:min(len(closest), maxSuggestions)]
 }
 
-// distance counts the insertions, deletions, substitutions and adjacent swaps that turn a into b.
-// Cobra's own measure counts a swap, the most common typo, as two edits.
+// editDistance counts the insertions, deletions, substitutions and adjacent swaps that turn a into b. Cobra's own
+// measure counts a swap, the most common typo, as two edits.
 func distance(a, b string) int {
 	d := make([][]int, len(a)+1)
 	for i := range d {

@@ -131,7 +131,7 @@ func (s Synonyms) byPhrase(parent *cobra.Command, typed string) (found []*cobra.
 	return found
 }
 
-// nested finds a subcommand that was typed without its parent.
+// findNested finds a subcommand that was typed without its parent.
 func nested(parent *cobra.Command, word string) (found []*cobra.Command) {
 	for _, group := range parent.Commands() {
 		found = append(found, children(group, func(name string) bool { return name == word })...)
