@@ -9,5 +9,5 @@ import (
 	"golang.org/x/term"
 )
 
-// readable cannot ask the system here. It assumes that files and pipes have more, and that terminals do not.
+// readable can't poll on this platform. It assumes that files and pipes have more input and that terminals don't.
 func readable(f *os.File, _ time.Duration) bool { return !term.IsTerminal(int(f.Fd())) }

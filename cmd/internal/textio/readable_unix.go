@@ -9,7 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readable waits until a read would not block. It reads nothing, so a later prompt gets all that is typed.
+// readable reports whether f becomes readable within the timeout. It consumes no input, so a later prompt receives
+// everything that was typed.
 func readable(f *os.File, within time.Duration) bool {
 	fds := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLIN}}
 	for {

@@ -18,21 +18,21 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Reader reads text as people's programs write it: UTF-8, or UTF-16 with a byte-order mark as Windows has it. Lines
-// end with LF or CRLF.
+// Reader reads UTF-8, or UTF-16 with a byte-order mark as Windows programs write it. Lines may end with LF or CRLF.
 type Reader struct {
 	source io.Reader
-	in     *bufio.Reader // nil until the first read, which waits for somebody to write
-	unread []string      // lines that come before those of in
+	in     *bufio.Reader // created on the first read, because detecting the encoding blocks
+	unread []string      // pushed-back lines, returned before those of in
 }
 
-// MaxBytes is how much of one line, or of a whole text, is kept: more than any message may have.
+// MaxBytes limits how much of a line, or of a whole text, is kept. It exceeds the maximum message size.
 const MaxBytes = 256 << 10
 
-// NewReader returns a Reader. It reads nothing from source before it is asked for text.
+// NewReader returns a Reader. It doesn't read from source until text is requested.
 func NewReader(source io.Reader) *Reader { return &Reader{source: source} }
 
-// begin looks for a byte-order mark. Only a byte that can begin one has it wait for the next.
+// detectEncoding initialises r.in and checks for a byte-order mark. It waits for a second byte only if the first could
+// start one.
 func (r *Reader) begin() {
 	if r.in != nil {
 		return
@@ -43,7 +43,8 @@ func (r *Reader) begin() {
 	}
 }
 
-// Line reads a line, without its end. What is too long for anything is cut, and still too long.
+// Line reads a line and strips its terminator. A line longer than MaxBytes is truncated, but remains long enough to
+// fail the caller's length check.
 func (r *Reader) Line() (string, error) {
 	if len(r.unread) > 0 {
 		line := r.unread[0]
@@ -67,7 +68,7 @@ func (r *Reader) Line() (string, error) {
 	}
 }
 
-// Password reads the next line that is not empty. A byte-order mark can begin any line where files were concatenated.
+// Password reads the next non-empty line. It strips a byte-order mark, which can start any line of concatenated files.
 func (r *Reader) Password() (line string, err error) {
 	for line == "" && err == nil {
 		line, err = r.Line()
@@ -76,12 +77,13 @@ func (r *Reader) Password() (line string, err error) {
 	return line, err
 }
 
-// Unread gives lines back, for the next reads.
+// Unread pushes lines back, so that the next reads return them.
 func (r *Reader) Unread(lines []string) {
 	r.unread = append(lines[:len(lines):len(lines)], r.unread...)
 }
 
-// All reads to the end. What is too long for anything is cut, and still too long.
+// All reads the remaining text. Text longer than MaxBytes is truncated, but remains long enough to fail the caller's
+// length check.
 func (r *Reader) All() (string, error) {
 	r.begin()
 	data, err := io.ReadAll(io.LimitReader(r.in, MaxBytes))
@@ -90,13 +92,14 @@ func (r *Reader) All() (string, error) {
 	return UnixLines(text), err
 }
 
-// IsTerminal reports whether a person types or pastes the text.
+// IsTerminal reports whether the source is a terminal.
 func (r *Reader) IsTerminal() bool {
 	f, ok := r.source.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// Pending reports whether more text, or its end, arrives within a time. A source that is no file always has more.
+// Pending reports whether more input or EOF arrives within the timeout. It always returns true if the source is not an
+// *os.File.
 func (r *Reader) Pending(within time.Duration) bool {
 	f, isFile := r.source.(*os.File)
 	if !isFile {
@@ -106,7 +109,8 @@ func (r *Reader) Pending(within time.Duration) bool {
 	if hasBuffered || readable(f, within) {
 		return true
 	}
-	// A terminal holds back a line until it ends, and the last line of a paste often does not. Raw mode shows it.
+	// A terminal buffers a line until its newline, which the last line of a paste often lacks. Switching to raw mode
+	// makes that line readable.
 	before, err := term.MakeRaw(int(f.Fd()))
 	if err != nil {
 		return false
@@ -115,7 +119,7 @@ func (r *Reader) Pending(within time.Duration) bool {
 	return readable(f, 0)
 }
 
-// Discard drops all text until none arrives within a time.
+// Discard drops input until none arrives within the timeout.
 func (r *Reader) Discard(within time.Duration) {
 	r.begin()
 	for r.unread = nil; r.Pending(within); {
@@ -126,13 +130,14 @@ func (r *Reader) Discard(within time.Duration) {
 	}
 }
 
-// UnixLines ends lines as Unix does, and the last one not at all.
+// UnixLines converts CRLF to LF and strips the final line terminator.
 func UnixLines(s string) string {
 	s = strings.ReplaceAll(s, "\r\n", "\n")
 	return strings.TrimSuffix(strings.TrimSuffix(s, "\n"), "\r")
 }
 
-// Check finds what is no text. fault is empty, or completes a sentence such as "the password …".
+// Check looks for NUL bytes and invalid UTF-8. fault is empty if there are none, and otherwise completes a sentence
+// such as "the password …".
 func Check(s string) (fault, hint string) {
 	at := len(s)
 	for i, r := range s {

@@ -10,17 +10,17 @@ import (
 )
 
 const (
-	pasteGap  = 250 * time.Millisecond // the longest pause between two lines that were pasted or piped together
-	pipeGap   = 5 * time.Second        // the same, where a pipe has given the beginning of a token
+	pasteGap  = 250 * time.Millisecond // longest pause between lines that were pasted or piped together
+	pipeGap   = 5 * time.Second        // longest pause in a pipe after a partial token
 	maxLines  = 500
-	maxPasted = 32 << 10 // bytes
+	maxPasted = 32 << 10
 )
 
-// Token reads as many lines as an invite or a token takes, and returns it unwrapped. It fails only if the
-// input has no text.
+// Token reads an invite or token that may be wrapped over several lines, and returns it unwrapped. It fails only if the
+// input contains no text.
 //
-// In a pipe, the lines behind the token stay for the next reader: they may hold a password. At a terminal, Token writes
-// its prompts to out, and drops the rest of a paste, which would otherwise answer the next prompt.
+// In a pipe, lines after the token are left for the next read, because they may hold a password. At a terminal, Token
+// writes its prompts to out and discards the rest of a paste, which would otherwise answer the next prompt.
 func (in *Reader) Token(out io.Writer, prompt string) (string, error) {
 	r := reading{in: in, out: io.Discard}
 	if in.IsTerminal() {
@@ -42,16 +42,16 @@ func (in *Reader) Token(out io.Writer, prompt string) (string, error) {
 	return r.token, nil
 }
 
-// reading is one call of Token.
+// tokenScanner holds the state of one call to Token.
 type reading struct {
 	in    *Reader
 	out   io.Writer
 	lines []string
-	bytes int // of lines
+	bytes int // total length of lines
 
-	token string // the best so far …
+	token string // best candidate so far
 	found trust.TokenState
-	used  int // … which takes so many lines
+	used  int // number of lines read up to the end of token
 }
 
 func (r *reading) add(line string) {
@@ -84,12 +84,13 @@ func (r *reading) wantsMore() bool {
 	return false
 }
 
-// finish leaves in the input what is meant for the next reader.
+// finish pushes back the lines after the token, and discards those that belong to the same paste or quotation.
 func (r *reading) finish() {
 	r.in.Unread(r.lines[r.used:])
 	switch {
 	case r.found >= trust.CodelessToken && r.token == strings.TrimSpace(r.lines[0]):
-		// no mail: what follows was typed ahead, or is a script's
+		// The token was alone on the first line, so it wasn't pasted from an email. Keep the following input, which was
+		// typed ahead or comes from a script.
 	case r.in.IsTerminal():
 		r.in.Discard(pasteGap)
 	default:
@@ -97,7 +98,7 @@ func (r *reading) finish() {
 	}
 }
 
-// skipQuote skips the lines that close the brackets around a token, or go on with its quotation.
+// skipQuote skips lines that only close the brackets or quotes around a token, or that continue its ">" quotation.
 func (r *reading) skipQuote() {
 	isQuoted := func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), ">") }
 	quoted := isQuoted(r.lines[r.used-1])
