@@ -80,19 +80,19 @@ func explainIdentity(line string) string {
 func (keys Identities) Decrypt(r io.Reader) (io.Reader, error) {
 	// The keys are cloned because age sorts them in place.
 	plain, err := age.Decrypt(r, slices.Clone(keys)...)
-	return plain, keys.explain(err)
+	return plain, keys.explainError(err)
 }
 
 // DecryptAt is Decrypt with random access. The file's end must be intact.
 func (keys Identities) DecryptAt(r io.ReaderAt, size int64) (*io.SectionReader, error) {
 	plain, size, err := age.DecryptReaderAt(r, size, slices.Clone(keys)...)
 	if err != nil {
-		return nil, keys.explain(err)
+		return nil, keys.explainError(err)
 	}
 	return io.NewSectionReader(plain, 0, size), nil
 }
 
-func (keys Identities) explain(err error) error {
+func (keys Identities) explainError(err error) error {
 	switch _, wrong := errors.AsType[*age.NoIdentityMatchError](err); {
 	case err == nil:
 		return nil

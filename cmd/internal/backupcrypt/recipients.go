@@ -39,8 +39,8 @@ func ParseRecipients(text string) (*Recipients, error) {
 		)
 	}
 	text = strings.ReplaceAll(text, "\ufeff", "")
-	words := strings.Fields(separators.Replace(comment.ReplaceAllString(text, " ")))
-	if (len(words) == 0 && strings.Contains(text, "age1")) || joinedLines.MatchString(text) {
+	words := strings.Fields(separators.Replace(commentPattern.ReplaceAllString(text, " ")))
+	if (len(words) == 0 && strings.Contains(text, "age1")) || keyInTrailingComment.MatchString(text) {
 		return nil, errors.New(
 			"a key is inside a comment, which lasts from # to the end of the line. Give only the keys, age1…",
 		)
@@ -66,12 +66,12 @@ func ParseRecipients(text string) (*Recipients, error) {
 }
 
 var (
-	comment    = regexp.MustCompile(`(^|[\s,])#[^\r\n]*`)
-	separators = strings.NewReplacer(",", " ", ";", " ", `"`, " ", "'", " ")
+	commentPattern = regexp.MustCompile(`(^|[\s,])#[^\r\n]*`)
+	separators     = strings.NewReplacer(",", " ", ";", " ", `"`, " ", "'", " ")
 
 	// keyInTrailingComment matches a key in a comment that follows another key, as when lines were joined. That key was
 	// probably meant as a recipient, and its owner would not discover that it was skipped until a restore.
-	joinedLines = regexp.MustCompile(`(^|[\r\n])[^#\r\n]*age1[^#\r\n]*#[^\r\n]*age1\w{58}`)
+	keyInTrailingComment = regexp.MustCompile(`(^|[\r\n])[^#\r\n]*age1[^#\r\n]*#[^\r\n]*age1\w{58}`)
 )
 
 // explainRecipient returns an error that describes what the user passed instead of a public key. word is the part of
