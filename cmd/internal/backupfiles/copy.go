@@ -33,7 +33,7 @@ func Discard(_ context.Context, _ chat.File, r io.Reader) error {
 
 // copyConcurrency is the number of attachments copied in parallel. Copying a small file mostly waits for an fsync or a
 // network round trip.
-const atOnce = 4
+const copyConcurrency = 4
 
 // Copy copies each attachment to the target from the first source that has a valid copy. It returns the attachments
 // that no source could supply, sorted by ID, and stops at the first error from the target. what is the label for the
@@ -45,12 +45,12 @@ func Copy(ctx context.Context, what string, files []chat.File, from Sources, to 
 	defer stop(nil)
 	var workers sync.WaitGroup
 	var next atomic.Int64
-	missing := make([][]Missing, atOnce)
-	for w := range atOnce {
+	missing := make([][]Missing, copyConcurrency)
+	for w := range copyConcurrency {
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(files)) && ctx.Err() == nil; i = next.Add(1) - 1 {
 				f := files[i]
-				why, err := from.try(ctx, f, func(_ io.ReadCloser, r io.Reader) error {
+				why, err := from.readFirstValid(ctx, f, func(_ io.ReadCloser, r io.Reader) error {
 					return to(ctx, f, m.reader(r))
 				})
 				if err != nil {
@@ -62,10 +62,10 @@ func Copy(ctx context.Context, what string, files []chat.File, from Sources, to 
 		})
 	}
 	workers.Wait()
-	return sorted(slices.Concat(missing...)), context.Cause(ctx)
+	return sortByID(slices.Concat(missing...)), context.Cause(ctx)
 }
 
-func sorted(list []Missing) []Missing {
+func sortByID(list []Missing) []Missing {
 	slices.SortFunc(list, func(a, b Missing) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
@@ -81,8 +81,8 @@ func Stream(
 	defer end()
 	err = write(func(f chat.File) (io.ReadCloser, error) {
 		var good *os.File
-		why, err := from.try(ctx, f, func(raw io.ReadCloser, r io.Reader) (err error) {
-			good, err = hold(raw, r, scratch)
+		why, err := from.readFirstValid(ctx, f, func(raw io.ReadCloser, r io.Reader) (err error) {
+			good, err = verifyAndReopen(raw, r, scratch)
 			return err
 		})
 		if why != "" {
@@ -91,14 +91,14 @@ func Stream(
 		if why != "" || err != nil {
 			return nil, err
 		}
-		return readCloser{m.reader(newChecked(ctx, f, good)), good}, nil
+		return readCloser{m.reader(newVerifyingReader(ctx, f, good)), good}, nil
 	})
 	return missing, err
 }
 
 // verifyAndReopen reads the verifying reader r to EOF and returns a file with the same contents. If raw is a local
 // file, that file is reopened. Otherwise the data is spooled to an unlinked temporary file.
-func hold(raw io.ReadCloser, r io.Reader, scratch string) (*os.File, error) {
+func verifyAndReopen(raw io.ReadCloser, r io.Reader, scratch string) (*os.File, error) {
 	if local, is := raw.(*os.File); is {
 		if _, err := io.Copy(io.Discard, r); err != nil {
 			return nil, err
@@ -135,19 +135,19 @@ func Bytes(files []chat.File) (n int64) {
 
 // progressMeter reports the bytes copied on the progress line. It keeps its own total because the backup reader also
 // adds to that line.
-type meter struct {
+type progressMeter struct {
 	line *progress.Line
 	done atomic.Int64
 }
 
-func startMeter(ctx context.Context, what string, files []chat.File) (m *meter, end func()) {
-	m = &meter{line: progress.From(ctx)}
+func startMeter(ctx context.Context, what string, files []chat.File) (m *progressMeter, end func()) {
+	m = &progressMeter{line: progress.From(ctx)}
 	return m, m.line.Start(what, Bytes(files), progress.Bytes)
 }
 
-func (m *meter) reader(r io.Reader) io.Reader { return io.TeeReader(r, m) }
+func (m *progressMeter) reader(r io.Reader) io.Reader { return io.TeeReader(r, m) }
 
-func (m *meter) Write(b []byte) (int, error) {
+func (m *progressMeter) Write(b []byte) (int, error) {
 	m.line.Set(m.done.Add(int64(len(b))))
 	return len(b), nil
 }

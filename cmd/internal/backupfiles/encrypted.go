@@ -27,7 +27,7 @@ const encryptedSuffix = ".age"
 
 // storedForm returns f with the key and size under which it is stored in the folder. They differ from the original only
 // if the folder is encrypted.
-func (d Folder) copyOf(f chat.File) chat.File {
+func (d Folder) storedForm(f chat.File) chat.File {
 	if d.Recipients != nil {
 		f.Sum = d.Recipients.Hash([]byte(f.Key().String()))
 		f.Size = d.Recipients.Size(f.Size)
@@ -38,16 +38,16 @@ func (d Folder) copyOf(f chat.File) chat.File {
 // put stores a copy of f. If the copy is encrypted, its CRC is added to known.
 func (d Folder) put(ctx context.Context, f chat.File, r io.Reader, known *crcTable) error {
 	if d.Recipients == nil {
-		return d.Place.Put(ctx, nameOf(FolderName, f.Key()), f.Size, r)
+		return d.Place.Put(ctx, attachmentPath(FolderName, f.Key()), f.Size, r)
 	}
 	r, err := d.Recipients.EncryptReader(r)
 	if err != nil {
 		return err
 	}
-	c := d.copyOf(f)
+	c := d.storedForm(f)
 	sum := new(Checksum)
 	if err = d.Place.Put(
-		ctx, nameOf(FolderName, c.Key())+encryptedSuffix, c.Size, io.TeeReader(fullReader{r}, sum),
+		ctx, attachmentPath(FolderName, c.Key())+encryptedSuffix, c.Size, io.TeeReader(fullReader{r}, sum),
 	); err == nil {
 		known.add(c.Key(), sum.CRC)
 	}
@@ -68,23 +68,23 @@ func (r fullReader) Read(p []byte) (n int, err error) {
 // crcTable holds the acceptable CRCs of each encrypted copy. A copy has no entry if its server crashed before writing
 // the manifest.
 type crcTable struct {
-	adding sync.Mutex
-	of     map[chat.FileKey][]uint32
+	mu    sync.Mutex
+	byKey map[chat.FileKey][]uint32
 }
 
 func (t *crcTable) add(key chat.FileKey, crcs ...uint32) {
-	t.adding.Lock()
-	defer t.adding.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for _, crc := range crcs {
-		if !slices.Contains(t.of[key], crc) {
-			t.of[key] = append(t.of[key], crc)
+		if !slices.Contains(t.byKey[key], crc) {
+			t.byKey[key] = append(t.byKey[key], crc)
 		}
 	}
 }
 
 // readCRCs collects the checksums from the manifests of all servers.
-func (d Folder) readCRCs(ctx context.Context, have listing) (*crcTable, error) {
-	known := &crcTable{of: map[chat.FileKey][]uint32{}}
+func (d Folder) readCRCs(ctx context.Context, have folderListing) (*crcTable, error) {
+	known := &crcTable{byKey: map[chat.FileKey][]uint32{}}
 	if len(have.encrypted) == 0 {
 		return known, nil
 	}
@@ -112,15 +112,15 @@ func (d Folder) writeManifest(ctx context.Context, name string, files []chat.Fil
 	m := d.Manifest
 	m.Recipients = d.Recipients.Fingerprint()
 	for _, f := range files {
-		c := d.copyOf(f)
-		m.Files = append(m.Files, manifestFile{c.Key().String(), c.Size, f.State == chat.FileLost, known.of[c.Key()]})
+		c := d.storedForm(f)
+		m.Files = append(m.Files, manifestFile{c.Key().String(), c.Size, f.State == chat.FileLost, known.byKey[c.Key()]})
 	}
 	text := m.encode()
 	return d.Place.Put(ctx, name+ManifestSuffix, int64(len(text)), bytes.NewReader(text))
 }
 
 // matchesCRC reports whether an encrypted copy is readable and its CRC is one of crcs.
-func (d Folder) matches(ctx context.Context, name string, crcs []uint32) bool {
+func (d Folder) matchesCRC(ctx context.Context, name string, crcs []uint32) bool {
 	r, err := d.Place.Get(ctx, name)
 	if err != nil {
 		return false
@@ -133,7 +133,7 @@ func (d Folder) matches(ctx context.Context, name string, crcs []uint32) bool {
 // dropRewritten removes from bad the encrypted copies that another server has just written again. Each encryption
 // produces different bytes, whose checksum is unknown until that server has written its manifest. Copies that it still
 // claims stay in bad with the value false, because they are neither known to be good nor known to be corrupt.
-func (d Folder) dropRewritten(ctx context.Context, bad keySet, have listing) error {
+func (d Folder) dropRewritten(ctx context.Context, bad keySet, have folderListing) error {
 	err := d.readNotes(ctx, claimSuffix, func(note string, key chat.FileKey) error {
 		if bad[key] && have.encrypted[key] && !strings.HasPrefix(path.Base(note), d.Owner) {
 			bad[key] = false
@@ -148,7 +148,7 @@ func (d Folder) dropRewritten(ctx context.Context, bad keySet, have listing) err
 		return err
 	}
 	maps.DeleteFunc(bad, func(key chat.FileKey, _ bool) bool {
-		return have.encrypted[key] && d.matches(ctx, have.name(key), known.of[key])
+		return have.encrypted[key] && d.matchesCRC(ctx, have.name(key), known.byKey[key])
 	})
 	return nil
 }
@@ -193,21 +193,21 @@ type encryptedSource struct {
 
 	// listErr caches the last listing error for remoteBackoff, so that an unreachable bucket doesn't cost one timeout
 	// per attachment.
-	failed   error
-	failedAt time.Time
+	listErr      error
+	listFailedAt time.Time
 }
 
 func (s *encryptedSource) candidates(ctx context.Context, f chat.File) ([]string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failed != nil && time.Since(s.failedAt) < remotePause {
-		return nil, s.failed
+	if s.listErr != nil && time.Since(s.listFailedAt) < remoteBackoff {
+		return nil, s.listErr
 	}
-	if part := path.Dir(nameOf(s.folder, f.Key())); !s.listed[part] {
+	if part := path.Dir(attachmentPath(s.folder, f.Key())); !s.listed[part] {
 		entries, err := s.place.List(ctx, part)
 		if err != nil {
-			s.failed = err
-			s.failedAt = time.Now()
+			s.listErr = err
+			s.listFailedAt = time.Now()
 			return nil, err
 		}
 		s.listed[part] = true
@@ -235,7 +235,7 @@ func (s *encryptedSource) get(ctx context.Context, f chat.File) (io.ReadCloser, 
 			return r, err
 		}
 		if err == nil {
-			if err = errors.Join(Discard(ctx, f, newChecked(ctx, f, r)), r.Close()); err == nil {
+			if err = errors.Join(Discard(ctx, f, newVerifyingReader(ctx, f, r)), r.Close()); err == nil {
 				return s.open(ctx, name)
 			}
 		}

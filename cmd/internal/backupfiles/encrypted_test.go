@@ -30,8 +30,8 @@ func encrypting(t testing.TB, m memory) (Folder, backupcrypt.Identities) {
 }
 
 func (d Folder) encryptedName(id chat.FileID) string {
-	c := d.copyOf(filesOf(id)[0])
-	return nameOf(FolderName, c.Key()) + encryptedSuffix
+	c := d.storedForm(filesOf(id)[0])
+	return attachmentPath(FolderName, c.Key()) + encryptedSuffix
 }
 
 // decryptable lists those of the first five files that the keys get out of the folder.
@@ -105,7 +105,7 @@ func TestRewrittenCopyIsUnverified(t *testing.T) {
 	m := newMemory()
 	a, _ := encrypting(t, m)
 	mustBackUp(t, a, "1", 1, 2)
-	claimed := a.copyOf(filesOf(1)[0])
+	claimed := a.storedForm(filesOf(1)[0])
 	if err := a.writeNote(t.Context(), "b-1.backup"+claimSuffix, keySet{claimed.Key(): true}); err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +146,7 @@ func TestChangeOfRecipientsKeepsTheLastCopy(t *testing.T) {
 	}
 	delete(m.files, "a-1.backup")
 	m.mustDecrypt(t, first, "[1 2]")
-	if m.files[nameOf(FolderName, filesOf(1)[0].Key())] != nil {
+	if m.files[attachmentPath(FolderName, filesOf(1)[0].Key())] != nil {
 		t.Error("an unencrypted copy stays")
 	}
 	if missing, err := backUp(
@@ -219,7 +219,7 @@ func FuzzManifestsAndKeys(f *testing.F) {
 	f.Add(fmt.Sprint(keys[0]))
 	f.Add(`{"files":[{"key":"` + filesOf(1)[0].Key().String() + `"}]}`)
 	f.Fuzz(func(t *testing.T, text string) {
-		if m, err := decodeManifest(withSum([]byte(text))); err == nil && m == nil {
+		if m, err := decodeManifest(appendSHA256([]byte(text))); err == nil && m == nil {
 			t.Error("neither a manifest nor an error")
 		}
 		if keys, err := backupcrypt.ReadIdentities(strings.NewReader(text)); err == nil && len(keys) == 0 {

@@ -62,14 +62,14 @@ type Folder struct {
 
 // attachmentPath returns the path of an attachment within folder. Servers use the same layout in their data
 // directories.
-func nameOf(folder string, key chat.FileKey) string {
+func attachmentPath(folder string, key chat.FileKey) string {
 	return path.Join(folder, fmt.Sprintf("%02x", uint8(key.ID)), key.String())
 }
 
 // InFolder returns a Source that reads from a folder of p, which is either FolderName or a server's attachment folder.
 func InFolder(name string, p place.Place, folder string) Source {
 	return Source{name, func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
-		return p.Get(ctx, nameOf(folder, f.Key()))
+		return p.Get(ctx, attachmentPath(folder, f.Key()))
 	}}
 }
 
@@ -80,7 +80,7 @@ func (d Folder) Add(
 ) ([]Missing, error) {
 	keys := keySet{}
 	for _, f := range files {
-		c := d.copyOf(f)
+		c := d.storedForm(f)
 		keys[c.Key()] = true
 	}
 	claim := name + claimSuffix
@@ -102,7 +102,7 @@ func (d Folder) Add(
 	if err != nil {
 		return nil, err
 	}
-	missing, err := d.fill(ctx, name, files, from)
+	missing, err := d.copyMissing(ctx, name, files, from)
 	if err != nil {
 		// Keep the claim, so that the next attempt doesn't have to copy everything again.
 		return nil, err
@@ -116,7 +116,7 @@ func (d Folder) Add(
 }
 
 // copyMissing performs step 3 of Add. For an encrypted backup, it also writes the manifest.
-func (d Folder) fill(ctx context.Context, name string, files []chat.File, from Sources) ([]Missing, error) {
+func (d Folder) copyMissing(ctx context.Context, name string, files []chat.File, from Sources) ([]Missing, error) {
 	have, err := d.list(ctx)
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (d Folder) fill(ctx context.Context, name string, files []chat.File, from S
 	}
 	var old []chat.File
 	for _, f := range files {
-		if c := d.copyOf(f); have.has(c) {
+		if c := d.storedForm(f); have.has(c) {
 			old = append(old, c)
 		}
 	}
@@ -136,7 +136,7 @@ func (d Folder) fill(ctx context.Context, name string, files []chat.File, from S
 		return nil, err
 	}
 	wanted := slices.DeleteFunc(slices.Clone(files), func(f chat.File) bool {
-		c := d.copyOf(f)
+		c := d.storedForm(f)
 		return have.has(c) && !decayed[c.Key()]
 	})
 	if d.Recipients != nil { // an unencrypted backup may hold the only remaining copy
@@ -179,11 +179,11 @@ func (d Folder) copyWhatFits(
 		}
 		return d.put(ctx, f, r, known)
 	})
-	return sorted(append(missing, large...)), err
+	return sortByID(append(missing, large...)), err
 }
 
 // recheck reads the copies that Recheck selects and returns those that fail verification.
-func (d Folder) recheck(ctx context.Context, copies []chat.File, have listing, known *crcTable) (keySet, error) {
+func (d Folder) recheck(ctx context.Context, copies []chat.File, have folderListing, known *crcTable) (keySet, error) {
 	if d.Recheck == nil {
 		return nil, nil
 	}
@@ -192,7 +192,7 @@ func (d Folder) recheck(ctx context.Context, copies []chat.File, have listing, k
 	for _, c := range d.Recheck(copies) {
 		if key := c.Key(); !have.encrypted[key] {
 			plain = append(plain, c)
-		} else if !d.matches(ctx, have.name(key), known.of[key]) {
+		} else if !d.matchesCRC(ctx, have.name(key), known.byKey[key]) {
 			bad[key] = true
 		}
 	}
@@ -229,7 +229,7 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		unread, err := d.spareListed(ctx, doomed, have, read)
+		unread, err := d.keepReferenced(ctx, doomed, have, read)
 		for key := range doomed {
 			if unread != "" && have.encrypted[key] {
 				delete(doomed, key)
@@ -263,8 +263,8 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 
 // keepReferenced removes from doomed every attachment that a backup references. It skips the backups in read, and adds
 // the ones it reads to that set. If an encrypted backup has no usable manifest, its name is returned as unread.
-func (d Folder) spareListed(
-	ctx context.Context, doomed keySet, have listing, read map[place.Entry]bool,
+func (d Folder) keepReferenced(
+	ctx context.Context, doomed keySet, have folderListing, read map[place.Entry]bool,
 ) (unread string, err error) {
 	lacking := map[chat.FileID]bool{}
 	for again := true; again; {
@@ -277,7 +277,7 @@ func (d Folder) spareListed(
 			if e.Folder || !strings.HasSuffix(e.Name, ".backup") || read[e] {
 				continue
 			}
-			files, err := d.listOf(ctx, e.Name)
+			files, err := d.referencedCopies(ctx, e.Name)
 			read[e] = true
 			switch {
 			case errors.Is(err, fs.ErrNotExist):
@@ -315,12 +315,12 @@ func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortf
 	if err != nil {
 		return nil, err
 	}
-	damaged, err := d.findDamaged(ctx, names, have)
+	damaged, err := d.findCorrupt(ctx, names, have)
 	if err != nil {
 		return nil, err
 	}
 	found := map[string]Shortfall{}
-	return found, d.eachNeeded(ctx, names, func(name string, c chat.File) {
+	return found, d.forEachReferenced(ctx, names, func(name string, c chat.File) {
 		isCertain, isBad := damaged[c.Key()]
 		if have.has(c) && !isBad {
 			return
@@ -338,7 +338,7 @@ func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortf
 
 // findCorrupt runs recheck on the copies that the named backups reference. It reads each copy once and skips encrypted
 // copies whose CRC is unknown.
-func (d Folder) findDamaged(ctx context.Context, names []string, have listing) (keySet, error) {
+func (d Folder) findCorrupt(ctx context.Context, names []string, have folderListing) (keySet, error) {
 	if d.Recheck == nil {
 		return nil, nil
 	}
@@ -347,8 +347,8 @@ func (d Folder) findDamaged(ctx context.Context, names []string, have listing) (
 		return nil, err
 	}
 	copies := map[chat.FileKey]chat.File{}
-	if err := d.eachNeeded(ctx, names, func(_ string, c chat.File) {
-		if key := c.Key(); have.has(c) && (!have.encrypted[key] || known.of[key] != nil) {
+	if err := d.forEachReferenced(ctx, names, func(_ string, c chat.File) {
+		if key := c.Key(); have.has(c) && (!have.encrypted[key] || known.byKey[key] != nil) {
 			copies[key] = c
 		}
 	}); err != nil {
@@ -363,9 +363,9 @@ func (d Folder) findDamaged(ctx context.Context, names []string, have listing) (
 
 // forEachReferenced calls visit for each copy that the named backups reference, except lost attachments. It skips a
 // backup that has just been pruned.
-func (d Folder) eachNeeded(ctx context.Context, names []string, visit func(name string, c chat.File)) error {
+func (d Folder) forEachReferenced(ctx context.Context, names []string, visit func(name string, c chat.File)) error {
 	for _, name := range names {
-		copies, err := d.listOf(ctx, name)
+		copies, err := d.referencedCopies(ctx, name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("find the files that %s needs: %w", name, err)
 		}
@@ -386,26 +386,26 @@ func (d Folder) HasFiles(ctx context.Context) bool {
 
 // folderListing indexes the contents of the attachment folder. Files whose names aren't attachment keys don't belong to
 // Parley and are ignored.
-type listing struct {
+type folderListing struct {
 	sizes     map[chat.FileKey]int64
 	encrypted keySet
 	drafts    map[chat.FileKey][]string // paths of unfinished copies
 }
 
-func (l listing) name(key chat.FileKey) string {
+func (l folderListing) name(key chat.FileKey) string {
 	if l.encrypted[key] {
-		return nameOf(FolderName, key) + encryptedSuffix
+		return attachmentPath(FolderName, key) + encryptedSuffix
 	}
-	return nameOf(FolderName, key)
+	return attachmentPath(FolderName, key)
 }
 
-func (l listing) has(f chat.File) bool {
+func (l folderListing) has(f chat.File) bool {
 	size, there := l.sizes[f.Key()]
 	return there && size == f.Size
 }
 
 // add records a finished or unfinished copy.
-func (l listing) add(folder, name string, size int64) {
+func (l folderListing) add(folder, name string, size int64) {
 	whole := path.Join(folder, name)
 	if final, isDraft := place.Draft(name); isDraft {
 		if key, ok := chat.ParseFileKey(strings.TrimSuffix(final, encryptedSuffix)); ok {
@@ -415,7 +415,7 @@ func (l listing) add(folder, name string, size int64) {
 	}
 	bare, encrypted := strings.CutSuffix(whole, encryptedSuffix)
 	key, ok := chat.ParseFileKey(path.Base(bare))
-	if !ok || bare != nameOf(FolderName, key) { // a restore would not find it at this path
+	if !ok || bare != attachmentPath(FolderName, key) { // a restore would not find it at this path
 		return
 	}
 	l.sizes[key] = size
@@ -424,8 +424,8 @@ func (l listing) add(folder, name string, size int64) {
 	}
 }
 
-func (d Folder) list(ctx context.Context) (listing, error) {
-	l := listing{map[chat.FileKey]int64{}, keySet{}, map[chat.FileKey][]string{}}
+func (d Folder) list(ctx context.Context) (folderListing, error) {
+	l := folderListing{map[chat.FileKey]int64{}, keySet{}, map[chat.FileKey][]string{}}
 	parts, err := d.Place.List(ctx, FolderName)
 	if err != nil {
 		return l, err

@@ -136,7 +136,7 @@ func (m memory) mustBeWhole(t *testing.T, when string) {
 	for name, text := range m.files {
 		files, _ := backup.ReadFileList(bytes.NewReader(text))
 		for _, f := range files {
-			if string(m.files[nameOf(FolderName, f.Key())]) != contentOf(f.ID) {
+			if string(m.files[attachmentPath(FolderName, f.Key())]) != contentOf(f.ID) {
 				t.Fatalf("%s: %s lacks file %d", when, name, f.ID)
 			}
 		}
@@ -151,7 +151,7 @@ func (m memory) mustHold(t *testing.T, owner string, ids ...chat.FileID) {
 	}
 	var want []string
 	for _, f := range filesOf(ids...) {
-		want = append(want, nameOf(FolderName, f.Key()))
+		want = append(want, attachmentPath(FolderName, f.Key()))
 	}
 	got := slices.DeleteFunc(slices.Sorted(maps.Keys(m.files)), func(name string) bool { return path.Dir(name) == "." })
 	if !slices.Equal(got, want) {
@@ -257,7 +257,7 @@ func TestSweepBesideAnotherServersBackup(t *testing.T) {
 	var made, refused int
 	for turns := range most * most * 3 {
 		m := newMemory()
-		m.files[nameOf(FolderName, filesOf(1)[0].Key())] = []byte(contentOf(1))
+		m.files[attachmentPath(FolderName, filesOf(1)[0].Key())] = []byte(contentOf(1))
 		sweep := newStepper(m, func(p place.Place) { _ = Folder{Place: p, Owner: "a-"}.Sweep(t.Context()) })
 		add := newStepper(m, func(p place.Place) {
 			if _, err := backUp(Folder{Place: p, Owner: "b-"}, "1", cluster, 1); err == nil {
@@ -283,8 +283,8 @@ func TestFolderIsMendedAndNeverOverfilled(t *testing.T) {
 	m := newMemory()
 	a := Folder{Place: m, Owner: "a-", Recheck: func(files []chat.File) []chat.File { return files }}
 	mustBackUp(t, a, "1", 1, 2)
-	m.files[nameOf(FolderName, filesOf(1)[0].Key())][0]++
-	delete(m.files, nameOf(FolderName, filesOf(2)[0].Key()))
+	m.files[attachmentPath(FolderName, filesOf(1)[0].Key())][0]++
+	delete(m.files, attachmentPath(FolderName, filesOf(2)[0].Key()))
 	if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil ||
 		lacking["a-1.backup"] != (Shortfall{2, Bytes(filesOf(1, 2)), "file 2 is missing"}) {
 		t.Errorf("lacking: %v %v", lacking, err)
@@ -332,7 +332,7 @@ func TestSilentSourceIsLeftAlone(t *testing.T) {
 		begin := time.Now()
 		missing, err := Copy(t.Context(), "", slices.Repeat(filesOf(1), 100), Sources{silent}, Discard)
 		if err != nil || len(missing) != 100 || !strings.Contains(missing[99].Why, "n2: no answer") ||
-			time.Since(begin) > remoteFailures*remoteSilence {
+			time.Since(begin) > maxRemoteFailures*remoteIdleTimeout {
 			t.Errorf("%d are missing after %v: %v", len(missing), time.Since(begin), err)
 		}
 	})

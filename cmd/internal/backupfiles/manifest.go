@@ -92,10 +92,10 @@ var (
 
 func (m *Manifest) encode() []byte {
 	text, _ := json.Marshal(m) // plain data can't fail to marshal
-	return withSum(text)
+	return appendSHA256(text)
 }
 
-func withSum(text []byte) []byte { return fmt.Appendf(text, "\n%x\n", sha256.Sum256(text)) }
+func appendSHA256(text []byte) []byte { return fmt.Appendf(text, "\n%x\n", sha256.Sum256(text)) }
 
 func decodeManifest(data []byte) (*Manifest, error) {
 	text, sum, _ := bytes.Cut(data, []byte("\n"))
@@ -181,7 +181,7 @@ func (d Folder) CheckEncrypted(ctx context.Context, name string) (found *Manifes
 }
 
 // referencedCopies returns the attachment copies that a backup references.
-func (d Folder) listOf(ctx context.Context, name string) (copies []chat.File, err error) {
+func (d Folder) referencedCopies(ctx context.Context, name string) (copies []chat.File, err error) {
 	err = d.withManifest(ctx, name, func(m *Manifest, all io.Reader) (err error) {
 		if m == nil {
 			copies, err = backup.ReadFileList(all)

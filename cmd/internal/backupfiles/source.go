@@ -43,17 +43,17 @@ const NoCopy = "no copy was found"
 // readFirstValid calls use with the copy from each source in turn, until one is valid. If none is, why describes the
 // failures. err is set only for cancellation, or an error from use that the source did not cause. raw is the source's
 // own reader, and r wraps it and fails before completing a corrupt copy.
-func (sources Sources) try(
+func (sources Sources) readFirstValid(
 	ctx context.Context, f chat.File, use func(raw io.ReadCloser, r io.Reader) error,
 ) (why string, err error) {
 	var faults []string
 	for _, s := range sources {
 		raw, fault := s.Get(ctx, f)
 		if fault == nil {
-			r := newChecked(ctx, f, raw)
+			r := newVerifyingReader(ctx, f, raw)
 			err := use(raw, r)
 			_ = raw.Close() // opened read-only
-			if fault = r.fault; fault == nil {
+			if fault = r.sourceErr; fault == nil {
 				return "", err
 			}
 		}
@@ -70,69 +70,69 @@ func (sources Sources) try(
 	return strings.Join(faults, "; "), nil
 }
 
-var errWrong = errors.New("the copy is damaged")
+var errCorruptCopy = errors.New("the copy is damaged")
 
 // verifyingReader checks the size and SHA-256 of an attachment as it is read. It withholds the last bytes of a corrupt
 // copy, so a consumer that knows the size never receives a complete corrupt file.
-type checked struct {
-	ctx   context.Context
-	from  io.Reader
-	want  chat.File
-	left  int64
-	sum   hash.Hash
-	fault error // sticky read or verification error
+type verifyingReader struct {
+	ctx       context.Context
+	from      io.Reader
+	want      chat.File
+	remaining int64
+	sum       hash.Hash
+	sourceErr error // sticky read or verification error
 }
 
-func newChecked(ctx context.Context, f chat.File, from io.Reader) *checked {
-	return &checked{ctx: ctx, from: from, want: f, left: f.Size, sum: sha256.New()}
+func newVerifyingReader(ctx context.Context, f chat.File, from io.Reader) *verifyingReader {
+	return &verifyingReader{ctx: ctx, from: from, want: f, remaining: f.Size, sum: sha256.New()}
 }
 
-func (c *checked) Read(b []byte) (int, error) {
-	if c.fault == nil {
-		c.fault = c.ctx.Err()
+func (c *verifyingReader) Read(b []byte) (int, error) {
+	if c.sourceErr == nil {
+		c.sourceErr = c.ctx.Err()
 	}
-	if c.fault != nil {
-		return 0, c.fault
+	if c.sourceErr != nil {
+		return 0, c.sourceErr
 	}
-	if c.left == 0 {
+	if c.remaining == 0 {
 		return 0, io.EOF
 	}
-	n, err := c.from.Read(b[:min(int64(len(b)), c.left)])
+	n, err := c.from.Read(b[:min(int64(len(b)), c.remaining)])
 	c.sum.Write(b[:n])
-	switch c.left -= int64(n); {
-	case c.left == 0:
+	switch c.remaining -= int64(n); {
+	case c.remaining == 0:
 		if more, _ := c.from.Read(make([]byte, 1)); more > 0 || !bytes.Equal(c.sum.Sum(nil), c.want.Sum[:]) {
-			c.fault = errWrong
+			c.sourceErr = errCorruptCopy
 		}
 	case err == io.EOF:
-		c.fault = errWrong
+		c.sourceErr = errCorruptCopy
 	default:
-		c.fault = err
+		c.sourceErr = err
 	}
-	if c.fault != nil {
-		return 0, c.fault
+	if c.sourceErr != nil {
+		return 0, c.sourceErr
 	}
 	return n, nil
 }
 
 const (
 	// remoteIdleTimeout is how long to wait for a remote source to respond or send more data.
-	remoteSilence = 20 * time.Second
+	remoteIdleTimeout = 20 * time.Second
 	// maxRemoteFailures is the number of consecutive failures after which a source is skipped.
-	remoteFailures = 3
+	maxRemoteFailures = 3
 	// remoteBackoff is how long a failing source is skipped.
-	remotePause = time.Minute
+	remoteBackoff = time.Minute
 )
 
 // Remote returns a Source on another machine. It adds an idle timeout and a circuit breaker, so that an unreachable
 // machine doesn't cost one timeout per attachment.
 func Remote(name string, get func(context.Context, chat.File) (io.ReadCloser, error)) Source {
-	return Source{name, (&remote{get: get}).open}
+	return Source{name, (&remoteSource{get: get}).open}
 }
 
-type remote struct {
-	get     func(context.Context, chat.File) (io.ReadCloser, error)
-	failing atomic.Pointer[remoteFailure] // nil if the last attempt got a response
+type remoteSource struct {
+	get         func(context.Context, chat.File) (io.ReadCloser, error)
+	lastFailure atomic.Pointer[remoteFailure] // nil if the last attempt got a response
 }
 
 type remoteFailure struct {
@@ -141,13 +141,13 @@ type remoteFailure struct {
 	count int
 }
 
-func (s *remote) open(ctx context.Context, f chat.File) (io.ReadCloser, error) {
-	if last := s.failing.Load(); last != nil && last.count >= remoteFailures && time.Since(last.at) < remotePause {
+func (s *remoteSource) open(ctx context.Context, f chat.File) (io.ReadCloser, error) {
+	if last := s.lastFailure.Load(); last != nil && last.count >= maxRemoteFailures && time.Since(last.at) < remoteBackoff {
 		return nil, last.err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	r := &remoteReader{source: s, ctx: ctx, cancel: cancel}
-	err := r.await(func() (err error) {
+	err := r.runWithTimeout(func() (err error) {
 		r.from, err = s.get(ctx, f)
 		return err
 	})
@@ -159,34 +159,34 @@ func (s *remote) open(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 }
 
 type remoteReader struct {
-	source *remote
+	source *remoteSource
 	from   io.ReadCloser
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 }
 
 // runWithTimeout runs step under remoteIdleTimeout and updates the source's count of consecutive failures.
-func (r *remoteReader) await(step func() error) error {
-	late := time.AfterFunc(remoteSilence, func() { r.cancel(fmt.Errorf("no answer for %v", remoteSilence)) })
+func (r *remoteReader) runWithTimeout(step func() error) error {
+	late := time.AfterFunc(remoteIdleTimeout, func() { r.cancel(fmt.Errorf("no answer for %v", remoteIdleTimeout)) })
 	err := step()
 	late.Stop()
 	if err == nil || err == io.EOF || errors.Is(err, fs.ErrNotExist) {
-		r.source.failing.Store(nil)
+		r.source.lastFailure.Store(nil)
 		return err
 	}
 	failure := &remoteFailure{err: err, at: time.Now(), count: 1}
 	if r.ctx.Err() != nil {
 		failure.err = context.Cause(r.ctx)
 	}
-	if last := r.source.failing.Load(); last != nil {
+	if last := r.source.lastFailure.Load(); last != nil {
 		failure.count += last.count
 	}
-	r.source.failing.Store(failure)
+	r.source.lastFailure.Store(failure)
 	return failure.err
 }
 
 func (r *remoteReader) Read(b []byte) (n int, err error) {
-	err = r.await(func() error {
+	err = r.runWithTimeout(func() error {
 		n, err = r.from.Read(b)
 		return err
 	})
