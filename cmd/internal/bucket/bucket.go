@@ -26,35 +26,36 @@ import (
 
 // Bucket is a prefix within an S3 bucket. It implements realnet.Bucket, which documents the methods' guarantees.
 type Bucket struct {
-	at          Location
-	credentials Credentials
-	transport   http.RoundTripper
-	patience    time.Duration // longest wait without any bytes transferred
-	pause       time.Duration // base delay for retry backoff
-	filePart    int64         // bytes per request, if the source is an io.ReaderAt
-	streamPart  int64         // bytes per request otherwise; buffered in memory
+	location       Location
+	credentials    Credentials
+	transport      http.RoundTripper
+	idleTimeout    time.Duration // longest wait without any bytes transferred
+	retryDelay     time.Duration // base delay for retry backoff
+	filePartSize   int64         // bytes per request, if the source is an io.ReaderAt
+	streamPartSize int64         // bytes per request otherwise; buffered in memory
 
 	keepsDeleted atomic.Bool
 
 	mu     sync.Mutex
-	keys   keys        // most recently loaded credentials
+	keys   accessKeys  // most recently loaded credentials
 	client *minio.Core // signs with keys; nil before the first request
 }
 
 // Open returns a Bucket without sending a request or reading the credentials.
 func Open(at Location, c Credentials) *Bucket {
-	b := &Bucket{at: at, credentials: c, patience: 15 * time.Second, pause: 100 * time.Millisecond, filePart: 128 << 20,
-		streamPart: 8 << 20}
+	b := &Bucket{location: at, credentials: c, idleTimeout: 15 * time.Second, retryDelay: 100 * time.Millisecond,
+		filePartSize:   128 << 20,
+		streamPartSize: 8 << 20}
 	b.transport = b.newTransport()
 	return b
 }
 
 // Location returns the bucket and prefix that b was opened with.
-func (b *Bucket) Location() Location { return b.at }
+func (b *Bucket) Location() Location { return b.location }
 
 // connect reloads the credentials and returns a client that uses them.
-func (b *Bucket) connect() (*minio.Core, keys, error) {
-	k, err := b.credentials.load(b.at.bucket)
+func (b *Bucket) connect() (*minio.Core, accessKeys, error) {
+	k, err := b.credentials.load(b.location.bucket)
 	if err != nil {
 		return nil, k, err
 	}
@@ -62,17 +63,17 @@ func (b *Bucket) connect() (*minio.Core, keys, error) {
 	defer b.mu.Unlock()
 	if b.client == nil || k != b.keys {
 		lookup := map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "host": minio.BucketLookupDNS}
-		client, err := minio.NewCore(b.at.host, &minio.Options{
-			Creds: credentials.NewStaticV4(k.id, k.secret, k.token), Secure: b.at.scheme == "https",
-			Region:       b.at.region,
-			BucketLookup: lookup[b.at.style], Transport: b.transport,
+		client, err := minio.NewCore(b.location.host, &minio.Options{
+			Creds: credentials.NewStaticV4(k.id, k.secret, k.token), Secure: b.location.scheme == "https",
+			Region:       b.location.region,
+			BucketLookup: lookup[b.location.style], Transport: b.transport,
 			// Bucket.request handles retries, because the library would also retry requests that timed out.
 			MaxRetries: 1,
 		})
 		if err != nil {
 			return nil, k, err
 		}
-		b.at.keepHost(client)
+		b.location.pinHost(client)
 		b.client = client
 		b.keys = k
 	}
@@ -81,8 +82,8 @@ func (b *Bucket) connect() (*minio.Core, keys, error) {
 
 // Attempt limits for one request. A service that reports being busy is retried for about ten seconds in total.
 const (
-	attempts       = 3
-	attemptsIfBusy = 6
+	maxAttempts       = 3
+	maxAttemptsIfBusy = 6
 )
 
 // request calls do and retries transient failures with backoff.
@@ -90,7 +91,7 @@ func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error 
 	for attempt := 1; ; attempt++ {
 		client, k, err := b.connect()
 		if err != nil {
-			return &failure{text: err.Error()}
+			return &requestError{text: err.Error()}
 		}
 		if err = do(client); err == nil {
 			return nil
@@ -98,15 +99,15 @@ func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error 
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		f := b.explain(err, k)
-		most := attempts
-		pause := b.pause * time.Duration(attempt*attempt)
+		f := b.translateError(err, k)
+		most := maxAttempts
+		pause := b.retryDelay * time.Duration(attempt*attempt)
 		if f.busy {
-			most = attemptsIfBusy
+			most = maxAttemptsIfBusy
 			// Add jitter so that servers don't retry in lockstep.
-			pause = b.pause<<attempt + rand.N(b.pause<<attempt+1)
+			pause = b.retryDelay<<attempt + rand.N(b.retryDelay<<attempt+1)
 		}
-		if !f.passing || attempt >= most {
+		if !f.transient || attempt >= most {
 			return f
 		}
 		select {
@@ -122,31 +123,31 @@ func (b *Bucket) wrap(doing string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s bucket %s at %s: %w", doing, b.at.bucket, b.at.host, err)
+	return fmt.Errorf("%s bucket %s at %s: %w", doing, b.location.bucket, b.location.host, err)
 }
 
 // Get reads an object.
 func (b *Bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	var body io.ReadCloser
 	err := b.request(ctx, func(c *minio.Core) (err error) {
-		body, _, _, err = c.GetObject(ctx, b.at.bucket, b.at.key(name), minio.GetObjectOptions{})
+		body, _, _, err = c.GetObject(ctx, b.location.bucket, b.location.key(name), minio.GetObjectOptions{})
 		return err
 	})
 	if err = b.confirmMissing(ctx, name, err); err != nil {
 		return nil, b.wrap("read from", err)
 	}
-	return &download{body, ctx, b}, nil
+	return &downloadReader{body, ctx, b}, nil
 }
 
 // downloadReader translates errors from reading a response body, so that a dropped connection isn't mistaken for a
 // short object.
-type download struct {
+type downloadReader struct {
 	io.ReadCloser
 	ctx  context.Context
 	from *Bucket
 }
 
-func (d *download) Read(p []byte) (int, error) {
+func (d *downloadReader) Read(p []byte) (int, error) {
 	n, err := d.ReadCloser.Read(p)
 	switch {
 	case err == nil || err == io.EOF:
@@ -154,13 +155,13 @@ func (d *download) Read(p []byte) (int, error) {
 	case d.ctx.Err() != nil:
 		return n, d.ctx.Err()
 	}
-	return n, d.from.wrap("read from", d.from.explain(err, keys{}))
+	return n, d.from.wrap("read from", d.from.translateError(err, accessKeys{}))
 }
 
 // Remove deletes an object.
 func (b *Bucket) Remove(ctx context.Context, name string) error {
 	err := b.request(ctx, func(c *minio.Core) error {
-		return c.RemoveObject(ctx, b.at.bucket, b.at.key(name), minio.RemoveObjectOptions{})
+		return c.RemoveObject(ctx, b.location.bucket, b.location.key(name), minio.RemoveObjectOptions{})
 	})
 	if err = b.confirmMissing(ctx, name, err); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -174,7 +175,7 @@ func (b *Bucket) KeepsDeleted() bool { return b.keepsDeleted.Load() }
 // confirmMissing converts a NoSuchKey error into fs.ErrNotExist, but only if a listing confirms it. The library reports
 // every 404 as NoSuchKey, including one from a misconfigured proxy, and a missing attachment may be declared lost.
 func (b *Bucket) confirmMissing(ctx context.Context, name string, err error) error {
-	if f, is := errors.AsType[*failure](err); !is || f.code != minio.NoSuchKey {
+	if f, is := errors.AsType[*requestError](err); !is || f.code != minio.NoSuchKey {
 		return err
 	}
 	sizes, err := b.list(ctx, name, true)
@@ -199,13 +200,13 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 	sizes := map[string]int64{}
 	err := b.request(ctx, func(c *minio.Core) error {
 		clear(sizes)
-		for o := range c.ListObjectsIter(ctx, b.at.bucket, minio.ListObjectsOptions{
-			Prefix: b.at.key(prefix), Recursive: recursive, FetchOwner: new(false),
+		for o := range c.ListObjectsIter(ctx, b.location.bucket, minio.ListObjectsOptions{
+			Prefix: b.location.key(prefix), Recursive: recursive, FetchOwner: new(false),
 		}) {
 			if o.Err != nil {
 				return o.Err
 			}
-			if name, inside := strings.CutPrefix(o.Key, b.at.key("")); inside &&
+			if name, inside := strings.CutPrefix(o.Key, b.location.key("")); inside &&
 				!(recursive && strings.HasSuffix(name, "/")) {
 				sizes[name] = o.Size
 			}
@@ -219,11 +220,11 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 }
 
 // Place adapts b to place.Place, for storing backups.
-func (b *Bucket) Place() place.Place { return asPlace{b} }
+func (b *Bucket) Place() place.Place { return placeAdapter{b} }
 
-type asPlace struct{ *Bucket }
+type placeAdapter struct{ *Bucket }
 
-func (p asPlace) List(ctx context.Context, folder string) (entries []place.Entry, err error) {
+func (p placeAdapter) List(ctx context.Context, folder string) (entries []place.Entry, err error) {
 	prefix := strings.TrimPrefix(folder+"/", "/")
 	sizes, err := p.list(ctx, prefix, false)
 	for _, key := range slices.Sorted(maps.Keys(sizes)) {

@@ -35,7 +35,7 @@ const (
 )
 
 func testEnvironment(name string) string {
-	return map[string]string{idName: testID, secretName: testSecret}[name]
+	return map[string]string{accessKeyIDVar: testID, secretKeyVar: testSecret}[name]
 }
 
 // fake is a bucket in memory. A fault sees each request first, and reports whether it has answered it.
@@ -64,9 +64,9 @@ func newFake(t *testing.T, options ...gofakes3.Option) *fake {
 		t.Fatal(err)
 	}
 	f.Bucket = Open(at, Credentials{Getenv: testEnvironment})
-	f.pause = 0
-	f.filePart = 2000
-	f.streamPart = 1000
+	f.retryDelay = 0
+	f.filePartSize = 2000
+	f.streamPartSize = 1000
 	return f
 }
 
@@ -132,7 +132,7 @@ func TestPutGetListRemove(t *testing.T) {
 			want[name] = int64(size)
 		}
 	}
-	neighbour := f.at
+	neighbour := f.location
 	neighbour.prefix += "b"
 	if err := Open(neighbour, f.credentials).Put(ctx, "x", 1, strings.NewReader("x")); err != nil {
 		t.Fatal(err)
@@ -226,7 +226,7 @@ func TestAbandonedPartsAreDeleted(t *testing.T) {
 	f := newFake(t, gofakes3.WithTimeSource(clock), gofakes3.WithTimeSkewLimit(0))
 	f.put(t, "x", "x")
 	for _, name := range []string{"foreign", "parley-old", "parley-young"} {
-		if _, err := f.client.NewMultipartUpload(t.Context(), "chat", f.at.key(name), putOptions); err != nil {
+		if _, err := f.client.NewMultipartUpload(t.Context(), "chat", f.location.key(name), putOptions); err != nil {
 			t.Fatal(err)
 		}
 		clock.Advance(12 * time.Hour)
@@ -280,7 +280,7 @@ func TestFailuresSayWhy(t *testing.T) {
 func TestHangingBucketFails(t *testing.T) {
 	for _, begun := range []bool{false, true} {
 		f := newFake(t)
-		f.patience = 10 * time.Millisecond
+		f.idleTimeout = 10 * time.Millisecond
 		f.set(func(w http.ResponseWriter, r *http.Request) bool {
 			_, _ = io.Copy(io.Discard, r.Body)
 			if begun && r.Method == http.MethodGet {
@@ -338,7 +338,7 @@ func TestCredentialsChangeWithoutRestart(t *testing.T) {
 	})
 	for _, id := range []string{testID, "SECOND", "THIRD"} {
 		if id != testID {
-			if err := os.WriteFile(f.credentials.File, []byte(idName+"="+id+"\n"+secretName+"=s"), 0o600); err != nil {
+			if err := os.WriteFile(f.credentials.File, []byte(accessKeyIDVar+"="+id+"\n"+secretKeyVar+"=s"), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -368,7 +368,7 @@ func TestNoCredentialsNoRequest(t *testing.T) {
 
 // The file is read as editors, shells and the AWS tools write it. An error never quotes it.
 func TestCredentialsFile(t *testing.T) {
-	plain := idName + "=" + testID + "\r\n" + secretName + "=" + testSecret + "\r\n"
+	plain := accessKeyIDVar + "=" + testID + "\r\n" + secretKeyVar + "=" + testSecret + "\r\n"
 	var little, big []byte
 	for _, unit := range utf16.Encode([]rune("\ufeff" + plain)) {
 		little = append(little, byte(unit), byte(unit>>8))
@@ -380,22 +380,22 @@ func TestCredentialsFile(t *testing.T) {
 		"export AWS_ACCESS_KEY_ID='" + testID + "'\nexport AWS_SECRET_ACCESS_KEY=\"" + testSecret +
 			`"`: "",
 		"[default]\naws_access_key_id = " + testID + "\naws_secret_access_key = " + testSecret + "\n[other]\n" +
-			idName + "=x": "",
-		idName + "=x\n[chat]\n" + plain: "",
+			accessKeyIDVar + "=x": "",
+		accessKeyIDVar + "=x\n[chat]\n" + plain: "",
 
-		"":                         "has no " + idName,
-		testID + "\n" + testSecret: "line 1 is not NAME=VALUE",
-		idName + "=" + testID:      "has no " + secretName,
-		plain + tokenName + "=a b": "has a space",
+		"":                               "has no " + accessKeyIDVar,
+		testID + "\n" + testSecret:       "line 1 is not NAME=VALUE",
+		accessKeyIDVar + "=" + testID:    "has no " + secretKeyVar,
+		plain + sessionTokenVar + "=a b": "has a space",
 	} {
 		file := filepath.Join(t.TempDir(), CredentialsFile)
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		got, err := Credentials{Getenv: func(name string) string {
-			return map[string]string{fileName: file}[name]
+			return map[string]string{credentialsFileVar: file}[name]
 		}}.load("chat")
-		if said := fmt.Sprint(err); (want == "" && got != (keys{id: testID, secret: testSecret})) ||
+		if said := fmt.Sprint(err); (want == "" && got != (accessKeys{id: testID, secret: testSecret})) ||
 			!strings.Contains(said, want) || strings.Contains(said, testID) {
 			t.Errorf("%q gives %v, %v; want %q", text, got, err, want)
 		}

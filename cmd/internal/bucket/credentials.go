@@ -32,47 +32,49 @@ func CredentialsOf(data string) Credentials {
 }
 
 const (
-	idName     = "AWS_ACCESS_KEY_ID"
-	secretName = "AWS_SECRET_ACCESS_KEY"
-	tokenName  = "AWS_SESSION_TOKEN"
-	fileName   = "AWS_SHARED_CREDENTIALS_FILE"
+	accessKeyIDVar     = "AWS_ACCESS_KEY_ID"
+	secretKeyVar       = "AWS_SECRET_ACCESS_KEY"
+	sessionTokenVar    = "AWS_SESSION_TOKEN"
+	credentialsFileVar = "AWS_SHARED_CREDENTIALS_FILE"
 )
 
 // InEnvironment reports whether the environment contains credentials or the path of a credentials file.
-func InEnvironment() bool { return os.Getenv(idName)+os.Getenv(secretName)+os.Getenv(fileName) != "" }
+func InEnvironment() bool {
+	return os.Getenv(accessKeyIDVar)+os.Getenv(secretKeyVar)+os.Getenv(credentialsFileVar) != ""
+}
 
-type keys struct{ id, secret, token string }
+type accessKeys struct{ id, secret, token string }
 
 // load reads the access keys for a bucket. Its errors are shown to users who upload attachments, so they contain
 // neither paths nor file contents.
-func (c Credentials) load(bucket string) (keys, error) {
+func (c Credentials) load(bucket string) (accessKeys, error) {
 	const (
 		own   = "the server's file " + CredentialsFile
-		named = "the file that " + fileName + " names"
+		named = "the file that " + credentialsFileVar + " names"
 	)
 	switch k, err := keysFromFile(c.File, own, bucket); {
 	case !errors.Is(err, fs.ErrNotExist):
 		return k, err
-	case c.Getenv(idName)+c.Getenv(secretName) != "":
+	case c.Getenv(accessKeyIDVar)+c.Getenv(secretKeyVar) != "":
 		return keysFrom("the environment", c.Getenv)
-	case c.Getenv(fileName) != "":
-		return keysFromFile(c.Getenv(fileName), named, bucket)
+	case c.Getenv(credentialsFileVar) != "":
+		return keysFromFile(c.Getenv(credentialsFileVar), named, bucket)
 	}
 	place := own
 	if c.File == "" {
 		place = "the environment, or into " + named
 	}
-	return keys{}, fmt.Errorf("there are no credentials: put %s and %s into %s", idName, secretName, place)
+	return accessKeys{}, fmt.Errorf("there are no credentials: put %s and %s into %s", accessKeyIDVar, secretKeyVar, place)
 }
 
-func keysFromFile(file, place, bucket string) (keys, error) {
+func keysFromFile(file, place, bucket string) (accessKeys, error) {
 	text, err := readText(file)
 	if err != nil {
-		return keys{}, fmt.Errorf("read %s: %w", place, cmp.Or(errors.Unwrap(err), err))
+		return accessKeys{}, fmt.Errorf("read %s: %w", place, cmp.Or(errors.Unwrap(err), err))
 	}
 	values, err := parseCredentials(text, bucket)
 	if err != nil {
-		return keys{}, fmt.Errorf("%s: %w", place, err)
+		return accessKeys{}, fmt.Errorf("%s: %w", place, err)
 	}
 	return keysFrom(place, func(name string) string { return values[name] })
 }
@@ -108,7 +110,7 @@ func parseCredentials(text, bucket string) (map[string]string, error) {
 		case line[0] == '[' && strings.HasSuffix(line, "]"):
 			section = strings.TrimSpace(line[1 : len(line)-1])
 		case !found:
-			return nil, fmt.Errorf("line %d is not NAME=VALUE, such as %s=YOURKEY", i+1, idName)
+			return nil, fmt.Errorf("line %d is not NAME=VALUE, such as %s=YOURKEY", i+1, accessKeyIDVar)
 		default:
 			if sections[section] == nil {
 				sections[section] = map[string]string{}
@@ -122,21 +124,21 @@ func parseCredentials(text, bucket string) (map[string]string, error) {
 	return sections["default"], nil
 }
 
-func keysFrom(place string, get func(name string) string) (keys, error) {
+func keysFrom(place string, get func(name string) string) (accessKeys, error) {
 	value := func(name string) string { return strings.TrimSpace(get(name)) }
-	for _, name := range []string{idName, secretName, tokenName} {
+	for _, name := range []string{accessKeyIDVar, secretKeyVar, sessionTokenVar} {
 		switch {
-		case value(name) == "" && name != tokenName:
-			return keys{}, fmt.Errorf("%s has no %s", place, name)
+		case value(name) == "" && name != sessionTokenVar:
+			return accessKeys{}, fmt.Errorf("%s has no %s", place, name)
 		case strings.ContainsFunc(value(name), func(r rune) bool { return r <= ' ' || r > '~' }):
-			return keys{}, fmt.Errorf("%s in %s has a space, or a character that is not ASCII", name, place)
+			return accessKeys{}, fmt.Errorf("%s in %s has a space, or a character that is not ASCII", name, place)
 		}
 	}
-	return keys{value(idName), value(secretName), value(tokenName)}, nil
+	return accessKeys{value(accessKeyIDVar), value(secretKeyVar), value(sessionTokenVar)}, nil
 }
 
 // redact removes the access keys from text received from the service.
-func (k keys) hide(text string) string {
+func (k accessKeys) redact(text string) string {
 	for _, secret := range []string{k.token, k.secret, k.id} {
 		if secret != "" {
 			text = strings.ReplaceAll(text, secret, "[hidden]")

@@ -28,7 +28,7 @@ func TestGibibyteNeedsLittleMemory(t *testing.T) {
 	const size = 1 << 30
 	f := newFake(t)
 	content := func() *io.SectionReader { return io.NewSectionReader(zeros{}, 0, size) }
-	f.Bucket = Open(f.at, f.credentials)
+	f.Bucket = Open(f.location, f.credentials)
 	var moved atomic.Int64
 	f.set(func(w http.ResponseWriter, r *http.Request) bool {
 		switch query := r.URL.Query(); {

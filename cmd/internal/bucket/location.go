@@ -18,22 +18,22 @@ type Location struct {
 	prefix               string // no leading or trailing slash; empty for the whole bucket
 	region               string // if empty, it is queried from the service
 	style                string // addressing style: "path", "host", or empty for the service's default
-	plain                bool   // allow HTTP to hosts other than loopback
+	allowPlainHTTP       bool   // allow HTTP to hosts other than loopback
 }
 
-const form = "https://HOST/BUCKET[/PREFIX][?region=REGION]"
+const urlSyntax = "https://HOST/BUCKET[/PREFIX][?region=REGION]"
 
 var (
-	scheme     = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+]+://`)
-	regionName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
-	folderName = regexp.MustCompile(`^[A-Za-z0-9_.=-]+$`)
-	regionHost = regexp.MustCompile(`^s3\.(?:dualstack\.)?([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$`)
+	schemePattern = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+]+://`)
+	regionName    = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
+	folderName    = regexp.MustCompile(`^[A-Za-z0-9_.=-]+$`)
+	regionHost    = regexp.MustCompile(`^s3\.(?:dualstack\.)?([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$`)
 	// amazonHost matches virtual-hosted AWS names, which start with the bucket.
 	amazonHost = regexp.MustCompile(`^.+\.s3([.-][a-z0-9.-]+)?\.amazonaws\.com$`)
 )
 
 // IsURL reports whether text looks like a URL, valid or not, rather than a file name.
-func IsURL(text string) bool { return scheme.MatchString(strings.TrimSpace(text)) }
+func IsURL(text string) bool { return schemePattern.MatchString(strings.TrimSpace(text)) }
 
 // Parse parses a bucket URL. Its errors never quote the URL, because any part of a malformed one could be a secret.
 func Parse(text string) (Location, error) {
@@ -45,10 +45,10 @@ func Parse(text string) (Location, error) {
 	isHTTP := err == nil && (u.Scheme == "https" || u.Scheme == "http")
 	switch {
 	case err == nil && u.Scheme == "s3":
-		return Location{}, errors.New("an s3:// URL does not say which service has the bucket: write " + form +
+		return Location{}, errors.New("an s3:// URL does not say which service has the bucket: write " + urlSyntax +
 			", such as https://s3.eu-west-1.amazonaws.com/BUCKET")
 	case !isHTTP || u.Hostname() == "" || u.Fragment != "":
-		return Location{}, errors.New("a bucket's URL has the form " + form)
+		return Location{}, errors.New("a bucket's URL has the form " + urlSyntax)
 	}
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
 		return Location{}, errors.New("the port in the bucket's URL is not between 1 and 65535")
@@ -80,7 +80,7 @@ func (l *Location) setOptions(query string) error {
 		case name == "style" && (value == "path" || value == "host"):
 			l.style = value
 		case name == "plain-http" && value == "yes":
-			l.plain = true
+			l.allowPlainHTTP = true
 		default:
 			return wrong
 		}
@@ -94,10 +94,10 @@ func (l Location) check(hostname string) error {
 	case amazonHost.MatchString(hostname) && !strings.HasSuffix(hostname, ".vpce.amazonaws.com"):
 		return errors.New("write the bucket's name after the host: https://s3.REGION.amazonaws.com/BUCKET")
 	case l.bucket == "":
-		return errors.New("the URL names no bucket: write " + form)
+		return errors.New("the URL names no bucket: write " + urlSyntax)
 	case s3utils.CheckValidBucketName(l.bucket) != nil:
 		return errors.New("a bucket's name has 3 to 63 letters, digits, dots and hyphens")
-	case l.scheme == "http" && !l.plain && !ip.IsLoopback() && hostname != "localhost":
+	case l.scheme == "http" && !l.allowPlainHTTP && !ip.IsLoopback() && hostname != "localhost":
 		return errors.New(
 			"with http:// the network can read and change all files: use https://, or add ?plain-http=yes for a network that you trust",
 		)
@@ -116,7 +116,7 @@ func (l Location) check(hostname string) error {
 
 // pinHost makes client use the host in the URL. For AWS, the library otherwise picks a host from its own region table,
 // and falls back to us-east-1 for regions that are newer than the table.
-func (l Location) keepHost(client *minio.Core) {
+func (l Location) pinHost(client *minio.Core) {
 	client.SetS3EnableDualstack(strings.Contains(l.host, ".dualstack."))
 	if parts := regionHost.FindStringSubmatch(l.host); parts != nil && (l.region == "" || l.region == parts[1]) &&
 		!strings.Contains(l.bucket, ".") {
@@ -134,7 +134,7 @@ func (l Location) String() string {
 	if l.style != "" {
 		options.Set("style", l.style)
 	}
-	if l.plain {
+	if l.allowPlainHTTP {
 		options.Set("plain-http", "yes")
 	}
 	u := url.URL{Scheme: l.scheme, Host: l.host, Path: strings.TrimSuffix("/"+l.bucket+"/"+l.prefix, "/"),

@@ -18,30 +18,30 @@ import (
 )
 
 const (
-	maxParts  = 10_000         // S3's limit per object
-	abandoned = 24 * time.Hour // an unfinished upload this old was left by a killed process
+	maxParts           = 10_000         // S3's limit per object
+	abandonedUploadAge = 24 * time.Hour // an unfinished upload this old was left by a killed process
 )
 
 // Put uploads size bytes from r. Each request carries the MD5 and SHA-256 of its body, so the service rejects data
 // corrupted in transit. If r is an io.ReaderAt, it is read twice from offset 0, to hash and to send, instead of being
 // buffered.
 func (b *Bucket) Put(ctx context.Context, name string, size int64, r io.Reader) error {
-	s := &source{from: r, left: size, partSize: b.streamPart}
+	s := &partSplitter{from: r, remaining: size, partSize: b.streamPartSize}
 	if s.file, _ = r.(io.ReaderAt); s.file != nil {
-		s.partSize = b.filePart
+		s.partSize = b.filePartSize
 	}
 	s.partSize = max(s.partSize, (size+maxParts-1)/maxParts)
 	if size > s.partSize {
-		return b.wrap("write to", b.putParts(ctx, b.at.key(name), s))
+		return b.wrap("write to", b.putParts(ctx, b.location.key(name), s))
 	}
 	p, err := s.next()
 	if err != nil {
 		return err
 	}
 	return b.wrap("write to", b.request(ctx, func(c *minio.Core) error {
-		info, err := c.PutObject(ctx, b.at.bucket, b.at.key(name), p.reader(), p.bytes.Size(),
+		info, err := c.PutObject(ctx, b.location.bucket, b.location.key(name), p.reader(), p.bytes.Size(),
 			p.md5, p.sha256, putOptions)
-		return acknowledged(info.ETag, err)
+		return requireETag(info.ETag, err)
 	}))
 }
 
@@ -50,18 +50,18 @@ var putOptions = minio.PutObjectOptions{ContentType: "application/octet-stream",
 
 // requireETag rejects a successful response without an ETag or upload ID, which comes from a web server that stored
 // nothing.
-func acknowledged(etag string, err error) error {
+func requireETag(etag string, err error) error {
 	if err == nil && etag == "" {
 		return errNotS3
 	}
 	return err
 }
 
-func (b *Bucket) putParts(ctx context.Context, key string, s *source) (err error) {
+func (b *Bucket) putParts(ctx context.Context, key string, s *partSplitter) (err error) {
 	var upload string
 	if err := b.request(ctx, func(c *minio.Core) (err error) {
-		upload, err = c.NewMultipartUpload(ctx, b.at.bucket, key, putOptions)
-		return acknowledged(upload, err)
+		upload, err = c.NewMultipartUpload(ctx, b.location.bucket, key, putOptions)
+		return requireETag(upload, err)
 	}); err != nil {
 		return err
 	}
@@ -71,24 +71,24 @@ func (b *Bucket) putParts(ctx context.Context, key string, s *source) (err error
 		}
 	}()
 	var done []minio.CompletePart
-	for number := 1; s.left > 0; number++ {
+	for number := 1; s.remaining > 0; number++ {
 		p, err := s.next()
 		if err != nil {
 			return err
 		}
 		var stored minio.ObjectPart
 		if err := b.request(ctx, func(c *minio.Core) (err error) {
-			stored, err = c.PutObjectPart(ctx, b.at.bucket, key, upload, number, p.reader(), p.bytes.Size(),
+			stored, err = c.PutObjectPart(ctx, b.location.bucket, key, upload, number, p.reader(), p.bytes.Size(),
 				minio.PutObjectPartOptions{Md5Base64: p.md5, Sha256Hex: p.sha256, DisableContentSha256: true})
-			return acknowledged(stored.ETag, err)
+			return requireETag(stored.ETag, err)
 		}); err != nil {
 			return err
 		}
 		done = append(done, minio.CompletePart{PartNumber: number, ETag: stored.ETag})
 	}
 	if err = b.request(ctx, func(c *minio.Core) error {
-		info, err := c.CompleteMultipartUpload(ctx, b.at.bucket, key, upload, done, minio.PutObjectOptions{})
-		return acknowledged(info.ETag, err)
+		info, err := c.CompleteMultipartUpload(ctx, b.location.bucket, key, upload, done, minio.PutObjectOptions{})
+		return requireETag(info.ETag, err)
 	}); err == nil {
 		b.abortAbandoned(ctx)
 	}
@@ -99,7 +99,7 @@ func (b *Bucket) putParts(ctx context.Context, key string, s *source) (err error
 func (b *Bucket) abort(ctx context.Context, key, upload string) {
 	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer stop()
-	_ = b.request(ctx, func(c *minio.Core) error { return c.AbortMultipartUpload(ctx, b.at.bucket, key, upload) })
+	_ = b.request(ctx, func(c *minio.Core) error { return c.AbortMultipartUpload(ctx, b.location.bucket, key, upload) })
 }
 
 // abortAbandoned aborts the multipart uploads that killed processes left under this prefix. Their parts are billed but
@@ -109,65 +109,65 @@ func (b *Bucket) abortAbandoned(ctx context.Context) {
 	var found minio.ListMultipartUploadsResult
 	// Errors are ignored because the credentials may not have this permission.
 	_ = b.request(ctx, func(c *minio.Core) (err error) {
-		found, err = c.ListMultipartUploads(ctx, b.at.bucket, b.at.key(""), "", "", "", 100)
+		found, err = c.ListMultipartUploads(ctx, b.location.bucket, b.location.key(""), "", "", "", 100)
 		return err
 	})
 	for _, u := range found.Uploads {
 		if ctx.Err() == nil && strings.Contains("/"+u.Key, "/parley-") && !u.Initiated.IsZero() &&
-			time.Since(u.Initiated) > abandoned {
+			time.Since(u.Initiated) > abandonedUploadAge {
 			b.abort(ctx, u.Key, u.UploadID)
 		}
 	}
 }
 
 // partSplitter splits the data of an upload into parts.
-type source struct {
-	from         io.Reader
-	file         io.ReaderAt // set if from is an io.ReaderAt
-	offset, left int64
-	partSize     int64
-	buffer       []byte // holds the current part if file is nil
+type partSplitter struct {
+	from              io.Reader
+	file              io.ReaderAt // set if from is an io.ReaderAt
+	offset, remaining int64
+	partSize          int64
+	buffer            []byte // holds the current part if file is nil
 }
 
 // uploadPart is the body of one request.
-type part struct {
+type uploadPart struct {
 	bytes       *io.SectionReader
 	onDisk      bool
 	md5, sha256 string // encoded for their HTTP headers
 }
 
-func (s *source) next() (part, error) {
-	size := min(s.left, s.partSize)
-	p := part{bytes: io.NewSectionReader(s.file, s.offset, size), onDisk: s.file != nil}
+func (s *partSplitter) next() (uploadPart, error) {
+	size := min(s.remaining, s.partSize)
+	p := uploadPart{bytes: io.NewSectionReader(s.file, s.offset, size), onDisk: s.file != nil}
 	if s.file == nil {
 		if s.buffer == nil {
 			s.buffer = make([]byte, size)
 		}
 		if err := s.fill(s.buffer[:size]); err != nil {
-			return part{}, sourceError(err)
+			return uploadPart{}, sourceError(err)
 		}
 		p.bytes = io.NewSectionReader(bytes.NewReader(s.buffer), 0, size)
 	}
 	weak := md5.New()
 	strong := sha256.New()
 	if _, err := io.CopyN(io.MultiWriter(weak, strong), p.reader(), size); err != nil {
-		return part{}, sourceError(err)
+		return uploadPart{}, sourceError(err)
 	}
 	p.md5 = base64.StdEncoding.EncodeToString(weak.Sum(nil))
 	p.sha256 = hex.EncodeToString(strong.Sum(nil))
 	s.offset += size
-	s.left -= size
+	s.remaining -= size
 	return p, nil
 }
 
 // fill reads the next part of a stream. For the last part it reads on to EOF, because that is where a verifying reader
 // reports its error.
-func (s *source) fill(buffer []byte) error {
+func (s *partSplitter) fill(buffer []byte) error {
 	limit := int64(len(buffer))
-	if limit == s.left {
+	if limit == s.remaining {
 		limit++
 	}
-	to := &filling{buffer}
+	to := &fixedBuffer{buffer}
 	if _, err := io.Copy(to, io.LimitReader(s.from, limit)); err != nil || len(to.rest) == 0 {
 		return err
 	}
@@ -175,9 +175,9 @@ func (s *source) fill(buffer []byte) error {
 }
 
 // fixedBuffer is an io.Writer into a fixed-size slice. It fails on overflow.
-type filling struct{ rest []byte }
+type fixedBuffer struct{ rest []byte }
 
-func (f *filling) Write(p []byte) (int, error) {
+func (f *fixedBuffer) Write(p []byte) (int, error) {
 	n := copy(f.rest, p)
 	f.rest = f.rest[n:]
 	if n < len(p) {
@@ -195,7 +195,7 @@ func sourceError(err error) error {
 
 // reader returns a new reader of the part. Each attempt needs its own, because net/http may still be reading from that
 // of a failed attempt.
-func (p part) reader() io.Reader {
+func (p uploadPart) reader() io.Reader {
 	r := io.NewSectionReader(p.bytes, 0, p.bytes.Size())
 	if !p.onDisk {
 		return r

@@ -112,7 +112,7 @@ func TestNetworkFailuresHaveTheirRemedies(t *testing.T) {
 		"DNS":                   &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host"}},
 		"HTTPS_PROXY":           &net.OpError{Op: "proxyconnect", Err: refused},
 	} {
-		if said := new(Bucket).explain(cause, keys{}).text; !strings.Contains(said, want) || AboutCredentials(said) {
+		if said := new(Bucket).translateError(cause, accessKeys{}).text; !strings.Contains(said, want) || AboutCredentials(said) {
 			t.Errorf("%q, want %q", said, want)
 		}
 	}

@@ -16,17 +16,17 @@ import (
 // newTransport returns an HTTP/1.1 transport. Each connection then carries one request at a time, so an idle timeout on
 // the connection detects a stalled request.
 func (b *Bucket) newTransport() http.RoundTripper {
-	return listingCheck{deletionCheck{b, &http.Transport{
+	return listingCheckTransport{deleteMarkerTransport{b, &http.Transport{
 		Proxy: proxyFor,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			c, err := b.dial(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}
-			return impatientConn{c, b.patience}, nil
+			return idleTimeoutConn{c, b.idleTimeout}, nil
 		},
 		MaxIdleConnsPerHost: 8,
-		IdleConnTimeout:     b.patience / 2,
+		IdleConnTimeout:     b.idleTimeout / 2,
 		DisableCompression:  true,
 	}}}
 }
@@ -41,7 +41,7 @@ func proxyFor(r *http.Request) (*url.URL, error) {
 
 // dial connects through the network of the host in ctx, or through the operating system's if there is none.
 func (b *Bucket) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, b.patience)
+	ctx, cancel := context.WithTimeout(ctx, b.idleTimeout)
 	defer cancel()
 	if n := host.From(ctx).Network; n != nil {
 		return n.Dial(ctx, network, address, 0)
@@ -50,12 +50,12 @@ func (b *Bucket) dial(ctx context.Context, network, address string) (net.Conn, e
 }
 
 // deleteMarkerTransport records whether a deletion created a delete marker, which the library doesn't expose.
-type deletionCheck struct {
+type deleteMarkerTransport struct {
 	bucket *Bucket
 	http.RoundTripper
 }
 
-func (t deletionCheck) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t deleteMarkerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.RoundTripper.RoundTrip(r)
 	if err == nil && r.Method == http.MethodDelete && response.StatusCode < 300 && !r.URL.Query().Has("uploadId") {
 		// While versioning is suspended, a marker with the version "null" replaces the object.
@@ -67,26 +67,26 @@ func (t deletionCheck) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // idleTimeoutConn fails when no bytes have been transferred in either direction for idleTimeout. It doesn't limit the
 // total duration of a transfer.
-type impatientConn struct {
+type idleTimeoutConn struct {
 	net.Conn
-	patience time.Duration
+	idleTimeout time.Duration
 }
 
-func (c impatientConn) Read(p []byte) (int, error) {
-	_ = c.SetDeadline(time.Now().Add(c.patience)) // if this fails, so does Read
+func (c idleTimeoutConn) Read(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.idleTimeout)) // if this fails, so does Read
 	return c.Conn.Read(p)
 }
 
-func (c impatientConn) Write(p []byte) (int, error) {
-	_ = c.SetDeadline(time.Now().Add(c.patience))
+func (c idleTimeoutConn) Write(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.idleTimeout))
 	return c.Conn.Write(p)
 }
 
 // listingCheckTransport rejects a response to a list request that is not an S3 listing. The library would interpret any
 // XML or HTML as an empty bucket.
-type listingCheck struct{ http.RoundTripper }
+type listingCheckTransport struct{ http.RoundTripper }
 
-func (t listingCheck) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t listingCheckTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.RoundTripper.RoundTrip(r)
 	if err != nil || response.StatusCode != http.StatusOK || !r.URL.Query().Has("list-type") {
 		return response, err

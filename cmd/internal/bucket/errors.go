@@ -17,14 +17,14 @@ import (
 
 // requestError is a user-facing description of a failed request. It doesn't wrap the library's error, which may quote
 // the request.
-type failure struct {
-	text    string
-	code    string // S3 error code, if any
-	passing bool   // a retry may succeed
-	busy    bool   // the service asked for a retry after a longer delay
+type requestError struct {
+	text      string
+	code      string // S3 error code, if any
+	transient bool   // a retry may succeed
+	busy      bool   // the service asked for a retry after a longer delay
 }
 
-func (f *failure) Error() string { return f.text }
+func (f *requestError) Error() string { return f.text }
 
 var errNotS3 = errors.New("what answers there is no S3 service: check the host and the port")
 
@@ -32,8 +32,8 @@ var errNotS3 = errors.New("what answers there is no S3 service: check the host a
 var remedies = map[string]string{
 	"NoSuchBucket":                 "there is no such bucket: create it, or correct the URL",
 	"AccessDenied":                 "access is denied: the key needs the rights to list, read, write and delete there",
-	"InvalidAccessKeyId":           "the service does not know the access key: check " + idName,
-	"SignatureDoesNotMatch":        "the secret key is wrong: check " + secretName,
+	"InvalidAccessKeyId":           "the service does not know the access key: check " + accessKeyIDVar,
+	"SignatureDoesNotMatch":        "the secret key is wrong: check " + secretKeyVar,
 	"ExpiredToken":                 "the credentials have expired: renew them",
 	"RequestTimeTooSkewed":         "this machine's clock is too far from the service's: set it",
 	"AuthorizationHeaderMalformed": "the region is wrong: give it in the URL, as ?region=REGION",
@@ -45,9 +45,9 @@ var remedies = map[string]string{
 }
 
 // translateError converts an error from the S3 library into a requestError.
-func (b *Bucket) explain(err error, k keys) *failure {
+func (b *Bucket) translateError(err error, k accessKeys) *requestError {
 	if refusal, is := errors.AsType[minio.ErrorResponse](err); is {
-		return explainRefusal(refusal, k)
+		return translateErrorResponse(refusal, k)
 	}
 	if request, is := errors.AsType[*url.Error](err); is {
 		err = request.Err
@@ -56,13 +56,13 @@ func (b *Bucket) explain(err error, k keys) *failure {
 	_, garbled := errors.AsType[*xml.SyntaxError](err)
 	switch slow, is := errors.AsType[net.Error](err); {
 	case is && slow.Timeout():
-		return &failure{text: fmt.Sprintf("it has not answered for %v", b.patience)}
+		return &requestError{text: fmt.Sprintf("it has not answered for %v", b.idleTimeout)}
 	case errors.Is(err, errNotS3) || garbled || err == io.EOF:
-		return &failure{text: errNotS3.Error()}
+		return &requestError{text: errNotS3.Error()}
 	case errors.Is(err, io.ErrUnexpectedEOF) || strings.HasPrefix(err.Error(), "Connection closed by foreign host"):
-		return &failure{text: "it has closed the connection", passing: true}
+		return &requestError{text: "it has closed the connection", transient: true}
 	}
-	return &failure{text: printable(k.hide(err.Error())) + networkRemedy(err), passing: !untrusted}
+	return &requestError{text: printable(k.redact(err.Error())) + networkRemedy(err), transient: !untrusted}
 }
 
 // networkRemedy returns advice to append to the error of a request that didn't reach the service, or "".
@@ -90,13 +90,13 @@ func AboutCredentials(problem string) bool {
 		strings.Contains(problem, "(AccessDenied)")
 }
 
-func explainRefusal(r minio.ErrorResponse, k keys) *failure {
-	f := &failure{code: r.Code}
+func translateErrorResponse(r minio.ErrorResponse, k accessKeys) *requestError {
+	f := &requestError{code: r.Code}
 	// These codes can arrive in a "200 OK" response when a multipart upload is completed.
 	hasBusyCode := r.Code == "InternalError" || r.Code == "SlowDown" ||
 		r.Code == "ServiceUnavailable" || r.Code == "OperationAborted"
 	f.busy = hasBusyCode || r.StatusCode == http.StatusTooManyRequests
-	f.passing = f.busy || r.StatusCode >= 500 || r.Code == "RequestTimeout" || r.Code == "BadDigest"
+	f.transient = f.busy || r.StatusCode >= 500 || r.Code == "RequestTimeout" || r.Code == "BadDigest"
 	switch remedy := remedies[r.Code]; {
 	case remedy != "":
 		f.text = fmt.Sprintf("%s (%s)", remedy, r.Code)
@@ -104,7 +104,7 @@ func explainRefusal(r minio.ErrorResponse, k keys) *failure {
 		// The body is an arbitrary web page that may quote the request, so don't show it.
 		f.text = fmt.Sprintf("it answers %d %s", r.StatusCode, http.StatusText(r.StatusCode))
 	default:
-		f.text = "it answers " + printable(k.hide(r.Code+": "+r.Message))
+		f.text = "it answers " + printable(k.redact(r.Code+": "+r.Message))
 	}
 	return f
 }
