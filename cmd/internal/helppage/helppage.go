@@ -15,106 +15,108 @@ import (
 )
 
 // pageWriter accumulates a reference page and the problems found while writing it.
-type page struct {
+type pageWriter struct {
 	strings.Builder
-	faults []string
+	problems []string
 }
 
 // Write returns a program's command reference in Markdown. faults lists the commands and flags that have no help text.
 func Write(root *cobra.Command) (markdown string, faults []string) {
-	var p page
+	var p pageWriter
 	root.InitDefaultVersionFlag()
 	root.InitDefaultCompletionCmd()
-	commands := slices.DeleteFunc(shown(root), (*cobra.Command).IsAdditionalHelpTopicCommand)
+	commands := slices.DeleteFunc(visibleCommands(root), (*cobra.Command).IsAdditionalHelpTopicCommand)
 
-	p.block("## Overview")
-	p.overview(root, commands)
-	p.block("## Global flags")
-	p.flags(root)
-	for _, topic := range shown(root) {
+	p.writeBlock("## Overview")
+	p.writeOverview(root, commands)
+	p.writeBlock("## Global flags")
+	p.writeFlags(root)
+	for _, topic := range visibleCommands(root) {
 		if topic.IsAdditionalHelpTopicCommand() {
 			name := strings.ReplaceAll(topic.Name(), "-", " ")
-			p.block("## " + strings.ToUpper(name[:1]) + name[1:])
-			p.text(topic.Long)
+			p.writeBlock("## " + strings.ToUpper(name[:1]) + name[1:])
+			p.writeHelpText(topic.Long)
 		}
 	}
-	p.block("## Commands")
+	p.writeBlock("## Commands")
 	for _, c := range commands {
-		p.command(c)
+		p.writeCommand(c)
 	}
-	return p.String(), p.faults
+	return p.String(), p.problems
 }
 
 // visibleCommands returns the subcommands that aren't hidden.
-func shown(parent *cobra.Command) []*cobra.Command {
+func visibleCommands(parent *cobra.Command) []*cobra.Command {
 	return slices.DeleteFunc(slices.Clone(parent.Commands()), func(c *cobra.Command) bool { return c.Hidden })
 }
 
-func (p *page) block(markdown string) { p.WriteString(strings.TrimRight(markdown, "\n") + "\n\n") }
+func (p *pageWriter) writeBlock(markdown string) {
+	p.WriteString(strings.TrimRight(markdown, "\n") + "\n\n")
+}
 
 // writeOverview writes one table of commands for each help group.
-func (p *page) overview(root *cobra.Command, commands []*cobra.Command) {
+func (p *pageWriter) writeOverview(root *cobra.Command, commands []*cobra.Command) {
 	for _, group := range append(slices.Clone(root.Groups()), &cobra.Group{Title: "Other:"}) {
 		if len(root.Groups()) > 0 {
-			p.block("**" + strings.TrimSuffix(group.Title, ":") + "**")
+			p.writeBlock("**" + strings.TrimSuffix(group.Title, ":") + "**")
 		}
-		p.links(slices.DeleteFunc(slices.Clone(commands), func(c *cobra.Command) bool { return c.GroupID != group.ID }))
+		p.writeLinks(slices.DeleteFunc(slices.Clone(commands), func(c *cobra.Command) bool { return c.GroupID != group.ID }))
 	}
 }
 
-func (p *page) links(commands []*cobra.Command) {
+func (p *pageWriter) writeLinks(commands []*cobra.Command) {
 	rows := [][]string{{"command", "what it does"}}
 	for _, c := range commands {
 		rows = append(rows, []string{fmt.Sprintf("[%s](#%s)", c.CommandPath(),
 			strings.ReplaceAll(c.CommandPath(), " ", "-")), refpage.Escape(c.Short)})
 	}
-	p.block(refpage.Table(rows))
+	p.writeBlock(refpage.Table(rows))
 }
 
 // writeCommand writes the section for c, followed by those for its subcommands.
-func (p *page) command(c *cobra.Command) {
+func (p *pageWriter) writeCommand(c *cobra.Command) {
 	if c.Short == "" {
-		p.faults = append(p.faults, c.CommandPath()+" has no text")
+		p.problems = append(p.problems, c.CommandPath()+" has no text")
 	}
-	p.block("### " + c.CommandPath())
-	p.block("    " + c.Parent().CommandPath() + " " + c.Use)
+	p.writeBlock("### " + c.CommandPath())
+	p.writeBlock("    " + c.Parent().CommandPath() + " " + c.Use)
 	// Omit Short if Long starts with the same word, because it would repeat the sentence.
 	if firstWord, _, _ := strings.Cut(c.Short, " "); !strings.HasPrefix(c.Long, firstWord+" ") {
-		p.block(refpage.Escape(c.Short) + ".")
+		p.writeBlock(refpage.Escape(c.Short) + ".")
 	}
 	// Cobra's per-shell help varies between cobra versions and adds little.
 	if c.Name() == "completion" {
-		p.block(
+		p.writeBlock(
 			"Pass the name of your shell: bash, fish, powershell or zsh. Add `--help` for installation instructions.",
 		)
 		return
 	}
-	p.text(c.Long)
+	p.writeHelpText(c.Long)
 	if len(c.Aliases) > 0 {
-		p.block("Aliases: `" + strings.Join(c.Aliases, "`, `") + "`.")
+		p.writeBlock("Aliases: `" + strings.Join(c.Aliases, "`, `") + "`.")
 	}
 	if c.Example != "" {
-		p.block("For example:")
-		p.text(c.Example)
+		p.writeBlock("For example:")
+		p.writeHelpText(c.Example)
 	}
-	p.flags(c)
-	if subcommands := shown(c); len(subcommands) > 0 {
-		p.links(subcommands)
+	p.writeFlags(c)
+	if subcommands := visibleCommands(c); len(subcommands) > 0 {
+		p.writeLinks(subcommands)
 		for _, sub := range subcommands {
-			p.command(sub)
+			p.writeCommand(sub)
 		}
 	}
 }
 
 // writeFlags writes a table of the flags that c defines, excluding inherited ones.
-func (p *page) flags(c *cobra.Command) {
+func (p *pageWriter) writeFlags(c *cobra.Command) {
 	rows := [][]string{{"flag", "default", "meaning"}}
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Hidden {
 			return
 		}
 		if f.Usage == "" {
-			p.faults = append(p.faults, fmt.Sprintf("--%s of %s has no text", f.Name, c.CommandPath()))
+			p.problems = append(p.problems, fmt.Sprintf("--%s of %s has no text", f.Name, c.CommandPath()))
 		}
 		value, usage := pflag.UnquoteUsage(f)
 		name := refpage.Code(strings.TrimSpace("--" + f.Name + " " + value))
@@ -127,7 +129,7 @@ func (p *page) flags(c *cobra.Command) {
 		rows = append(rows, []string{name, refpage.Code(defaultOf(f)), refpage.Escape(usage)})
 	})
 	if len(rows) > 1 {
-		p.block(refpage.Table(rows))
+		p.writeBlock(refpage.Table(rows))
 	}
 }
 
@@ -140,15 +142,15 @@ func defaultOf(f *pflag.Flag) string {
 }
 
 // preformattedLine matches a line of help text that is indented or has columns.
-var aligned = regexp.MustCompile(`^ |^\S+  |   `)
+var preformattedLine = regexp.MustCompile(`^ |^\S+  |   `)
 
 // writeHelpText converts help text to Markdown. Preformatted lines become code blocks, and the others become
 // paragraphs.
-func (p *page) text(help string) {
+func (p *pageWriter) writeHelpText(help string) {
 	var lines strings.Builder
 	inCode := false
 	for line := range strings.Lines(help) {
-		if line != "\n" && aligned.MatchString(line) != inCode {
+		if line != "\n" && preformattedLine.MatchString(line) != inCode {
 			inCode = !inCode
 			lines.WriteString("\n")
 		}
@@ -159,6 +161,6 @@ func (p *page) text(help string) {
 		}
 	}
 	if text := strings.Trim(strings.ReplaceAll(lines.String(), "\n\n\n", "\n\n"), "\n"); text != "" {
-		p.block(text)
+		p.writeBlock(text)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // envVarPattern matches the name of an environment variable in Go source, either as the argument of a lookup or in any
 // string with a known prefix.
-var variable = regexp.MustCompile(`(?:[gG]etenv|LookupEnv)\("(\w+)"|"((?:PARLEYD?|XDG|AWS|LC)_[A-Z_]+)"`)
+var envVarPattern = regexp.MustCompile(`(?:[gG]etenv|LookupEnv)\("(\w+)"|"((?:PARLEYD?|XDG|AWS|LC)_[A-Z_]+)"`)
 
 // MissingVariables returns the environment variables that the Go files under dirs read but help doesn't mention.
 func MissingVariables(t testing.TB, tree fs.FS, help string, dirs ...string) (missing []string) {
@@ -33,7 +33,7 @@ func MissingVariables(t testing.TB, tree fs.FS, help string, dirs ...string) (mi
 			if !strings.Contains(line, `"`) || (!strings.Contains(line, "_") && !strings.Contains(line, `nv("`)) {
 				continue // skip the slow regular expression
 			}
-			for _, m := range variable.FindAllStringSubmatch(line, -1) {
+			for _, m := range envVarPattern.FindAllStringSubmatch(line, -1) {
 				if !slices.Contains(mentioned, m[1]+m[2]) {
 					missing = append(missing, m[1]+m[2])
 				}
