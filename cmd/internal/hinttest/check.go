@@ -25,14 +25,14 @@ type Program struct {
 
 var (
 	// shellWord matches a separator and the following shell word, and stops before sentence punctuation.
-	word     = regexp.MustCompile(`^[ \n]((?:'[^']*'|"[^"]*"|\$\([^)]*\)|\{\w+\}|[,.:;]\S|[^\s,.:;)])+)`)
-	argument = regexp.MustCompile(`^(\[?[A-Z][A-Z_]+|[A-Z]$|[%{'"#-]|n?\d|n%)`)
-	shellEnd = regexp.MustCompile(`^(\||&|\d?>|<|# |#$|\\$)`)
-	bareFlag = regexp.MustCompile(`(?:^|[\s(\[])--([a-z][a-z-]*)`)
-	page     = regexp.MustCompile(`\w+/[\w/-]+\.md`)
+	shellWord       = regexp.MustCompile(`^[ \n]((?:'[^']*'|"[^"]*"|\$\([^)]*\)|\{\w+\}|[,.:;]\S|[^\s,.:;)])+)`)
+	argumentPattern = regexp.MustCompile(`^(\[?[A-Z][A-Z_]+|[A-Z]$|[%{'"#-]|n?\d|n%)`)
+	shellEnd        = regexp.MustCompile(`^(\||&|\d?>|<|# |#$|\\$)`)
+	bareFlag        = regexp.MustCompile(`(?:^|[\s(\[])--([a-z][a-z-]*)`)
+	docPathPattern  = regexp.MustCompile(`\w+/[\w/-]+\.md`)
 
 	// proseWords can follow the name of a program or command group in a sentence, and are not treated as subcommands.
-	prose = strings.Fields(
+	proseWords = strings.Fields(
 		"alone and as asks command does goes has here is keeps move on or prints running runs says shows that to with",
 	)
 )
@@ -50,12 +50,12 @@ func (p Program) Faults(texts []Text) (faults []string, commands int) {
 		name := inShell
 		if t.Form == Hint || t.Form == Help {
 			name = inProse
-			found = p.namesFaults(t)
+			found = p.checkFlagsAndDocPaths(t)
 		}
 		for _, at := range name.FindAllStringIndex(t.Text, -1) {
-			if words := wordsOf(t.Text[at[1]:]); len(words) > 0 && !isLabel(t) {
+			if words := wordsOf(t.Text[at[1]:]); len(words) > 0 && !isFormatLabel(t) {
 				commands++
-				found = append(found, p.commandFaults(words, t.Form)...)
+				found = append(found, p.checkCommand(words, t.Form)...)
 			}
 		}
 		for _, fault := range found {
@@ -67,17 +67,17 @@ func (p Program) Faults(texts []Text) (faults []string, commands int) {
 
 // isFormatLabel reports whether a string is a file header or hash prefix, such as "parley diary 1", rather than a
 // command.
-func isLabel(t Text) bool {
+func isFormatLabel(t Text) bool {
 	return (strings.HasPrefix(t.Place, "realnet/") && strings.HasPrefix(t.Text, "parley ")) ||
 		strings.HasPrefix(t.Text, "parley diary")
 }
 
 // checkFlagsAndDocPaths checks that flags mentioned without a command, and paths of manual pages, exist.
-func (p Program) namesFaults(t Text) (faults []string) {
+func (p Program) checkFlagsAndDocPaths(t Text) (faults []string) {
 	if !slices.ContainsFunc(p.Sources, func(dir string) bool { return strings.HasPrefix(t.Place, dir+"/") }) {
 		return nil
 	}
-	for _, name := range page.FindAllString(t.Text, -1) {
+	for _, name := range docPathPattern.FindAllString(t.Text, -1) {
 		if _, err := os.Stat(filepath.Join(p.Top, name)); err != nil {
 			faults = append(faults, "there is no "+name)
 		}
@@ -96,11 +96,11 @@ var otherCommand = regexp.MustCompile(`\b(parleyd?|parleysim|systemctl|jq)( [a-z
 	`|annotate --overwrite|debug -it POD( --\S+)+`) // kubectl commands
 
 func hasFlag(cmd *cobra.Command, name string) bool {
-	return lookUp(cmd, "--"+name) != nil ||
+	return lookUpFlag(cmd, "--"+name) != nil ||
 		slices.ContainsFunc(cmd.Commands(), func(c *cobra.Command) bool { return hasFlag(c, name) })
 }
 
-func lookUp(cmd *cobra.Command, flag string) *pflag.Flag {
+func lookUpFlag(cmd *cobra.Command, flag string) *pflag.Flag {
 	cmd.InitDefaultHelpFlag()
 	cmd.InheritedFlags() // merges inherited flags into cmd.Flags
 	if name, long := strings.CutPrefix(flag, "--"); long {
@@ -112,7 +112,7 @@ func lookUp(cmd *cobra.Command, flag string) *pflag.Flag {
 // wordsOf returns the words of text up to the end of the sentence or shell command.
 func wordsOf(text string) (words []string) {
 	for {
-		m := word.FindStringSubmatch(text)
+		m := shellWord.FindStringSubmatch(text)
 		if m == nil || shellEnd.MatchString(m[1]) {
 			return words
 		}
@@ -122,34 +122,34 @@ func wordsOf(text string) (words []string) {
 }
 
 // invocation is a command with the arguments and flags that a text passes to it.
-type call struct {
+type invocation struct {
 	cmd         *cobra.Command
 	args, flags []string
 }
 
 var flagWord = regexp.MustCompile(`^--?[a-z]`)
 
-func (p Program) commandFaults(words []string, form Form) (faults []string) {
-	c := call{cmd: p.Root}
+func (p Program) checkCommand(words []string, form Form) (faults []string) {
+	c := invocation{cmd: p.Root}
 	literal := form == Span || form == Line
 	fault := func(format string, args ...any) []string {
 		return []string{c.cmd.CommandPath() + " " + fmt.Sprintf(format, args...)}
 	}
 	isValue := func(w string) bool {
-		return !flagWord.MatchString(w) && (literal || argument.MatchString(w) || w == "off")
+		return !flagWord.MatchString(w) && (literal || argumentPattern.MatchString(w) || w == "off")
 	}
 	for ; len(words) > 0; words = words[1:] {
 		w := strings.Trim(words[0], "[]")
 		sub := slices.IndexFunc(c.cmd.Commands(), func(s *cobra.Command) bool { return s.Name() == w })
 		isPattern := strings.HasPrefix(w, "%") || strings.Contains(w, "|")
-		mayBeCommand := literal || (!argument.MatchString(w) && !slices.Contains(prose, w))
+		mayBeCommand := literal || (!argumentPattern.MatchString(w) && !slices.Contains(proseWords, w))
 		switch {
 		case w == "--":
 			c.args = append(c.args, words[1:]...)
 			words = words[:1]
 		case flagWord.MatchString(w):
-			name, _, valued := strings.Cut(strings.TrimSuffix(w, computed), "=")
-			flag := lookUp(c.cmd, name)
+			name, _, valued := strings.Cut(strings.TrimSuffix(w, runtimeValue), "=")
+			flag := lookUpFlag(c.cmd, name)
 			if flag == nil {
 				return fault("has no flag %s", name)
 			}
@@ -169,13 +169,13 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 			return fault("has no command %q", w)
 		case literal && w[0] == '#' && form == Line:
 			return fault("has %s, which a shell takes for a comment", w)
-		case literal || argument.MatchString(w) || c.takes(w):
+		case literal || argumentPattern.MatchString(w) || c.acceptsArgument(w):
 			c.args = append(c.args, w)
 		default: // the command has ended, and the rest is prose
 			words = words[:1]
 		}
 	}
-	if lack := p.lacks(c, form); lack != "" {
+	if lack := p.usageProblem(c, form); lack != "" {
 		return fault("%s", lack)
 	}
 	return nil
@@ -183,15 +183,15 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 
 // acceptsArgument reports whether a lower-case word is an argument rather than prose: one of the command's fixed
 // choices, the whole list of choices, or the value that follows a choice.
-func (c call) takes(w string) bool {
+func (c invocation) acceptsArgument(w string) bool {
 	followsChoice := len(c.args) == 1 && slices.Contains(c.cmd.ValidArgs, c.args[0])
 	return slices.Contains(c.cmd.ValidArgs, w) || slices.Contains(strings.Fields(c.cmd.Use)[1:], w) || followsChoice ||
 		slices.Contains(strings.FieldsFunc(c.cmd.Use, func(r rune) bool { return r == ' ' || r == '|' })[1:], w)
 }
 
 // usageProblem describes the invalid or missing argument or flag that would stop c from running, or returns "".
-func (p Program) lacks(c call, form Form) string {
-	if len(c.cmd.ValidArgs) > 0 && len(c.args) > 0 && !argument.MatchString(c.args[0]) &&
+func (p Program) usageProblem(c invocation, form Form) string {
+	if len(c.cmd.ValidArgs) > 0 && len(c.args) > 0 && !argumentPattern.MatchString(c.args[0]) &&
 		!slices.Contains(c.cmd.ValidArgs, c.args[0]) {
 		return fmt.Sprintf("does not know %q", c.args[0])
 	}
@@ -219,7 +219,7 @@ func (p Program) lacks(c call, form Form) string {
 
 // neededArguments returns the required arguments in a command's Use line: those before the first optional argument or
 // flag.
-func neededArguments(c call) (names []string) {
+func neededArguments(c invocation) (names []string) {
 	for _, w := range strings.Fields(c.cmd.Use)[1:] {
 		_, instead, _ := strings.Cut(w, "|--")
 		isReplacedByFlag := slices.Contains(c.flags, instead) || (w == "TEXT…" && slices.Contains(c.flags, "lines"))

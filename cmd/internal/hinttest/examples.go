@@ -47,9 +47,9 @@ func parseExample(root *cobra.Command, path, line string) error {
 	if err := cmd.ParseFlags(words); err != nil {
 		return err
 	}
-	c := call{cmd: cmd, args: cmd.Flags().Args()}
+	c := invocation{cmd: cmd, args: cmd.Flags().Args()}
 	cmd.Flags().Visit(func(flag *pflag.Flag) { c.flags = append(c.flags, flag.Name) })
-	if lack := (Program{}).lacks(c, Line); lack != "" {
+	if lack := (Program{}).usageProblem(c, Line); lack != "" {
 		return errors.New(lack)
 	}
 	return cmd.ValidateArgs(c.args)

@@ -82,10 +82,10 @@ func TextsOf(t testing.TB, path, source string) []Text {
 				visit(n, Help)
 				return false
 			}
-			text, others, ok := spelled(n)
+			text, others, ok := stringValue(n)
 			if ok {
 				texts = append(texts,
-					withExamples(Text{fmt.Sprintf("%s:%d", path, files.Position(n.Pos()).Line), form, text})...)
+					splitExamples(Text{fmt.Sprintf("%s:%d", path, files.Position(n.Pos()).Line), form, text})...)
 			}
 			for _, other := range others {
 				visit(other, form)
@@ -124,7 +124,7 @@ func isHelp(n ast.Node) bool {
 
 // stringValue returns the value of a string literal or concatenation. Operands that aren't literals are replaced by
 // runtimeValue and returned in others.
-func spelled(n ast.Node) (text string, others []ast.Node, ok bool) {
+func stringValue(n ast.Node) (text string, others []ast.Node, ok bool) {
 	switch n := n.(type) {
 	case *ast.BasicLit:
 		text, err := strconv.Unquote(n.Value)
@@ -134,9 +134,9 @@ func spelled(n ast.Node) (text string, others []ast.Node, ok bool) {
 			break
 		}
 		for _, operand := range []ast.Node{n.X, n.Y} {
-			part, more, is := spelled(operand)
+			part, more, is := stringValue(operand)
 			if !is {
-				part = computed
+				part = runtimeValue
 				more = []ast.Node{operand}
 			}
 			text += part
@@ -148,10 +148,10 @@ func spelled(n ast.Node) (text string, others []ast.Node, ok bool) {
 }
 
 // runtimeValue is the placeholder for a part of a string that is known only at run time.
-const computed = "%v"
+const runtimeValue = "%v"
 
 // splitExamples separates the indented command lines of a help text from its prose.
-func withExamples(t Text) (texts []Text) {
+func splitExamples(t Text) (texts []Text) {
 	if t.Form != Help {
 		return []Text{t}
 	}

@@ -26,8 +26,8 @@ func Command(t testing.TB, printed, where string, fill map[string]string) []stri
 		line, _, _ = strings.Cut(line, " "+end)
 	}
 	command := ""
-	for line = " " + line; word.MatchString(line); {
-		next := word.FindString(line)
+	for line = " " + line; shellWord.MatchString(line); {
+		next := shellWord.FindString(line)
 		command += next
 		line = line[len(next):]
 	}
