@@ -11,7 +11,7 @@ import (
 
 // junkFolders lists folders that contain only junk. The patterns here and in junkFiles are lower-case path.Match
 // patterns.
-var folders = []string{
+var junkFolders = []string{
 	// macOS
 	"__macosx", ".appledouble", ".spotlight-v100", ".fseventsd", ".trashes", ".temporaryitems",
 	".documentrevisions-v100",
@@ -23,7 +23,7 @@ var folders = []string{
 	"paxheader", "paxheaders.*", // extended headers extracted by an old tar
 }
 
-var files = []string{
+var junkFiles = []string{
 	".ds_store", "._*", ".localized", "icon\r", ".volumeicon.icns", ".apdisk", ".metadata_never_index", // macOS
 	"desktop.ini", "thumbs.db", "ehthumbs.db", "ehthumbs_vista.db", // Windows
 	// Windows alternate data streams, as copied to other file systems. WSL shows a colon as U+F03A.
@@ -38,11 +38,11 @@ var files = []string{
 }
 
 // Is reports whether a slash-separated path is a junk file or is inside a junk folder.
-func Is(name string) bool { return InFolder(name) || matches(files, path.Base(name)) }
+func Is(name string) bool { return InFolder(name) || matches(junkFiles, path.Base(name)) }
 
 // InFolder reports whether a slash-separated path is a junk folder or is inside one.
 func InFolder(name string) bool {
-	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool { return matches(folders, part) })
+	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool { return matches(junkFolders, part) })
 }
 
 func matches(patterns []string, name string) bool {

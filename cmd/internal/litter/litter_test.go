@@ -27,7 +27,7 @@ func TestLitterOfEachSystem(t *testing.T) {
 			t.Errorf("%q is taken for litter", name)
 		}
 	}
-	for _, pattern := range slices.Concat(folders, files) {
+	for _, pattern := range slices.Concat(junkFolders, junkFiles) {
 		if _, err := path.Match(pattern, ""); err != nil {
 			t.Errorf("%q: %v", pattern, err)
 		}
