@@ -42,12 +42,12 @@ type Entry struct {
 type Dir string
 
 // tempFileMarker appears in the name of the temporary file that Put writes before renaming it.
-const draftMark = ".part-"
+const tempFileMarker = ".part-"
 
 // Draft reports whether entry is one of Put's temporary files, and returns the file's intended name. Only a crash
 // leaves such a file behind.
 func Draft(entry string) (name string, is bool) {
-	name, _, is = strings.Cut(strings.TrimPrefix(entry, "."), draftMark)
+	name, _, is = strings.Cut(strings.TrimPrefix(entry, "."), tempFileMarker)
 	return name, is && entry[0] == '.'
 }
 
@@ -59,8 +59,8 @@ func (d Dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 		return err
 	}
 	path := d.path(name)
-	return durable.ReplaceShared(path, "."+filepath.Base(path)+draftMark+"*", func(draft *os.File) error {
-		n, err := io.Copy(draft, until{ctx, r})
+	return durable.ReplaceShared(path, "."+filepath.Base(path)+tempFileMarker+"*", func(draft *os.File) error {
+		n, err := io.Copy(draft, contextReader{ctx, r})
 		if err == nil && n != size {
 			return fmt.Errorf("write %s: %d bytes came, want %d", path, n, size)
 		}
@@ -124,12 +124,12 @@ func (d Dir) Remove(_ context.Context, name string) error {
 }
 
 // contextReader is a reader that fails once ctx is done.
-type until struct {
+type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
 
-func (u until) Read(b []byte) (int, error) {
+func (u contextReader) Read(b []byte) (int, error) {
 	if err := u.ctx.Err(); err != nil {
 		return 0, err
 	}
