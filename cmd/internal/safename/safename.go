@@ -9,10 +9,10 @@ import (
 )
 
 // maxNameBytes is the longest file name that common file systems allow.
-const maxName = 255
+const maxNameBytes = 255
 
 // windowsDeviceName matches the names that Windows reserves for devices, with any extension.
-var device = regexp.MustCompile(`(?i)^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)`)
+var windowsDeviceName = regexp.MustCompile(`(?i)^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)`)
 
 // Of sanitises an untrusted file name. The result can't be interpreted as a path, a hidden file, a command-line flag or
 // a device. The rules of all operating systems apply, because a local folder may be on another system's disk.
@@ -30,7 +30,7 @@ func Of(name string) string {
 	switch {
 	case name == "":
 		return "file"
-	case strings.ContainsAny(name[:1], ".-~"), device.MatchString(name):
+	case strings.ContainsAny(name[:1], ".-~"), windowsDeviceName.MatchString(name):
 		name = "_" + name
 	}
 	return Numbered(name, 0)
@@ -47,8 +47,8 @@ func Numbered(name string, n int) string {
 	if n > 0 {
 		end = fmt.Sprintf(" (%d)%s", n, end)
 	}
-	if len(stem)+len(end) > maxName {
-		stem = strings.ToValidUTF8(stem[:maxName-len(end)-1], "") + "_"
+	if len(stem)+len(end) > maxNameBytes {
+		stem = strings.ToValidUTF8(stem[:maxNameBytes-len(end)-1], "") + "_"
 	}
 	return stem + end
 }

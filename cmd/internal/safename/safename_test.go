@@ -35,10 +35,10 @@ func FuzzSafeName(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, name string) {
 		for _, got := range []string{Of(name), Numbered(Of(name), 1000)} {
-			isPathOrDevice := !filepath.IsLocal(got) || strings.ContainsAny(got, `/\:`) || device.MatchString(got)
+			isPathOrDevice := !filepath.IsLocal(got) || strings.ContainsAny(got, `/\:`) || windowsDeviceName.MatchString(got)
 			hasSafeEnds := got != "" && !strings.ContainsAny(got[:1], ".-") &&
 				!strings.ContainsAny(got[len(got)-1:], ". ")
-			if isPathOrDevice || !hasSafeEnds || len(got) > maxName || !utf8.ValidString(got) {
+			if isPathOrDevice || !hasSafeEnds || len(got) > maxNameBytes || !utf8.ValidString(got) {
 				t.Errorf("%q becomes %q", name, got)
 			}
 		}
