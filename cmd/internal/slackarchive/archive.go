@@ -32,9 +32,9 @@ import (
 // Limits against zip bombs. Slack's JSON compresses by about 10:1, and deflate can reach 1000:1. Files within the size
 // allowances may have any compression ratio.
 const (
-	maxExpansion = 300
-	smallJSON    = 32 << 20
-	smallUpload  = 1 << 30
+	maxExpansion        = 300
+	jsonSizeAllowance   = 32 << 20
+	uploadSizeAllowance = 1 << 30
 )
 
 // Archive is an open export.
@@ -45,9 +45,9 @@ type Archive struct {
 	folders map[string][]string // keys of days, indexed by their lower-case form
 	uploads map[string]*File    // attachments, by file ID
 	// junkNamedUploads holds files in attachment locations whose names look like junk, by file ID. See UploadOf.
-	litter map[string][]*File
-	emoji  []*File
-	others []*File // unrecognised files
+	junkNamedUploads map[string][]*File
+	emoji            []*File
+	others           []*File // unrecognised files
 }
 
 // File is one file of an export.
@@ -66,9 +66,9 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
-const exportAgain = "download the export again, or make a new one"
+const exportAgainHint = "download the export again, or make a new one"
 
-func fault(hint, format string, args ...any) error {
+func newError(hint, format string, args ...any) error {
 	return &Error{slack.Redact(fmt.Sprintf(format, args...)), hint}
 }
 
@@ -84,19 +84,19 @@ func Open(name string) (*Archive, error) {
 			return nil, err
 		}
 		a, err := FromFolder(root.FS())
-		return owning(root, a, err)
+		return withCloser(root, a, err)
 	case !info.Mode().IsRegular():
-		return nil, fault("save the export in a file first", "it is neither a file nor a folder")
+		return nil, newError("save the export in a file first", "it is neither a file nor a folder")
 	}
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	a, err := FromZip(f, info.Size())
-	return owning(f, a, err)
+	return withCloser(f, a, err)
 }
 
-func owning(source io.Closer, a *Archive, err error) (*Archive, error) {
+func withCloser(source io.Closer, a *Archive, err error) (*Archive, error) {
 	if err != nil {
 		return nil, errors.Join(err, source.Close())
 	}
@@ -121,19 +121,19 @@ func FromFolder(folder fs.FS) (*Archive, error) {
 			// Skip junk folders before reading them, because some are readable only by root.
 			return fs.SkipDir
 		case err != nil:
-			return notReadable(name, err)
-		case !entry.IsDir() && isUseless(name, entry.Type()):
+			return readError(name, err)
+		case !entry.IsDir() && isIgnorableJunk(name, entry.Type()):
 			return nil
 		case !utf8.ValidString(name):
-			return fault("rename it, or import the zip itself", "the name %q is not UTF-8", name)
+			return newError("rename it, or import the zip itself", "the name %q is not UTF-8", name)
 		case entry.IsDir():
 			return nil
 		case !entry.Type().IsRegular():
-			return notRegular(name)
+			return notRegularError(name)
 		}
 		info, err := entry.Info()
 		if err != nil {
-			return notReadable(name, err)
+			return readError(name, err)
 		}
 		files = append(files, &File{Name: name, Size: info.Size(), folder: folder})
 		return nil
@@ -141,20 +141,20 @@ func FromFolder(folder fs.FS) (*Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	return arrange(files)
+	return indexFiles(files)
 }
 
 // readError reports an unreadable file. It quotes the name, which may contain terminal control characters, and unwraps
 // a PathError, which would print the name raw.
-func notReadable(name string, err error) error {
+func readError(name string, err error) error {
 	if inPath, ok := errors.AsType[*fs.PathError](err); ok {
 		err = inPath.Err
 	}
-	return fault("see that it is there, and that this user may read it", "read %q: %v", name, err)
+	return newError("see that it is there, and that this user may read it", "read %q: %v", name, err)
 }
 
-func notRegular(name string) error {
-	return fault("an export has only plain files and folders: remove it, or put a copy in its place",
+func notRegularError(name string) error {
+	return newError("an export has only plain files and folders: remove it, or put a copy in its place",
 		"%q is a symbolic link or a special file", name)
 }
 
@@ -162,18 +162,18 @@ func notRegular(name string) error {
 func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 	z, err := zip.NewReader(r, size)
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
-		return nil, notZip(r, err)
+		return nil, notZipError(r, err)
 	}
 	z.RegisterDecompressor(zip.Deflate, inflate)
 	var files []*File
 	var packed, json uint64
 	for _, f := range z.File {
 		name := strings.ReplaceAll(f.Name, `\`, "/") // some Windows programs write backslashes
-		if leaves(name) {
-			return nil, fault("Slack writes no such paths: find out where this zip came from",
+		if escapesRoot(name) {
+			return nil, newError("Slack writes no such paths: find out where this zip came from",
 				"the path %q leads out of the export", f.Name)
 		}
-		if strings.HasSuffix(name, "/") || f.Mode().IsDir() || isUseless(name, f.Mode()) {
+		if strings.HasSuffix(name, "/") || f.Mode().IsDir() || isIgnorableJunk(name, f.Mode()) {
 			continue
 		}
 		if err := checkEntry(f, size); err != nil {
@@ -183,61 +183,61 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 		if path.Ext(name) == ".json" {
 			json += f.UncompressedSize64
 		}
-		if packed > uint64(size) || json > smallJSON+maxExpansion*uint64(size) {
-			return nil, fault(bombHint,
+		if packed > uint64(size) || json > jsonSizeAllowance+maxExpansion*uint64(size) {
+			return nil, newError(bombHint,
 				"it expands to more than %d times its size, or its files overlap: the limit is reached at %q",
 				maxExpansion, f.Name)
 		}
 		files = append(files, &File{Name: path.Clean(name), Size: int64(f.UncompressedSize64), zipped: f})
 	}
-	return arrange(files)
+	return indexFiles(files)
 }
 
 const bombHint = "no export of Slack does that. If you trust this zip, unpack it and import the folder"
 
-func notZip(r io.ReaderAt, err error) error {
+func notZipError(r io.ReaderAt, err error) error {
 	if errors.As(err, new(*fs.PathError)) {
 		return err
 	}
 	var start [4]byte
 	if n, _ := r.ReadAt(start[:], 0); string(start[:n]) == "PK\x03\x04" {
-		return fault(exportAgain, "the zip is truncated or damaged: the list of files at its end cannot be read")
+		return newError(exportAgainHint, "the zip is truncated or damaged: the list of files at its end cannot be read")
 	}
 	if string(start[:]) == "SQLi" {
-		return fault("if slackdump made it, "+convertHint, "it is a database, and not a zip file")
+		return newError("if slackdump made it, "+convertHint, "it is a database, and not a zip file")
 	}
-	return fault("give the zip that Slack made, or the folder into which it was unpacked", "it is not a zip file")
+	return newError("give the zip that Slack made, or the folder into which it was unpacked", "it is not a zip file")
 }
 
 // checkEntry rejects special files, encrypted entries and zip bombs. It can trust the declared sizes, because package
 // zip fails as soon as a file exceeds its declared size.
 func checkEntry(f *zip.File, zipSize int64) error {
-	small := uint64(smallUpload)
+	small := uint64(uploadSizeAllowance)
 	if path.Ext(f.Name) == ".json" {
-		small = smallJSON
+		small = jsonSizeAllowance
 	}
 	switch {
 	case !f.Mode().IsRegular():
-		return notRegular(f.Name)
+		return notRegularError(f.Name)
 	case f.Flags&1 != 0:
-		return fault("unpack the zip with its password, and import the folder", "%q is encrypted", f.Name)
+		return newError("unpack the zip with its password, and import the folder", "%q is encrypted", f.Name)
 	case f.CompressedSize64 > uint64(zipSize):
-		return fault(exportAgain, "the zip is truncated or damaged: %q is larger than the whole", f.Name)
+		return newError(exportAgainHint, "the zip is truncated or damaged: %q is larger than the whole", f.Name)
 	case f.UncompressedSize64 > small && f.UncompressedSize64/maxExpansion > f.CompressedSize64:
-		return fault(bombHint, "%q expands from %s to %s: the limit is %d times its size",
+		return newError(bombHint, "%q expands from %s to %s: the limit is %d times its size",
 			f.Name, humanize.IBytes(f.CompressedSize64), humanize.IBytes(f.UncompressedSize64), maxExpansion)
 	}
 	return nil
 }
 
 // escapesRoot reports whether a path points outside the folder into which the zip would be extracted.
-func leaves(name string) bool {
+func escapesRoot(name string) bool {
 	hasDrive := len(name) > 2 && name[1:3] == ":/"
 	return hasDrive || strings.HasPrefix(name, "/") || strings.Contains("/"+name+"/", "/../")
 }
 
 // isIgnorableJunk reports whether a file is junk and can't be an attachment that happens to have a junk name.
-func isUseless(name string, mode fs.FileMode) bool {
+func isIgnorableJunk(name string, mode fs.FileMode) bool {
 	if !litter.Is(name) {
 		return false
 	}
@@ -254,7 +254,7 @@ func (f *File) Open() (io.ReadCloser, error) {
 		r, err = f.folder.Open(f.Name)
 	}
 	if err != nil {
-		return nil, f.unreadable(err)
+		return nil, f.explainReadError(err)
 	}
 	return r, nil
 }
@@ -268,23 +268,23 @@ func (f *File) Check() error {
 	defer r.Close()
 	if f.zipped != nil {
 		if _, err := io.Copy(io.Discard, r); err != nil {
-			return f.unreadable(err)
+			return f.explainReadError(err)
 		}
 	}
 	return nil
 }
 
-func (f *File) unreadable(err error) error {
+func (f *File) explainReadError(err error) error {
 	switch {
 	case errors.Is(err, zip.ErrAlgorithm):
-		return fault("unpack the zip, and import the folder",
+		return newError("unpack the zip, and import the folder",
 			"%q is compressed with method %d, and only deflate can be read", f.Name, f.zipped.Method)
 	case errors.Is(err, zip.ErrFormat):
-		return fault(exportAgain, "%q is damaged in the zip, or expands beyond the size that it declares", f.Name)
+		return newError(exportAgainHint, "%q is damaged in the zip, or expands beyond the size that it declares", f.Name)
 	case f.zipped == nil || errors.As(err, new(*fs.PathError)):
-		return notReadable(f.Name, err)
+		return readError(f.Name, err)
 	}
-	return fault(exportAgain, "%q is damaged in the zip: %v", f.Name, err)
+	return newError(exportAgainHint, "%q is damaged in the zip: %v", f.Name, err)
 }
 
 func sortByName(files []*File) {

@@ -9,7 +9,7 @@ import (
 
 // IsBlank reports whether a JSON text contains only empty values. For example, Slack writes [""] for an empty list.
 func IsBlank(text []byte) bool {
-	d := jsontext.NewDecoder(bytes.NewBuffer(text), tolerant)
+	d := jsontext.NewDecoder(bytes.NewBuffer(text), lenientJSON)
 	for {
 		token, err := d.ReadToken()
 		if err != nil {

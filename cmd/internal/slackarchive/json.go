@@ -18,11 +18,11 @@ import (
 // memory. These are the limits for one record.
 
 const (
-	maxRecord = 8 << 20 // Slack limits a message to 40,000 characters
-	maxDepth  = 200     // Slack's blocks nest about 12 deep
+	maxRecordBytes = 8 << 20 // Slack limits a message to 40,000 characters
+	maxDepth       = 200     // Slack's blocks nest about 12 deep
 )
 
-var tolerant = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+var lenientJSON = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
 // Place is the position of a record in the decoded text of its file.
 type Place struct {
@@ -32,12 +32,12 @@ type Place struct {
 
 // Cursor reads a file sequentially and decodes it to UTF-8.
 type Cursor struct {
-	file   *File
-	source io.ReadCloser
-	text   io.Reader
-	at     int64
-	limit  int64 // offset at which Read fails; 0 for no limit
-	failed error // I/O error from the source, as opposed to a JSON error
+	file    *File
+	source  io.ReadCloser
+	text    io.Reader
+	offset  int64
+	limit   int64 // offset at which Read fails; 0 for no limit
+	readErr error // I/O error from the source, as opposed to a JSON error
 }
 
 var errLongRecord = errors.New("the record is too long")
@@ -52,7 +52,7 @@ func (f *File) Text() (*Cursor, error) {
 	c := &Cursor{file: f, source: source, text: buffered}
 	first, err := buffered.Peek(1)
 	if err != nil && err != io.EOF {
-		return nil, errors.Join(f.unreadable(err), source.Close())
+		return nil, errors.Join(f.explainReadError(err), source.Close())
 	}
 	if len(first) == 1 && first[0] >= 0xef {
 		c.text = transform.NewReader(buffered, unicode.BOMOverride(transform.Nop))
@@ -62,15 +62,15 @@ func (f *File) Text() (*Cursor, error) {
 
 func (c *Cursor) Read(b []byte) (int, error) {
 	if c.limit != 0 {
-		if c.at >= c.limit {
+		if c.offset >= c.limit {
 			return 0, errLongRecord
 		}
-		b = b[:min(int64(len(b)), c.limit-c.at)]
+		b = b[:min(int64(len(b)), c.limit-c.offset)]
 	}
 	n, err := c.text.Read(b)
-	c.at += int64(n)
+	c.offset += int64(n)
 	if err != nil && err != io.EOF {
-		c.failed = err
+		c.readErr = err
 	}
 	return n, err
 }
@@ -79,16 +79,16 @@ func (c *Cursor) Read(b []byte) (int, error) {
 func (c *Cursor) Close() { _ = c.source.Close() } // opened read-only
 
 // Passed reports whether the cursor has moved beyond the start of the record at p.
-func (c *Cursor) Passed(p Place) bool { return p.Offset < c.at }
+func (c *Cursor) Passed(p Place) bool { return p.Offset < c.offset }
 
 // Record reads the record at p into b, whose length must be p.Size. The cursor must not have passed p.
 func (c *Cursor) Record(p Place, b []byte) error {
-	_, err := io.CopyN(io.Discard, c, p.Offset-c.at)
+	_, err := io.CopyN(io.Discard, c, p.Offset-c.offset)
 	if err == nil {
 		_, err = io.ReadFull(c, b)
 	}
 	if err != nil {
-		return c.file.unreadable(err)
+		return c.file.explainReadError(err)
 	}
 	return nil
 }
@@ -101,43 +101,43 @@ func (f *File) Records(each func(record []byte, at Place) error) error {
 		return err
 	}
 	defer c.Close()
-	c.limit = maxRecord
-	d := jsontext.NewDecoder(c, tolerant)
+	c.limit = maxRecordBytes
+	d := jsontext.NewDecoder(c, lenientJSON)
 	first, err := d.ReadToken()
 	switch kind := first.Kind(); {
 	case err != nil:
-		return c.explain(err, 0)
+		return c.explainDecodeError(err, 0)
 	case kind == '[':
-		if err := c.elements(d, each); err != nil {
+		if err := c.forEachElement(d, each); err != nil {
 			return err
 		}
 	case kind != 'n': // Go programs encode an empty list as null
-		return c.broken(0, "it is no list of records")
+		return c.syntaxError(0, "it is no list of records")
 	}
 	end := d.InputOffset()
 	if _, err := d.ReadToken(); err == io.EOF {
 		return nil
 	}
-	return c.broken(end, "something follows the end of the list")
+	return c.syntaxError(end, "something follows the end of the list")
 }
 
-func (c *Cursor) elements(d *jsontext.Decoder, each func([]byte, Place) error) error {
+func (c *Cursor) forEachElement(d *jsontext.Decoder, each func([]byte, Place) error) error {
 	for {
 		start := d.InputOffset()
-		c.limit = start + maxRecord
+		c.limit = start + maxRecordBytes
 		if d.PeekKind() == ']' {
 			if _, err := d.ReadToken(); err != nil {
-				return c.explain(err, start)
+				return c.explainDecodeError(err, start)
 			}
 			return nil
 		}
 		record, err := d.ReadValue()
 		if err != nil {
-			return c.explain(err, start)
+			return c.explainDecodeError(err, start)
 		}
 		at := Place{d.InputOffset() - int64(len(record)), int32(len(record))}
 		if tooDeep(record) {
-			return c.broken(at.Offset, nestedTooDeeply)
+			return c.syntaxError(at.Offset, nestedTooDeeply)
 		}
 		if err := each(record, at); err != nil {
 			return err
@@ -152,7 +152,7 @@ func tooDeep(record []byte) bool {
 	if bytes.Count(record, []byte("["))+bytes.Count(record, []byte("{")) <= maxDepth {
 		return false
 	}
-	d := jsontext.NewDecoder(bytes.NewBuffer(record), tolerant)
+	d := jsontext.NewDecoder(bytes.NewBuffer(record), lenientJSON)
 	for d.StackDepth() <= maxDepth {
 		if _, err := d.ReadToken(); err != nil {
 			return false
@@ -162,26 +162,26 @@ func tooDeep(record []byte) bool {
 }
 
 // explainDecodeError converts a decoder error into a user-facing one. start is the offset of the current record.
-func (c *Cursor) explain(err error, start int64) error {
+func (c *Cursor) explainDecodeError(err error, start int64) error {
 	var syntax *jsontext.SyntacticError
 	switch {
 	case errors.Is(err, errLongRecord):
-		return c.broken(start, fmt.Sprintf("a record is too long: the limit is %d MiB", maxRecord>>20))
+		return c.syntaxError(start, fmt.Sprintf("a record is too long: the limit is %d MiB", maxRecordBytes>>20))
 	case err == io.EOF:
-		return c.broken(0, "the file is empty")
+		return c.syntaxError(0, "the file is empty")
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return c.broken(c.at, "the file ends too early")
+		return c.syntaxError(c.offset, "the file ends too early")
 	case !errors.As(err, &syntax) || syntax.Err == nil:
-		return c.broken(start, err.Error())
+		return c.syntaxError(start, err.Error())
 	case strings.Contains(syntax.Err.Error(), "max depth"):
-		return c.broken(start, nestedTooDeeply)
+		return c.syntaxError(start, nestedTooDeeply)
 	}
-	return c.broken(syntax.ByteOffset, syntax.Err.Error())
+	return c.syntaxError(syntax.ByteOffset, syntax.Err.Error())
 }
 
-func (c *Cursor) broken(offset int64, why string) error {
-	if c.failed != nil {
-		return c.file.unreadable(c.failed)
+func (c *Cursor) syntaxError(offset int64, why string) error {
+	if c.readErr != nil {
+		return c.file.explainReadError(c.readErr)
 	}
 	return c.file.Refuse(Place{Offset: offset}, errors.New(why))
 }
@@ -195,12 +195,12 @@ func (f *File) Refuse(at Place, why error) error {
 	if inner, ok := errors.AsType[*json.SemanticError](why); ok && inner.Err != nil {
 		why = inner.Err
 	}
-	line, column := f.locate(at.Offset)
-	return fault("repair or remove that file, or make a new export", "broken JSON in %q, line %d, column %d: %v",
+	line, column := f.lineAndColumn(at.Offset)
+	return newError("repair or remove that file, or make a new export", "broken JSON in %q, line %d, column %d: %v",
 		f.Name, line, column, why)
 }
 
-func (f *File) locate(offset int64) (line, column int) {
+func (f *File) lineAndColumn(offset int64) (line, column int) {
 	line = 1
 	column = 1
 	c, err := f.Text()
@@ -227,7 +227,7 @@ func (f *File) locate(offset int64) (line, column int) {
 // Decode decodes a record, skipping fields of unexpected types.
 func Decode[T User | UserGroup | Conversation | Message | Shared](record []byte) (*T, error) {
 	var o Object[T]
-	err := json.Unmarshal(record, &o, tolerant)
+	err := json.Unmarshal(record, &o, lenientJSON)
 	return &o.Is, err
 }
 

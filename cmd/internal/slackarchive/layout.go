@@ -39,47 +39,47 @@ const (
 // EmojiFolder contains one image per custom emoji, named after the emoji. Slack's own exports don't include it.
 const EmojiFolder = "__emoji"
 
-func arrange(files []*File) (*Archive, error) {
+func indexFiles(files []*File) (*Archive, error) {
 	sortByName(files)
-	if other := otherFormat(files); other != "" {
-		return nil, fault(convertHint, "it is in one of slackdump's own formats, and no Slack export: it has %q", other)
+	if other := findSlackdumpFile(files); other != "" {
+		return nil, newError(convertHint, "it is in one of slackdump's own formats, and no Slack export: it has %q", other)
 	}
-	top, err := findTop(files)
+	top, err := findRoot(files)
 	if err != nil {
 		return nil, err
 	}
 	a := &Archive{lists: map[string]*File{}, days: map[string][]*File{}, folders: map[string][]string{},
 		uploads: map[string]*File{}}
-	a.litter = map[string][]*File{}
+	a.junkNamedUploads = map[string][]*File{}
 	for _, f := range files {
 		if name, inside := strings.CutPrefix(f.Name, top); inside {
-			a.place(f, strings.Split(name, "/"))
+			a.classify(f, strings.Split(name, "/"))
 		}
 	}
 	has := func(list string) bool { return a.lists[list] != nil }
 	switch {
 	case has(gridUsers):
-		return nil, fault("export one workspace, from its own settings",
+		return nil, newError("export one workspace, from its own settings",
 			"it is an export of an Enterprise Grid organization (it has %s), which cannot be imported", gridUsers)
 	case !has(Users):
-		return nil, fault(exportAgain, "it has no %s, so nobody would be known", Users)
+		return nil, newError(exportAgainHint, "it has no %s, so nobody would be known", Users)
 	case !slices.ContainsFunc([]string{Channels, Groups, Directs, Multiple}, has):
-		return nil, fault(exportAgain, "it has no %s", Channels)
+		return nil, newError(exportAgainHint, "it has no %s", Channels)
 	}
 	return a, nil
 }
 
 const convertHint = "make an export of it: slackdump convert -f export -o export.zip SOURCE"
 
-var ofSlackdump = regexp.MustCompile(`^(?:slackdump\.sqlite|.*\.json\.gz|[CDG][A-Z0-9]{8,}(?:-[\d.]+)?\.json)$`)
+var slackdumpFilePattern = regexp.MustCompile(`^(?:slackdump\.sqlite|.*\.json\.gz|[CDG][A-Z0-9]{8,}(?:-[\d.]+)?\.json)$`)
 
 // findSlackdumpFile returns the name of a file in slackdump's database, chunk or dump format. It returns "" if there is
 // none, or if the export has day files.
-func otherFormat(files []*File) (name string) {
+func findSlackdumpFile(files []*File) (name string) {
 	for _, f := range files {
-		if base := path.Base(f.Name); isDay(base) {
+		if base := path.Base(f.Name); isDayFile(base) {
 			return ""
-		} else if name == "" && ofSlackdump.MatchString(base) {
+		} else if name == "" && slackdumpFilePattern.MatchString(base) {
 			name = f.Name
 		}
 	}
@@ -88,7 +88,7 @@ func otherFormat(files []*File) (name string) {
 
 // findRoot returns the folder that contains the list files, with a trailing slash, or "" for the top level. Unpacking
 // an export and zipping it again often adds an enclosing folder.
-func findTop(files []*File) (string, error) {
+func findRoot(files []*File) (string, error) {
 	var tops []string
 	depth := func(folder string) int { return strings.Count(folder, "/") }
 	for _, f := range files {
@@ -102,26 +102,26 @@ func findTop(files []*File) (string, error) {
 	}
 	switch len(tops) {
 	case 0:
-		return "", fault("an export has these two files at its top, or in one folder. If slackdump made it, "+
+		return "", newError("an export has these two files at its top, or in one folder. If slackdump made it, "+
 			convertHint, "it is no Slack export: it has neither %s nor %s", Users, Channels)
 	case 1:
 		return tops[0], nil
 	}
-	return "", fault("import one at a time", "it holds several exports: %q and %q", tops[0], tops[1])
+	return "", newError("import one at a time", "it holds several exports: %q and %q", tops[0], tops[1])
 }
 
 // uploadIDPattern extracts a Slack file ID, which starts with F, from a path. Export tools use the ID as a file name
 // prefix or as a folder name.
-var uploadID = regexp.MustCompile(`(?:^|/)(F[A-Z0-9]*[0-9][A-Z0-9]*|F[A-Z]{8,})(?:/[^/]+|[-_. ][^/]*|)$`)
+var uploadIDPattern = regexp.MustCompile(`(?:^|/)(F[A-Z0-9]*[0-9][A-Z0-9]*|F[A-Z]{8,})(?:/[^/]+|[-_. ][^/]*|)$`)
 
-func (a *Archive) place(f *File, parts []string) {
+func (a *Archive) classify(f *File, parts []string) {
 	switch n := len(parts); {
 	case litter.Is(parts[n-1]):
 		id := idOfUpload(parts)
-		a.litter[id] = append(a.litter[id], f)
-	case n == 1 && path.Ext(parts[0]) == ".json" && !uploadID.MatchString(parts[0]):
+		a.junkNamedUploads[id] = append(a.junkNamedUploads[id], f)
+	case n == 1 && path.Ext(parts[0]) == ".json" && !uploadIDPattern.MatchString(parts[0]):
 		a.lists[parts[0]] = f
-	case len(parts) == 2 && isDay(parts[1]):
+	case len(parts) == 2 && isDayFile(parts[1]):
 		folder := norm.NFC.String(parts[0])
 		if key := strings.ToLower(folder); a.days[folder] == nil {
 			a.folders[key] = append(a.folders[key], folder)
@@ -148,7 +148,7 @@ func idOfUpload(parts []string) string {
 		id, _, _ := strings.Cut(parts[n-1], "-")
 		return id
 	}
-	if id := uploadID.FindStringSubmatch(path.Join(parts...)); id != nil {
+	if id := uploadIDPattern.FindStringSubmatch(path.Join(parts...)); id != nil {
 		return id[1]
 	}
 	return ""
@@ -176,7 +176,7 @@ func (a *Archive) Others(ids map[string]bool) (names []string) {
 	return names
 }
 
-func isDay(name string) bool {
+func isDayFile(name string) bool {
 	day, isJSON := strings.CutSuffix(name, ".json")
 	_, err := time.Parse(time.DateOnly, day)
 	return isJSON && err == nil
@@ -205,7 +205,7 @@ func (a *Archive) UploadOf(shared *Shared) *File {
 	}
 	var found *File
 	// Prefer an exact match, but accept any name because the export tool may have changed it.
-	for _, f := range a.litter[id] {
+	for _, f := range a.junkNamedUploads[id] {
 		if base := path.Base(f.Name); found == nil || base == string(shared.Name) ||
 			base == id+"-"+string(shared.Name) {
 			found = f
@@ -219,7 +219,7 @@ func (a *Archive) UploadOf(shared *Shared) *File {
 func (a *Archive) TakeDays(name string, exact bool) []*File {
 	folders := []string{norm.NFC.String(name)}
 	if !exact {
-		folders = append(append(folders, a.folders[strings.ToLower(folders[0])]...), recoded(folders[0])...)
+		folders = append(append(folders, a.folders[strings.ToLower(folders[0])]...), codePageVariants(folders[0])...)
 	}
 	for _, folder := range folders {
 		if days := a.days[folder]; days != nil {
@@ -240,7 +240,7 @@ var codePages = []encoding.Encoding{
 }
 
 // codePageVariants returns name as encoded in each code page, and as each code page would misdecode its UTF-8.
-func recoded(name string) (names []string) {
+func codePageVariants(name string) (names []string) {
 	for _, page := range codePages {
 		for _, recode := range []func(string) (string, error){page.NewEncoder().String, page.NewDecoder().String} {
 			if other, err := recode(name); err == nil && other != name && !strings.Contains(other, "\ufffd") {
@@ -256,9 +256,9 @@ func recoded(name string) (names []string) {
 func (a *Archive) Ambiguous(names []string) error {
 	meant := map[string]string{}
 	for i := 0; i < len(names) && len(a.days) > 0; i++ {
-		for _, folder := range recoded(norm.NFC.String(names[i])) {
+		for _, folder := range codePageVariants(norm.NFC.String(names[i])) {
 			if other := meant[folder]; a.days[folder] != nil && other != "" && other != names[i] {
-				return fault(garbledHint, "the name of the folder %q is garbled: it may be %q or %q",
+				return newError(garbledHint, "the name of the folder %q is garbled: it may be %q or %q",
 					folder, other, names[i])
 			}
 			meant[folder] = names[i]
@@ -274,13 +274,13 @@ const garbledHint = "import the zip as Slack made it, or give the folder its cha
 func (a *Archive) RefuseGarbled() error {
 	folders := a.Untaken()
 	for _, f := range a.others {
-		if isDay(path.Base(f.Name)) {
+		if isDayFile(path.Base(f.Name)) {
 			folders = append(folders, path.Dir(f.Name))
 		}
 	}
 	for _, folder := range folders {
 		if !utf8.ValidString(folder) || strings.ContainsAny(folder, "?\ufffd") {
-			return fault(garbledHint, "the name of the folder %q is garbled, and fits no conversation", folder)
+			return newError(garbledHint, "the name of the folder %q is garbled, and fits no conversation", folder)
 		}
 	}
 	return nil

@@ -14,11 +14,11 @@ import (
 // then scans it again. Nearly all day files are small, so Messages reads them into memory and scans them once. It falls
 // back to Records for large or malformed files, because Records produces the detailed errors.
 
-const smallFile = 1 << 20
+const smallFileBytes = 1 << 20
 
 var (
-	smallTexts      = sync.Pool{New: func() any { return new(bytes.Buffer) }}
-	errNeedsRecords = errors.New("the file is large or faulty")
+	smallFileBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+	errNeedsRecords  = errors.New("the file is large or faulty")
 )
 
 // Messages is like Records, but for a day file, and also decodes each record.
@@ -42,14 +42,14 @@ func (f *File) Messages(each func(m *Message, record []byte, at Place) error) er
 // scanOnce is the fast path of Messages. It returns the offset up to which records were passed to each, so that the
 // fallback can resume there.
 func (f *File) scanOnce(each func(*Message, []byte, Place) error) (given int64, _ error) {
-	buffer := smallTexts.Get().(*bytes.Buffer)
-	defer smallTexts.Put(buffer)
+	buffer := smallFileBuffers.Get().(*bytes.Buffer)
+	defer smallFileBuffers.Put(buffer)
 	buffer.Reset()
 	if !f.readSmall(buffer) {
 		return 0, errNeedsRecords
 	}
 	text := buffer.Bytes()
-	d := jsontext.NewDecoder(bytes.NewBuffer(text), tolerant)
+	d := jsontext.NewDecoder(bytes.NewBuffer(text), lenientJSON)
 	if first, err := d.ReadToken(); err != nil || first.Kind() != '[' {
 		return 0, errNeedsRecords
 	}
@@ -75,7 +75,7 @@ func (f *File) scanOnce(each func(*Message, []byte, Place) error) (given int64, 
 // readSmall reads the file into a buffer and reports whether it succeeded. It fails for files of smallFileBytes or
 // more.
 func (f *File) readSmall(into *bytes.Buffer) bool {
-	if f.Size >= smallFile {
+	if f.Size >= smallFileBytes {
 		return false
 	}
 	c, err := f.Text()
@@ -83,6 +83,6 @@ func (f *File) readSmall(into *bytes.Buffer) bool {
 		return false
 	}
 	defer c.Close()
-	n, err := into.ReadFrom(io.LimitReader(c, smallFile))
-	return err == nil && n < smallFile
+	n, err := into.ReadFrom(io.LimitReader(c, smallFileBytes))
+	return err == nil && n < smallFileBytes
 }

@@ -206,7 +206,7 @@ func (m *Message) ForwardedFiles() (files []*Shared) {
 		Files List[Object[Shared]] `json:"files"`
 	}]]
 	// This can't fail, because the JSON is valid and unexpected types are skipped.
-	_ = json.Unmarshal(m.Attachments, &attachments, tolerant)
+	_ = json.Unmarshal(m.Attachments, &attachments, lenientJSON)
 	for _, a := range attachments {
 		for _, f := range a.Is.Files {
 			if f.Present {
