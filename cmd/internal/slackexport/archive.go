@@ -12,33 +12,33 @@ import (
 )
 
 // zipWriter writes a zip whose entries are JSON lists or attachments.
-type archive struct {
+type zipWriter struct {
 	out *bufio.Writer
 	zip *zip.Writer
 
-	packers map[int]*flate.Writer // by compression level; reused because each takes a megabyte
-	level   int                   // compression level of the next entry
+	compressors map[int]*flate.Writer // by compression level; reused because each takes a megabyte
+	level       int                   // compression level of the next entry
 
-	list    io.Writer // the JSON list being written, or nil
-	records int       // records written to openList
+	openList    io.Writer // the JSON list being written, or nil
+	recordCount int       // records written to openList
 }
 
-func newArchive(out io.Writer) *archive {
-	a := &archive{out: bufio.NewWriterSize(out, 256<<10), packers: map[int]*flate.Writer{}}
+func newZipWriter(out io.Writer) *zipWriter {
+	a := &zipWriter{out: bufio.NewWriterSize(out, 256<<10), compressors: map[int]*flate.Writer{}}
 	a.zip = zip.NewWriter(a.out)
 	a.zip.RegisterCompressor(zip.Deflate, func(to io.Writer) (_ io.WriteCloser, err error) {
-		if a.packers[a.level] == nil {
-			a.packers[a.level], err = flate.NewWriter(to, a.level)
+		if a.compressors[a.level] == nil {
+			a.compressors[a.level], err = flate.NewWriter(to, a.level)
 		}
-		a.packers[a.level].Reset(to)
-		return a.packers[a.level], err
+		a.compressors[a.level].Reset(to)
+		return a.compressors[a.level], err
 	})
 	return a
 }
 
 // create starts a new entry. Every entry uses deflate, even at level 0, because some streaming readers can't find the
 // end of a stored entry.
-func (a *archive) create(name string, date time.Time, level int) (io.Writer, error) {
+func (a *zipWriter) create(name string, date time.Time, level int) (io.Writer, error) {
 	if err := a.endList(); err != nil {
 		return nil, err
 	}
@@ -48,37 +48,37 @@ func (a *archive) create(name string, date time.Time, level int) (io.Writer, err
 	return a.zip.CreateHeader(head)
 }
 
-func (a *archive) beginList(name string, date time.Time) (err error) {
-	if a.list, err = a.create(name, date, flate.BestSpeed); err == nil {
-		a.records = 0
-		_, err = io.WriteString(a.list, "[\n")
+func (a *zipWriter) beginList(name string, date time.Time) (err error) {
+	if a.openList, err = a.create(name, date, flate.BestSpeed); err == nil {
+		a.recordCount = 0
+		_, err = io.WriteString(a.openList, "[\n")
 	}
 	return err
 }
 
 // add appends a record to the open list, on its own line.
-func (a *archive) add(record any) error {
-	if a.records++; a.records > 1 {
-		if _, err := io.WriteString(a.list, ","); err != nil {
+func (a *zipWriter) add(record any) error {
+	if a.recordCount++; a.recordCount > 1 {
+		if _, err := io.WriteString(a.openList, ","); err != nil {
 			return err
 		}
 	}
-	enc := json.NewEncoder(a.list)
+	enc := json.NewEncoder(a.openList)
 	enc.SetEscapeHTML(false)
 	return enc.Encode(record)
 }
 
-func (a *archive) endList() (err error) {
-	if a.list != nil {
-		_, err = io.WriteString(a.list, "]\n")
-		a.list = nil
+func (a *zipWriter) endList() (err error) {
+	if a.openList != nil {
+		_, err = io.WriteString(a.openList, "]\n")
+		a.openList = nil
 	}
 	return err
 }
 
 // addFile adds an attachment without compressing it. Most attachments are already compressed, and one with an extreme
 // compression ratio would look like a zip bomb to readers.
-func (a *archive) addFile(name string, date time.Time, from io.Reader, size int64) error {
+func (a *zipWriter) addFile(name string, date time.Time, from io.Reader, size int64) error {
 	to, err := a.create(name, date, flate.NoCompression)
 	if err == nil {
 		_, err = io.CopyN(to, from, size)
@@ -89,7 +89,7 @@ func (a *archive) addFile(name string, date time.Time, from io.Reader, size int6
 	return nil
 }
 
-func (a *archive) close() error {
+func (a *zipWriter) close() error {
 	if err := a.endList(); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func newTempFile(dir string) (*tempFile, error) {
 	return &tempFile{f, os.Remove(f.Name()) != nil}, nil
 }
 
-func (f *tempFile) empty() error {
+func (f *tempFile) reset() error {
 	if err := f.Truncate(0); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 
 // conversationIndex holds what the first pass learns about a conversation, which the second pass needs before it writes
 // any message. Messages are identified by their position in the export, starting at 0.
-type outline struct {
+type conversationIndex struct {
 	*Conversation
 	id, folder string
 
@@ -35,10 +35,10 @@ type spooled struct {
 	Records []fileRecord
 }
 
-func (w *writer) conversation(c *Conversation) error {
-	o := &outline{Conversation: c, id: w.names.conversation(c), folder: w.names.folders[c.ID], replies: map[int][]int{},
+func (w *writer) writeConversation(c *Conversation) error {
+	o := &conversationIndex{Conversation: c, id: w.names.conversation(c), folder: w.names.folders[c.ID], replies: map[int][]int{},
 		quoted: map[int]string{}}
-	if err := w.gather(o); err != nil {
+	if err := w.spoolMessages(o); err != nil {
 		return err
 	}
 	o.ts = timestamps(o.ts)
@@ -52,8 +52,8 @@ func (w *writer) conversation(c *Conversation) error {
 
 // spoolMessages is the first pass. It writes the messages to the spool file, fills in o and adds the attachments to the
 // zip.
-func (w *writer) gather(o *outline) error {
-	if err := w.spool.empty(); err != nil {
+func (w *writer) spoolMessages(o *conversationIndex) error {
+	if err := w.spool.reset(); err != nil {
 		return err
 	}
 	buffer := bufio.NewWriter(w.spool)
@@ -74,12 +74,12 @@ func (w *writer) gather(o *outline) error {
 		if m.Author == 0 && o.Type == Direct && len(o.Members) == 1 {
 			m.Author = o.Members[0]
 		}
-		s := spooled{Message: m.withoutRemains(), Target: standIns[m.ReplyTo]}
+		s := spooled{Message: m.scrubIfDeleted(), Target: standIns[m.ReplyTo]}
 		if behind, _ := slices.BinarySearch(seqs, m.ReplyTo+1); behind > 0 && seqs[behind-1] == m.ReplyTo {
 			s.Target = behind
 		}
 		if m.Placement != chat.InConversation && s.Target == 0 {
-			if s.Target, err = put(&spooled{Message: o.standIn(&m)}, m.Seq); err != nil {
+			if s.Target, err = put(&spooled{Message: o.placeholderRoot(&m)}, m.Seq); err != nil {
 				return err
 			}
 			standIns[m.ReplyTo] = s.Target
@@ -100,7 +100,7 @@ func (w *writer) gather(o *outline) error {
 }
 
 // scrubIfDeleted clears any content that a deleted message still carries.
-func (m Message) withoutRemains() Message {
+func (m Message) scrubIfDeleted() Message {
 	if m.Deleted {
 		return Message{Seq: m.Seq, Author: m.Author, Date: m.Date, Deleted: true, Placement: m.Placement,
 			ReplyTo: m.ReplyTo}
@@ -110,7 +110,7 @@ func (m Message) withoutRemains() Message {
 
 // placeholderRoot returns a deleted message to replace a thread root that has expired or predates the history that the
 // user may read. Importers drop replies without a root.
-func (o *outline) standIn(reply *Message) Message {
+func (o *conversationIndex) placeholderRoot(reply *Message) Message {
 	m := Message{Date: reply.Date - 1, Deleted: true}
 	if o.Type == Direct { // only members can post in a DM
 		m.Author = reply.Author
@@ -119,7 +119,7 @@ func (o *outline) standIn(reply *Message) Message {
 }
 
 // writeFiles adds a message's attachments at the paths that slackdump uses and Mattermost's importer expects.
-func (w *writer) writeFiles(o *outline, m *Message) (list []fileRecord, _ error) {
+func (w *writer) writeFiles(o *conversationIndex, m *Message) (list []fileRecord, _ error) {
 	for _, f := range m.Files {
 		r := fileRecord{ID: w.names.cluster.ID('F', uint64(f.ID)), Name: f.Name, Title: f.Name, Mode: "hosted",
 			Mimetype: f.Type, Size: f.Size,
@@ -149,7 +149,7 @@ func (w *writer) writeFile(f chat.File, name string, date int64) (missing string
 	if f.State == chat.FileLost {
 		return whyLost, nil
 	}
-	if err := w.fileCopy.empty(); err != nil {
+	if err := w.fileCopy.reset(); err != nil {
 		return "", err
 	}
 	if missing, err = w.Fetch(f, w.fileCopy); missing != "" || err != nil {
@@ -162,7 +162,7 @@ func (w *writer) writeFile(f chat.File, name string, date int64) (missing string
 }
 
 // writeDays is the second pass. It writes the spooled messages to one file per UTC day.
-func (w *writer) writeDays(o *outline) error {
+func (w *writer) writeDays(o *conversationIndex) error {
 	if err := w.spool.rewind(); err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ func (w *writer) writeDays(o *outline) error {
 // deletedText is what Slack writes for a deleted message.
 const deletedText = "This message was deleted."
 
-func (w *writer) messageRecord(o *outline, place int, s *spooled) *messageRecord {
+func (w *writer) messageRecord(o *conversationIndex, place int, s *spooled) *messageRecord {
 	author := w.names.account(s.Author)
 	r := &messageRecord{Type: "message", TS: formatTS(o.ts[place]), User: w.names.user(s.Author), Files: s.Records,
 		Extra: MessageExtra{Notice: s.Notice, Deleted: s.Deleted}}
@@ -208,16 +208,16 @@ func (w *writer) messageRecord(o *outline, place int, s *spooled) *messageRecord
 	if o.ts[place] != s.Date {
 		r.Extra.Date = s.Date
 	}
-	if author.Kind.isProgram() {
+	if author.Kind.isBotOrWebhook() {
 		r.BotID = r.User
 		r.Username = author.Name
 	}
 	if s.Edited { // Parley doesn't store the time of an edit
-		r.Edited = &byRecord{r.User, r.TS}
+		r.Edited = &userAndTS{r.User, r.TS}
 	}
 	w.addThread(o, place, s, r)
 	w.addQuote(o, place, s, r)
-	w.addActivity(o, place, s, r)
+	w.addReactionsAndPin(o, place, s, r)
 	r.Subtype = subtype(s, author.Kind, r.ReplyCount > 0)
 	return r
 }
@@ -240,14 +240,14 @@ func subtype(s *spooled, by Kind, hasReplies bool) string {
 // maxReplyUsers is Slack's limit on the length of reply_users.
 const maxReplyUsers = 5
 
-func (w *writer) addThread(o *outline, place int, s *spooled, r *messageRecord) {
+func (w *writer) addThread(o *conversationIndex, place int, s *spooled, r *messageRecord) {
 	if s.Placement != chat.InConversation {
 		r.ThreadTS = formatTS(o.ts[s.Target-1])
 		r.ParentUser = w.names.user(o.authors[s.Target-1])
 	}
 	seen := map[string]bool{}
 	for _, reply := range o.replies[place] {
-		by := byRecord{w.names.user(o.authors[reply]), formatTS(o.ts[reply])}
+		by := userAndTS{w.names.user(o.authors[reply]), formatTS(o.ts[reply])}
 		if !seen[by.User] && len(seen) < maxReplyUsers {
 			r.ReplyUsers = append(r.ReplyUsers, by.User)
 		}
@@ -261,13 +261,13 @@ func (w *writer) addThread(o *outline, place int, s *spooled, r *messageRecord) 
 }
 
 // maxQuoteBytes limits the excerpt of a quoted message.
-const maxQuote = 200
+const maxQuoteBytes = 200
 
-func (w *writer) addQuote(o *outline, place int, s *spooled, r *messageRecord) {
+func (w *writer) addQuote(o *conversationIndex, place int, s *spooled, r *messageRecord) {
 	if _, is := o.quoted[place]; is {
 		text := cmp.Or(s.Text, chat.WithFiles("", (&chat.Attachments{List: s.Files}).Names()...), deletedText)
-		if len(text) > maxQuote {
-			text = strings.ToValidUTF8(text[:maxQuote], "") + "…"
+		if len(text) > maxQuoteBytes {
+			text = strings.ToValidUTF8(text[:maxQuoteBytes], "") + "…"
 		}
 		o.quoted[place] = text
 	}
@@ -287,7 +287,7 @@ func (w *writer) addQuote(o *outline, place int, s *spooled, r *messageRecord) {
 	r.Extra.Text = s.Text
 }
 
-func (w *writer) addActivity(o *outline, place int, s *spooled, r *messageRecord) {
+func (w *writer) addReactionsAndPin(o *conversationIndex, place int, s *spooled, r *messageRecord) {
 	for _, reaction := range s.Reactions {
 		record := reactionRecord{Name: slack.EmojiName(reaction.Emoji), Users: w.names.users(reaction.By),
 			Count: max(reaction.Count, len(reaction.By))}
@@ -307,7 +307,7 @@ func (w *writer) addActivity(o *outline, place int, s *spooled, r *messageRecord
 
 // channelRecord returns the list record for a conversation. Its creation and update times come from the messages,
 // because Parley doesn't store them.
-func (w *writer) channelRecord(o *outline) channelRecord {
+func (w *writer) channelRecord(o *conversationIndex) channelRecord {
 	first := time.Now().UnixMilli()
 	last := time.Now().UnixMilli()
 	if len(o.ts) > 0 {

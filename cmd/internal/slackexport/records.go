@@ -32,7 +32,7 @@ func newUserRecord(id, team, name string, a Account) userRecord {
 	shown := cmp.Or(a.DisplayName, a.Name)
 	u := userRecord{ID: id, Team: team, Name: name, RealName: shown, Deleted: a.Kind == Deleted ||
 		a.Suspended, IsAdmin: a.Admin,
-		IsRestricted: a.Kind == Guest, IsBot: a.Kind.isProgram() || a.Kind == System,
+		IsRestricted: a.Kind == Guest, IsBot: a.Kind.isBotOrWebhook() || a.Kind == System,
 		Profile: profileRecord{RealName: shown, DisplayName: a.DisplayName, Title: a.Title, Email: a.Email},
 		Extra:   UserExtra{Name: a.Name, Kind: a.Kind, Suspended: a.Suspended}}
 	if u.IsBot {
@@ -86,25 +86,25 @@ type messageRecord struct {
 	Username string `json:"username,omitempty"`
 	Text     string `json:"text"`
 
-	Edited      *byRecord          `json:"edited,omitempty"`
+	Edited      *userAndTS         `json:"edited,omitempty"`
 	Attachments []attachmentRecord `json:"attachments,omitempty"`
 	Files       []fileRecord       `json:"files,omitempty"`
 	Reactions   []reactionRecord   `json:"reactions,omitempty"`
 	PinnedTo    []string           `json:"pinned_to,omitempty"`
 	PinnedInfo  *pinnedRecord      `json:"pinned_info,omitempty"`
 
-	ThreadTS        string     `json:"thread_ts,omitempty"`
-	ParentUser      string     `json:"parent_user_id,omitempty"`
-	ReplyCount      int        `json:"reply_count,omitempty"`
-	ReplyUsersCount int        `json:"reply_users_count,omitempty"`
-	ReplyUsers      []string   `json:"reply_users,omitempty"`
-	LatestReply     string     `json:"latest_reply,omitempty"`
-	Replies         []byRecord `json:"replies,omitempty"`
+	ThreadTS        string      `json:"thread_ts,omitempty"`
+	ParentUser      string      `json:"parent_user_id,omitempty"`
+	ReplyCount      int         `json:"reply_count,omitempty"`
+	ReplyUsersCount int         `json:"reply_users_count,omitempty"`
+	ReplyUsers      []string    `json:"reply_users,omitempty"`
+	LatestReply     string      `json:"latest_reply,omitempty"`
+	Replies         []userAndTS `json:"replies,omitempty"`
 
 	Extra MessageExtra `json:"parley,omitzero"`
 }
 
-type byRecord struct {
+type userAndTS struct {
 	User string `json:"user"`
 	TS   string `json:"ts"`
 }

@@ -15,7 +15,7 @@ func timestamps(dates []int64) []int64 {
 	for i, date := range dates {
 		ts[i] = min(max(date, 1), maxDate)
 	}
-	kept := longestInOrder(ts)
+	kept := longestNonDecreasing(ts)
 	var last int64
 	for i := range ts {
 		switch {
@@ -33,7 +33,7 @@ func timestamps(dates []int64) []int64 {
 }
 
 // longestNonDecreasing returns the indexes of a longest non-decreasing subsequence of dates.
-func longestInOrder(dates []int64) []int {
+func longestNonDecreasing(dates []int64) []int {
 	// Ends[n] is the index of the smallest date that ends a subsequence of length n+1.
 	var ends []int
 	before := make([]int, len(dates))

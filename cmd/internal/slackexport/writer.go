@@ -111,8 +111,8 @@ func MessageOf(m *chat.Message) Message {
 type writer struct {
 	Source
 	ctx     context.Context
-	zip     *archive
-	names   *names
+	zip     *zipWriter
+	names   *nameTable
 	summary Summary
 
 	// spool holds the current conversation's messages, and fileCopy the current attachment.
@@ -123,7 +123,7 @@ type writer struct {
 // Write writes an export to out. It uses two private temporary files in the scratch directory and deletes them before
 // returning.
 func Write(ctx context.Context, out io.Writer, scratch string, from Source) (_ Summary, err error) {
-	w := &writer{Source: from, ctx: ctx, zip: newArchive(out), names: newNames(&from),
+	w := &writer{Source: from, ctx: ctx, zip: newZipWriter(out), names: newNameTable(&from),
 		summary: Summary{Missing: []MissingFile{}}}
 	for _, f := range []**tempFile{&w.spool, &w.fileCopy} {
 		if *f, err = newTempFile(scratch); err != nil {
@@ -132,7 +132,7 @@ func Write(ctx context.Context, out io.Writer, scratch string, from Source) (_ S
 		defer (*f).remove()
 	}
 	for i := range from.Conversations {
-		if err := w.conversation(&from.Conversations[i]); err != nil {
+		if err := w.writeConversation(&from.Conversations[i]); err != nil {
 			return Summary{}, err
 		}
 	}
@@ -162,13 +162,13 @@ func (w *writer) writeLists() error {
 	}
 	users := w.names.userRecords()
 	w.summary.Accounts = len(users)
-	if w.names.named[0] {
+	if w.names.referenced[0] {
 		w.summary.Accounts--
 	}
 	return writeList(w.zip, "users.json", users)
 }
 
-func writeList[T any](a *archive, name string, list []T) error {
+func writeList[T any](a *zipWriter, name string, list []T) error {
 	err := a.beginList(name, time.Now())
 	for i := 0; i < len(list) && err == nil; i++ {
 		err = a.add(&list[i])

@@ -72,7 +72,7 @@ func write(t *testing.T, from Source) (map[string]string, Summary) {
 		t.Fatal(err)
 	}
 	entries := map[string]string{}
-	short := strings.NewReplacer(string(newNames(&from).cluster), "_")
+	short := strings.NewReplacer(string(newNameTable(&from).cluster), "_")
 	for _, f := range r.File {
 		content, err := f.Open()
 		if err != nil {
@@ -185,8 +185,8 @@ func TestFolders(t *testing.T) {
 		{Conversation{Name: "#con"}, "_con"},
 		{Conversation{Name: "#ops."}, "ops-3"},
 		{Conversation{Name: "#Users.JSON"}, "users-json"},
-		{Conversation{Name: "#" + long + "a"}, long[:maxFolder]},
-		{Conversation{Name: "#" + long + "b"}, long[:maxFolder] + "-2"},
+		{Conversation{Name: "#" + long + "a"}, long[:maxFolderBytes]},
+		{Conversation{Name: "#" + long + "b"}, long[:maxFolderBytes] + "-2"},
 		{Conversation{Name: "#mpdm-ada--bob--ada-1"}, "mpdm-ada--bob--ada-1"},
 		{Conversation{Type: Group, Members: []chat.UID{ada, bob, oldAda}}, "mpdm-ada--bob--ada-1-2"},
 		{Conversation{Type: Direct, Members: []chat.UID{ada, ada}}, "D_G"},
@@ -209,8 +209,8 @@ func TestFolders(t *testing.T) {
 
 // Ids look like Slack's, and those of two clusters differ.
 func TestIDsOfTwoClusters(t *testing.T) {
-	one := newNames(&Source{Cluster: "one"}).user(1 << 40)
-	other := newNames(&Source{Cluster: "two"}).user(1 << 40)
+	one := newNameTable(&Source{Cluster: "one"}).user(1 << 40)
+	other := newNameTable(&Source{Cluster: "two"}).user(1 << 40)
 	if one == other || !regexp.MustCompile(`^U[A-Z0-9]+$`).MatchString(one) {
 		t.Errorf("the ids are %s and %s", one, other)
 	}

@@ -101,7 +101,7 @@ func (w *writer) writeScheduled() error {
 	var list []scheduledRecord
 	for _, item := range w.Scheduled {
 		m := MessageOf(&chat.Message{Author: w.Owner, Date: item.Created, Body: item.Body, Files: item.Files})
-		files, err := w.writeFiles(&outline{folder: scheduledList}, &m)
+		files, err := w.writeFiles(&conversationIndex{folder: scheduledList}, &m)
 		if err != nil {
 			return err
 		}
