@@ -8,18 +8,18 @@ import (
 
 // reactionMerge is a three-way merge of a message's reactions and pin. The slices hold checksums from
 // reactionAndPinSums. compare.go defines the baseline.
-type merge struct {
+type reactionMerge struct {
 	baseline, inParley, inSlack []uint32
 
-	uncertain bool // the baseline is unknown
-	doubted   int  // additions skipped because the baseline is unknown
+	uncertain        bool // the baseline is unknown
+	skippedUncertain int  // additions skipped because the baseline is unknown
 }
 
-func newMerge(m *stored, want *converted) merge {
-	g := merge{
-		baseline: m.note.given,
-		inParley: givenIn(m.Reactions, m.PinnedBy),
-		inSlack:  givenIn(want.Reactions, want.PinnedBy),
+func newReactionMerge(m *storedMessage, want *convertedMessage) reactionMerge {
+	g := reactionMerge{
+		baseline: m.note.baseline,
+		inParley: reactionAndPinSums(m.Reactions, m.PinnedBy),
+		inSlack:  reactionAndPinSums(want.Reactions, want.PinnedBy),
 	}
 	switch {
 	case m.hasBaseline():
@@ -34,73 +34,73 @@ func newMerge(m *stored, want *converted) merge {
 // shouldAdd reports whether to add a reaction or pin from the export. Without a baseline, a new reaction can't be
 // distinguished from one that a user removed in Parley. If such a removal is possible, the addition is skipped and
 // counted.
-func (g *merge) admitOrDoubt(sum uint32, mayBeTakenBack bool) bool {
+func (g *reactionMerge) shouldAdd(sum uint32, mayBeTakenBack bool) bool {
 	if slices.Contains(g.inParley, sum) || slices.Contains(g.baseline, sum) {
 		return false
 	}
 	if g.uncertain && mayBeTakenBack {
-		g.doubted++
+		g.skippedUncertain++
 		return false
 	}
 	return true
 }
 
 // isWithdrawn reports whether a reaction or pin was in an earlier export but is missing from this one.
-func (g *merge) isWithdrawn(sum uint32) bool {
+func (g *reactionMerge) isWithdrawn(sum uint32) bool {
 	return slices.Contains(g.baseline, sum) && !slices.Contains(g.inSlack, sum)
 }
 
 // mergeReactionsAndPin updates step to add the reactions and pin that are new in Slack, and to remove those that were
 // removed there.
-func (a *amendment) mergeAttached(step *chat.ImportMessage) {
-	if a.older || a.e.is(hasEditRecord) { // neither shows the message's current state in Slack
+func (a *amendment) mergeReactionsAndPin(step *chat.ImportMessage) {
+	if a.isOlderExport || a.entry.is(hasEditRecord) { // neither shows the message's current state in Slack
 		return
 	}
-	g := newMerge(a.head, &a.want)
+	g := newReactionMerge(a.firstPart, &a.want)
 	step.Reactions = reactionsWhere(a.want.Reactions, func(sum uint32, by chat.UID) bool {
-		account, lives := a.living[by]
+		account, lives := a.livingAccounts[by]
 		hasSignedIn := lives && !account.Unclaimed
-		return g.admitOrDoubt(sum, hasSignedIn)
+		return g.shouldAdd(sum, hasSignedIn)
 	})
 	if a.want.lostReactions == 0 { // otherwise the export's list is incomplete
 		isWithdrawn := func(sum uint32, _ chat.UID) bool { return g.isWithdrawn(sum) }
-		step.Late.Withdrawn = reactionsWhere(a.head.Reactions, isWithdrawn)
+		step.Late.Withdrawn = reactionsWhere(a.firstPart.Reactions, isWithdrawn)
 	}
-	step.Late.Unpins = a.head.PinnedBy != 0 && g.isWithdrawn(pinSum)
+	step.Late.Unpins = a.firstPart.PinnedBy != 0 && g.isWithdrawn(pinSum)
 	if a.want.PinnedBy != 0 {
-		admitted := g.admitOrDoubt(pinSum, true) // any other user could have unpinned it
+		admitted := g.shouldAdd(pinSum, true) // any other user could have unpinned it
 		if admitted {
 			step.PinnedBy = a.want.PinnedBy
 		}
 	}
-	a.t.tally.doubted += g.doubted
+	a.target.stats.uncertainReactions += g.skippedUncertain
 	// Record a baseline only if nothing was skipped, or later reports would no longer mention the uncertainty.
-	if g.doubted == 0 {
+	if g.skippedUncertain == 0 {
 		a.note.setBaseline(g.inSlack)
-		a.note.attached = a.e.attached
+		a.note.reactionsSum = a.entry.reactionsSum
 	}
 }
 
 // needsBaseline reports whether a baseline must be recorded now for a thread root that the export refers to but doesn't
 // contain. While the root is untouched, all its reactions are known to come from Slack. The late replies that this
 // import adds would mark it as touched.
-func (c *comparison) needsBaseline(e *entry, m *stored) bool {
+func (c *comparison) needsBaseline(e *entry, m *storedMessage) bool {
 	asImported := !m.Touched && !m.Basis.Unsent && !m.isRevised()
-	return !c.checks && e.is(isMissing) && m.awaitsFirstNote() && asImported
+	return !c.checkOnly && e.is(isMissing) && m.awaitsFirstNote() && asImported
 }
 
 // writeBaseline records a single-part message's current reactions and pin as its baseline. It changes nothing else.
 func (a *amendment) writeBaseline() error {
-	a.note.setBaseline(givenIn(a.head.Reactions, a.head.PinnedBy))
-	if len(a.note.given) > 0 {
+	a.note.setBaseline(reactionAndPinSums(a.firstPart.Reactions, a.firstPart.PinnedBy))
+	if len(a.note.baseline) > 0 {
 		// No entry matches this checksum, which forces the next import to read the record.
-		a.note.attached = sumOf("unknown")
+		a.note.reactionsSum = checksum("unknown")
 	}
-	return a.sendAll([]chat.ImportMessage{a.stepFor(a.head, "")}, a.storedFiles())
+	return a.sendAll([]chat.ImportMessage{a.stepFor(a.firstPart, "")}, a.storedFiles())
 }
 
 func (n *messageNote) setBaseline(sums []uint32) {
-	n.given = sums
+	n.baseline = sums
 	n.flags &^= noteNoBaseline
 }
 
@@ -118,8 +118,8 @@ func reactionsWhere(all []chat.ImportedReaction, keep func(sum uint32, by chat.U
 }
 
 // countReactionChanges counts the reactions and pins that a step adds or removes.
-func attachedIn(step *chat.ImportMessage) int {
-	n := len(givenIn(step.Reactions, step.PinnedBy)) + len(givenIn(step.Late.Withdrawn, 0))
+func countReactionChanges(step *chat.ImportMessage) int {
+	n := len(reactionAndPinSums(step.Reactions, step.PinnedBy)) + len(reactionAndPinSums(step.Late.Withdrawn, 0))
 	if step.Late.Unpins {
 		n++
 	}

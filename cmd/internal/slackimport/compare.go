@@ -52,77 +52,77 @@ import (
 type presence uint8
 
 const (
-	absent  presence = iota
-	present          // stored, or queued to be sent
-	settled          // stored and identical to the export (settled)
-	erased           // erased in Parley; must not be imported again
+	absent   presence = iota
+	present           // stored, or queued to be sent
+	upToDate          // stored and identical to the export (settled)
+	erased            // erased in Parley; must not be imported again
 )
 
 // compareProgress is the state that one comparison of a target passes to the next.
-type compared struct {
+type compareProgress struct {
 	through, expired uint64   // Total and Expired at the last comparison
-	again            []uint64 // ordinals to read again
+	unsettled        []uint64 // ordinals to read again
 	expiredMs        int64    // absent entries up to this date were erased by retention
 }
 
 // storedMessage is an imported message read back from the cluster.
-type stored struct {
+type storedMessage struct {
 	chat.ImportedMessage
-	note           messageNote // decoded from Note, or inferred by inferNote
-	guessed, spare bool        // defined at the top of this file; set only by pairByText
-	earlier        earlierChanges
+	note               messageNote // decoded from Note, or inferred by inferNote
+	guessed, ambiguous bool        // defined at the top of this file; set only by pairByText
+	preRestoreChanges  restoredChanges
 }
 
-func (m *stored) date() int64       { return m.Basis.Message.Date }
-func (m *stored) author() chat.UID  { return m.Basis.Message.Author }
-func (m *stored) hasNote() bool     { return m.Note != "" }
-func (m *stored) hasBaseline() bool { return m.note.flags&noteNoBaseline == 0 }
-func (m *stored) isLate() bool      { return m.note.flags&noteLate != 0 }
-func (m *stored) isStandIn() bool   { return m.note.flags&noteStandIn != 0 }
-func (m *stored) isFirstPart() bool { return m.note.part == 0 }
-func (m *stored) isRevised() bool   { return m.Basis.Revised }
+func (m *storedMessage) date() int64       { return m.Basis.Message.Date }
+func (m *storedMessage) author() chat.UID  { return m.Basis.Message.Author }
+func (m *storedMessage) hasNote() bool     { return m.Note != "" }
+func (m *storedMessage) hasBaseline() bool { return m.note.flags&noteNoBaseline == 0 }
+func (m *storedMessage) isLate() bool      { return m.note.flags&noteLate != 0 }
+func (m *storedMessage) isStandIn() bool   { return m.note.flags&noteStandIn != 0 }
+func (m *storedMessage) isFirstPart() bool { return m.note.part == 0 }
+func (m *storedMessage) isRevised() bool   { return m.Basis.Revised }
 
 // importedAsDeleted reports whether the message was imported without text, either as a stand-in or because it was
 // deleted in Slack.
-func (m *stored) cameDeleted() bool { return m.Basis.Unsent && !m.isRevised() }
+func (m *storedMessage) importedAsDeleted() bool { return m.Basis.Unsent && !m.isRevised() }
 
 // awaitsFirstNote reports whether the message was imported below feature level 8 and hasn't been amended since.
-func (m *stored) awaitsFirstNote() bool { return !m.hasNote() && !m.hasBaseline() }
+func (m *storedMessage) awaitsFirstNote() bool { return !m.hasNote() && !m.hasBaseline() }
 
 // comparison is the state of comparing one target. It holds the stored messages that aren't settled.
 type comparison struct {
-	*builder
-	t           *target
+	*batchBuilder
+	target      *target
 	first, last int64 // ts range of the first import
 
-	parts   map[int][]*stored   // paired messages, by entry index
-	sameAge []*stored           // the current run of messages without notes that share a date
-	unsure  map[int64][]*stored // runs that must be paired by text, by date
+	parts           map[int][]*storedMessage   // paired messages, by entry index
+	sameMillisecond []*storedMessage           // the current run of messages without notes that share a date
+	unresolved      map[int64][]*storedMessage // runs that must be paired by text, by date
 }
 
 // compare sets the presence of each of a target's entries, counts them and amends the messages that differ.
-func (b *builder) compare(t *target) error {
-	c := comparison{builder: b, t: t, parts: map[int][]*stored{}, unsure: map[int64][]*stored{}}
-	c.first, c.last = spanOf(t.earlier.Mark)
-	ordinals := c.begin()
-	if err := b.readBack(t, ordinals, c.take); err != nil {
+func (b *batchBuilder) compare(t *target) error {
+	c := comparison{batchBuilder: b, target: t, parts: map[int][]*storedMessage{}, unresolved: map[int64][]*storedMessage{}}
+	c.first, c.last = decodeMark(t.imported.Mark)
+	ordinals := c.resetUnsettled()
+	if err := b.readBack(t, ordinals, c.addStored); err != nil {
 		return err
 	}
 	c.pairByDate() // flush the last millisecond
-	t.compared.through = t.now.Total
-	t.messages = t.now.Total
-	if err := c.pairUnsure(); err != nil {
+	t.lastComparison.through = t.current.Total
+	t.lastOrdinal = t.current.Total
+	if err := c.pairUnresolved(); err != nil {
 		return err
 	}
-	if err := c.withRecords(slices.Sorted(maps.Keys(c.parts)), c.examine); err != nil {
+	if err := c.forEachRecord(slices.Sorted(maps.Keys(c.parts)), c.compareWithRecord); err != nil {
 		return err
 	}
 	for i := range t.entries {
 		switch e := &t.entries[i]; {
-		case e.presence == absent && c.isGone(e):
+		case e.presence == absent && c.mustStayAbsent(e):
 			e.presence = erased
-		case e.presence == settled:
-			t.tally.messages++
+		case e.presence == upToDate:
+			t.stats.messages++
 		}
 	}
 	progress.From(b.ctx).Add(1)
@@ -130,89 +130,90 @@ func (b *builder) compare(t *target) error {
 }
 
 // resetUnsettled resets the entries that aren't settled and returns the ordinals of the messages to read back.
-func (c *comparison) begin() (ordinals []uint64) {
-	t := c.t
-	t.tally = tally{}
-	anew := t.compared == nil || t.compared.expired != t.now.Expired // retention may have erased settled messages
+func (c *comparison) resetUnsettled() (ordinals []uint64) {
+	t := c.target
+	t.stats = targetStats{}
+	anew := t.lastComparison == nil || t.lastComparison.expired != t.current.Expired // retention may have erased settled messages
 	if anew {
-		t.compared = &compared{through: t.now.Expired, expired: t.now.Expired, expiredMs: max(c.last/1e6, t.now.Newest)}
+		t.lastComparison = &compareProgress{through: t.current.Expired, expired: t.current.Expired,
+			expiredMs: max(c.last/1e6, t.current.Newest)}
 	}
 	for i := range t.entries {
-		if e := &t.entries[i]; anew || e.presence != settled {
+		if e := &t.entries[i]; anew || e.presence != upToDate {
 			e.presence = absent
 			e.seq = 0
 		}
 	}
-	ordinals = t.compared.again
-	t.compared.again = nil
+	ordinals = t.lastComparison.unsettled
+	t.lastComparison.unsettled = nil
 	slices.Sort(ordinals)
-	for n := t.compared.through + 1; n <= t.now.Total; n++ {
+	for n := t.lastComparison.through + 1; n <= t.current.Total; n++ {
 		ordinals = append(ordinals, n)
 	}
 	return ordinals
 }
 
 // markUnsettled makes the next comparison read m again.
-func (c *comparison) readAgain(m *stored) {
-	c.t.compared.again = append(c.t.compared.again, m.Ordinal)
+func (c *comparison) markUnsettled(m *storedMessage) {
+	c.target.lastComparison.unsettled = append(c.target.lastComparison.unsettled, m.Ordinal)
 }
 
 // mustStayAbsent reports whether an entry that is missing from the cluster must not be imported.
-func (c *comparison) isGone(e *entry) bool {
-	expired := (c.t.now.Expired > 0 || c.t.restored.Trimmed) && e.ts/1e6 <= c.t.compared.expiredMs
+func (c *comparison) mustStayAbsent(e *entry) bool {
+	expired := (c.target.current.Expired > 0 || c.target.restored.Trimmed) && e.ts/1e6 <= c.target.lastComparison.expiredMs
 	onlyAnEdit := e.is(hasEditRecord) && !e.is(opensThread) // Slack also exports the edits of deleted messages
-	return expired || onlyAnEdit || c.t.withheld[e.ts]
+	return expired || onlyAnEdit || c.target.withheld[e.ts]
 }
 
 // setStored records that m is the stored message for e.
-func (e *entry) found(as presence, m *stored) {
+func (e *entry) setStored(as presence, m *storedMessage) {
 	e.presence = as
 	e.seq = uint32(m.Ordinal)
-	if m.cameDeleted() {
+	if m.importedAsDeleted() {
 		e.flags |= hasStandIn
 	}
 }
 
 // isUpToDate reports whether the index entry alone shows that the message needs no amendment, so that its record
 // doesn't have to be read.
-func (c *comparison) agrees(e *entry, m *stored) bool {
+func (c *comparison) isUpToDate(e *entry, m *storedMessage) bool {
 	if m.note.parts != 1 || m.isRevised() || c.isNewerEdit(e, m) {
 		return false
 	}
 	if e.is(isMissing | isTombstone) { // the export has no content to compare
 		return !c.needsBaseline(e, m)
 	}
-	otherText := m.Basis.Unsent || (e.sum != 0 && e.sum != sumOf(m.Body))
-	if otherText || e.is(needsRecord) || c.mayBeCut(m) {
+	otherText := m.Basis.Unsent || (e.textSum != 0 && e.textSum != checksum(m.Body))
+	if otherText || e.is(needsRecord) || c.mayBeIncomplete(m) {
 		return false
 	}
 	// No baseline is needed while neither side has reactions, a pin or replies.
 	if !m.hasBaseline() {
-		return e.attached == 0 && m.Basis.Activity == "" && !e.is(opensThread)
+		return e.reactionsSum == 0 && m.Basis.Activity == "" && !e.is(opensThread)
 	}
-	return c.older || e.attached == m.note.attached // an older export never changes reactions
+	return c.isOlderExport || e.reactionsSum == m.note.reactionsSum // an older export never changes reactions
 }
 
 // isNewerEdit reports whether the export has a later edit than the cluster.
-func (c *comparison) isNewerEdit(e *entry, m *stored) bool {
-	if e.edited == undatedEdit && m.note.edited != 0 {
+func (c *comparison) isNewerEdit(e *entry, m *storedMessage) bool {
+	if e.editedAt == undatedEdit && m.note.editedAt != 0 {
 		// Parley's exports have no edit times. If the stored edit has none either, the export wins unless it is older.
-		bothUndated := m.note.edited == undatedEdit || !m.hasNote()
-		return bothUndated && !c.older
+		bothUndated := m.note.editedAt == undatedEdit || !m.hasNote()
+		return bothUndated && !c.isOlderExport
 	}
-	return e.edited > m.note.edited
+	return e.editedAt > m.note.editedAt
 }
 
 // mayBeIncomplete reports whether an import without notes was interrupted right after m, in which case further parts
 // may be missing.
-func (c *comparison) mayBeCut(m *stored) bool {
-	return !m.hasNote() && !c.t.earlier.Done && m.Ordinal == c.t.note.Unnoted
+func (c *comparison) mayBeIncomplete(m *storedMessage) bool {
+	return !m.hasNote() && !c.target.imported.Done && m.Ordinal == c.target.note.Unnoted
 }
 
 // readBack reads the messages with the given ordinals from the cluster and calls each for them in order. It prefetches
 // two pages, because each request waits for the leader and uses only one server core. A third would take the store's
 // last read connection away from users.
-func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMessage)) error {
+func (r *importRun) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMessage)) error {
 	const (
 		pageBytes = 32 << 20
 		ahead     = 2
@@ -238,9 +239,9 @@ func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMes
 	ask := func(i int) {
 		if i < len(pages) {
 			pages[i].Go(func() (err error) {
-				ctx, stop := context.WithTimeout(ctx, callTime)
+				ctx, stop := context.WithTimeout(ctx, callTimeout)
 				defer stop()
-				pages[i].list, err = r.to.Read(ctx, t.id, chunks[i])
+				pages[i].list, err = r.cluster.Read(ctx, t.id, chunks[i])
 				return err
 			})
 		}
@@ -262,12 +263,12 @@ func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMes
 }
 
 // forEachRecord reads the record of each listed entry and calls visit. The indexes must be in ascending order.
-func (c *comparison) withRecords(entries []int, visit func(int, *slackarchive.Message) error) error {
-	order := make([]ref, len(entries))
+func (c *comparison) forEachRecord(entries []int, visit func(int, *slackarchive.Message) error) error {
+	order := make([]entryRef, len(entries))
 	for n, i := range entries {
 		order[n].entry = int32(i)
 	}
-	return c.reread([]*target{c.t}, order, windowBytes, func(_ *target, _ *entry, m *slackarchive.Message) error {
+	return c.reread([]*target{c.target}, order, windowBytes, func(_ *target, _ *entry, m *slackarchive.Message) error {
 		i := entries[0]
 		entries = entries[1:]
 		return cmp.Or(visit(i, m), c.ctx.Err())
@@ -276,7 +277,7 @@ func (c *comparison) withRecords(entries []int, visit func(int, *slackarchive.Me
 
 // findWithheld fills t.withheld with the messages that users erased or edited in the conversations that t replaces, so
 // that their original text isn't imported again.
-func (b *builder) withhold(t *target) error {
+func (b *batchBuilder) findWithheld(t *target) error {
 	for _, old := range t.replaces {
 		if t.withheld == nil {
 			t.withheld = map[int64]bool{}
@@ -289,7 +290,7 @@ func (b *builder) withhold(t *target) error {
 				t.withheld[e.ts] = true
 			}
 		}
-		for _, ts := range old.tally.revised {
+		for _, ts := range old.stats.revised {
 			t.withheld[ts] = true
 		}
 	}
@@ -298,11 +299,11 @@ func (b *builder) withhold(t *target) error {
 
 // readRoots reads the thread roots of the absent replies. A root that was erased, for example by retention, is marked
 // as needing a stand-in.
-func (b *builder) readRoots(t *target) error {
+func (b *batchBuilder) readRoots(t *target) error {
 	var ordinals []uint64
 	for i := range t.entries {
-		if e := &t.entries[i]; e.presence == absent && e.thread != 0 {
-			if root := t.entryAt(e.thread); root.seq != 0 {
+		if e := &t.entries[i]; e.presence == absent && e.threadTS != 0 {
+			if root := t.entryAt(e.threadTS); root.seq != 0 {
 				ordinals = append(ordinals, uint64(root.seq))
 			} else if root.presence == erased {
 				root.flags |= needsStandIn

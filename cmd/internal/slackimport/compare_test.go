@@ -33,8 +33,8 @@ func (c pagedCluster) Read(
 
 // Pages are read back two at a time, and visited in order until one fails.
 func TestReadBackKeepsTheOrderOfPages(t *testing.T) {
-	r := run{plan: &plan{site: chat.ImportSite{MaxBody: 16 << 20}}, ctx: t.Context(),
-		to: pagedCluster{second: make(chan struct{})}}
+	r := importRun{plan: &plan{site: chat.ImportSite{MaxBody: 16 << 20}}, ctx: t.Context(),
+		cluster: pagedCluster{second: make(chan struct{})}}
 	var got []uint64
 	err := r.readBack(&target{}, []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, func(m *chat.ImportedMessage) {
 		got = append(got, m.Ordinal)

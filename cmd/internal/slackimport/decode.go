@@ -12,17 +12,17 @@ import (
 // This file decodes several day files in parallel. JSON decoding dominates the first pass, and the total time of an
 // incremental import.
 
-type decoded struct {
+type decodedMessage struct {
 	*slackarchive.Message
-	at      slackarchive.Place
-	garbled bool
-	blank   bool // has only empty values, so skipping it loses nothing
+	at          slackarchive.Place
+	invalidUTF8 bool
+	blank       bool // has only empty values, so skipping it loses nothing
 }
 
 // decodedDay streams a day file's records in chunks. err is valid once chunks is closed.
 type decodedDay struct {
 	*slackarchive.File
-	pieces chan []decoded
+	chunks chan []decodedMessage
 	err    error
 }
 
@@ -37,7 +37,7 @@ func decodeDays(ctx context.Context, days []*slackarchive.File) (_ <-chan *decod
 		defer close(ordered)
 		defer close(due)
 		for _, f := range days {
-			day := &decodedDay{File: f, pieces: make(chan []decoded, 1)}
+			day := &decodedDay{File: f, chunks: make(chan []decodedMessage, 1)}
 			select {
 			case ordered <- day:
 				due <- day
@@ -50,7 +50,7 @@ func decodeDays(ctx context.Context, days []*slackarchive.File) (_ <-chan *decod
 		running.Go(func() {
 			for day := range due {
 				day.err = day.decode(ctx)
-				close(day.pieces)
+				close(day.chunks)
 			}
 		})
 	}
@@ -62,10 +62,10 @@ func (d *decodedDay) decode(ctx context.Context) error {
 		pieceRecords = 256
 		pieceBytes   = 256 << 10
 	)
-	var piece []decoded
+	var piece []decodedMessage
 	flush := func() error {
 		select {
-		case d.pieces <- piece:
+		case d.chunks <- piece:
 		case <-ctx.Done():
 		}
 		piece = nil
@@ -73,7 +73,7 @@ func (d *decodedDay) decode(ctx context.Context) error {
 	}
 	err := d.Messages(func(m *slackarchive.Message, raw []byte, at slackarchive.Place) error {
 		blank := m.TS == "" && slackarchive.IsBlank(raw)
-		piece = append(piece, decoded{m, at, !utf8.Valid(raw), blank})
+		piece = append(piece, decodedMessage{m, at, !utf8.Valid(raw), blank})
 		if len(piece) < pieceRecords && at.Offset+int64(at.Size)-piece[0].at.Offset < pieceBytes {
 			return nil
 		}

@@ -106,7 +106,7 @@ func TestDownloadThatMayPassStopsTheImport(t *testing.T) {
 // A transport may name the link in its error.
 func TestDownloadErrorHasNoToken(t *testing.T) {
 	request := httptest.NewRequest("GET", "https://a.slack-edge.com/a?t=secret", nil)
-	_, err := follow(t.Context(), transport(func(r *http.Request) (*http.Response, error) {
+	_, err := getWithRedirects(t.Context(), transport(func(r *http.Request) (*http.Response, error) {
 		return nil, errors.New("get " + r.URL.String())
 	}), request.URL)
 	if err == nil || strings.Contains(err.Error(), "secret") {
@@ -140,7 +140,7 @@ func TestRevokedToken(t *testing.T) {
 // Any wait that Slack asks for is read, and capped.
 func TestRetryAfter(t *testing.T) {
 	for header, want := range map[string]time.Duration{
-		"300": 5 * time.Minute, "99999999999999999999": longestWait, "Sun, 06 Nov 1994 08:49:37 GMT": 0, "soon": -1,
+		"300": 5 * time.Minute, "99999999999999999999": maxRetryAfter, "Sun, 06 Nov 1994 08:49:37 GMT": 0, "soon": -1,
 	} {
 		if got := retryAfter(header); got != want {
 			t.Errorf("%q: %v, want %v", header, got, want)

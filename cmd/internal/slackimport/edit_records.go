@@ -14,12 +14,12 @@ import (
 // in the cluster. It never creates a message, because Slack also exports the edits of deleted messages.
 
 // indexEdit adds an entry for the edited message, marked as missing, that points to the edit record.
-func (c *conversation) indexEdit(m decoded, day int32) {
+func (c *exportedConversation) indexEdit(m decodedMessage, day int32) {
 	changed := m.Changed()
 	if skipReason(changed) != "" || changed.Subtype == "tombstone" {
 		return
 	}
-	e := entry{ts: changed.TS.Time(), day: day, offset: m.at.Offset, size: m.at.Size, author: nobody,
+	e := entry{ts: changed.TS.Time(), dayIndex: day, offset: m.at.Offset, size: m.at.Size, author: noAuthor,
 		flags: isMissing | hasEditRecord}
 	e.setEdited(cmp.Or(changed.Edited.Time, m.TS.Time()))
 	c.edits = append(c.edits, e)
@@ -27,9 +27,9 @@ func (c *conversation) indexEdit(m decoded, day int32) {
 
 // sortEdits keeps only the latest edit of each message. It also drops an edit if the export has a record in the
 // message's millisecond, because the export then has the final text, or the message was deleted in Slack.
-func (c *conversation) sortEdits() {
+func (c *exportedConversation) sortEdits() {
 	slices.SortFunc(c.edits, func(a, b entry) int {
-		return cmp.Or(cmp.Compare(a.ts, b.ts), cmp.Compare(b.edited, a.edited), cmp.Compare(b.day, a.day),
+		return cmp.Or(cmp.Compare(a.ts, b.ts), cmp.Compare(b.editedAt, a.editedAt), cmp.Compare(b.dayIndex, a.dayIndex),
 			cmp.Compare(b.offset, a.offset))
 	})
 	c.edits = slices.DeleteFunc(slices.CompactFunc(c.edits,
@@ -43,14 +43,14 @@ func (c *conversation) sortEdits() {
 
 // addEdits adds the edit entries to a target that an earlier run created.
 func (t *target) addEdits() {
-	if t.id != 0 && len(t.from.edits) > 0 {
-		t.entries = append(t.entries, t.from.edits...)
+	if t.id != 0 && len(t.exported.edits) > 0 {
+		t.entries = append(t.entries, t.exported.edits...)
 		slices.SortFunc(t.entries, func(a, b entry) int { return cmp.Compare(a.ts, b.ts) })
 	}
 }
 
 // applyEdit amends the parts of a message from its edit record.
-func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Message) error {
+func (c *comparison) applyEdit(e *entry, have []*storedMessage, record *slackarchive.Message) error {
 	head := have[0]
 	edited := *e
 	was := &head.Basis.Message
@@ -61,14 +61,14 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 	if head.Basis.Unsent || !head.isFirstPart() || !c.isNewerEdit(e, head) {
 		return nil
 	}
-	dateIsAmbiguous := e.is(sharesDate) || len(c.unsure[was.Date]) > 0 || !c.mayBeBy(&edited, head)
+	dateIsAmbiguous := e.is(sharesMillisecond) || len(c.unresolved[was.Date]) > 0 || !c.authorMayMatch(&edited, head)
 	if !head.hasNote() && dateIsAmbiguous { // the edit may be for another message in the same millisecond
-		c.t.tally.outdated++
+		c.target.stats.outdated++
 		return nil
 	}
-	want := c.convert(c.t, &edited, record)
-	sameParts := slices.EqualFunc(have, want.parts, func(m *stored, p part) bool {
-		return sameText(textIn(m.Body), p.text)
+	want := c.convert(c.target, &edited, record)
+	sameParts := slices.EqualFunc(have, want.parts, func(m *storedMessage, p messagePart) bool {
+		return sameText(stripFileLines(m.Body), p.text)
 	})
 	if sameParts && !head.Edited && !bool(record.Edited.Is) { // Slack only added a link preview
 		return nil
@@ -83,8 +83,8 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 
 // withUnstoredFiles appends to text the "[file: NAME]" lines of m's attachments that were imported by name only. In the
 // body, these lines precede those of stored attachments.
-func (m *stored) withUnstoredFiles(text string) string {
-	lines := strings.FieldsFunc(m.Body[len(textIn(m.Body)):], func(r rune) bool { return r == '\n' })
+func (m *storedMessage) withUnstoredFiles(text string) string {
+	lines := strings.FieldsFunc(m.Body[len(stripFileLines(m.Body)):], func(r rune) bool { return r == '\n' })
 	for _, line := range lines[:max(len(lines)-len(m.Files), 0)] {
 		text += "\n" + line
 	}

@@ -19,7 +19,7 @@ import (
 
 // importEmoji adds the export's custom emoji. Each is added only once, so an emoji that was removed in Parley isn't
 // restored.
-func (r *run) bringEmoji() error {
+func (r *importRun) importEmoji() error {
 	pictures := r.archive.Emoji()
 	if len(pictures) == 0 {
 		return nil
@@ -30,7 +30,7 @@ func (r *run) bringEmoji() error {
 	brought := map[string]bool{}
 	for _, f := range pictures {
 		name := emojiname.OfFile(path.Base(f.Name))
-		whyNot, err := r.bringOneEmoji(name, f, brought)
+		whyNot, err := r.importOneEmoji(name, f, brought)
 		line.Add(1)
 		if err != nil {
 			return fmt.Errorf("add the emoji %q: %w", f.Name, err)
@@ -41,15 +41,15 @@ func (r *run) bringEmoji() error {
 			continue
 		}
 		lacking++
-		r.report.adapt("emoji", "the emoji %q is not imported: %s", f.Name, whyNot)
+		r.report.addAdaptation("emoji", "the emoji %q is not imported: %s", f.Name, whyNot)
 	}
 	if lacking > 0 {
-		r.unread = append(r.unread, fmt.Sprint(lacking, " emoji"))
+		r.notImported = append(r.notImported, fmt.Sprint(lacking, " emoji"))
 	}
 	return nil
 }
 
-func (r *run) bringOneEmoji(name string, f *slackarchive.File, brought map[string]bool) (whyNot string, err error) {
+func (r *importRun) importOneEmoji(name string, f *slackarchive.File, brought map[string]bool) (whyNot string, err error) {
 	key := "emoji " + name
 	_, isThere := slices.BinarySearch(r.site.Emoji, name)
 	switch badName := emojiname.Check(name); {
@@ -62,12 +62,12 @@ func (r *run) bringOneEmoji(name string, f *slackarchive.File, brought map[strin
 	case emoji.IsStandard(name):
 		return "a standard emoji has its name", nil
 	case r.site.Level < chat.Everyday:
-		return needsEveryday, nil
+		return needsLevel10Reason, nil
 	case f.Size == 0 || f.Size > chat.MaxEmojiBytes:
 		return fmt.Sprintf("it is empty, or larger than %d KiB", chat.MaxEmojiBytes>>10), nil
 	case r.mode == verifying:
 		r.report.Outdated++
-		return notInCluster, nil
+		return notInClusterReason, nil
 	case r.mode == planning:
 		return "", nil
 	}
@@ -83,14 +83,14 @@ func (r *run) bringOneEmoji(name string, f *slackarchive.File, brought map[strin
 	return "", r.writeNote(key, true)
 }
 
-func (r *run) uploadEmoji(name string, f *slackarchive.File) (chat.File, error) {
+func (r *importRun) uploadEmoji(name string, f *slackarchive.File) (chat.File, error) {
 	body, err := f.Open()
 	if err != nil {
 		return chat.File{}, err
 	}
 	defer body.Close()
-	ctx, stop := context.WithTimeout(r.ctx, callTime)
+	ctx, stop := context.WithTimeout(r.ctx, callTimeout)
 	defer stop()
 	sum := sha256.Sum256([]byte(f.Name))
-	return r.to.UploadEmoji(ctx, binary.BigEndian.Uint64(sum[:]), name, f.Size, body)
+	return r.cluster.UploadEmoji(ctx, binary.BigEndian.Uint64(sum[:]), name, f.Size, body)
 }

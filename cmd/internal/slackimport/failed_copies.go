@@ -14,7 +14,7 @@ import (
 // with its sign-in page, which slackdump saves under the attachment's name. Such a copy must not be treated as the
 // attachment, whether it is in an export or already in the cluster.
 
-const savedPage = "the export has a web page in its place, as Slack sends to a program that may not read files. Make a new export, or try --download-files"
+const savedPageReason = "the export has a web page in its place, as Slack sends to a program that may not read files. Make a new export, or try --download-files"
 
 // isSavedPage reports whether the export contains a web page in place of an attachment.
 func isSavedPage(upload *slackarchive.File, shared *slackarchive.Shared) bool {
@@ -43,36 +43,36 @@ func isSavedPage(upload *slackarchive.File, shared *slackarchive.Shared) bool {
 var neverHTML = regexp.MustCompile(`^(image/|audio/|video/|application/(pdf|zip)$)`)
 
 // fileOrigin records how a stored attachment was added to its message.
-type origin uint8
+type fileOrigin uint8
 
 const (
-	belowLevel8 origin = iota + 1 // with the message, possibly by 0.3, which stores sign-in pages
-	fromLevel8                    // with the message
-	addedLater
+	importedBelowLevel8 fileOrigin = iota + 1 // with the message, possibly by 0.3, which stores sign-in pages
+	importedFromLevel8                        // with the message
+	addedByAmendment
 )
 
-func (t *target) originOf(id chat.FileID, m *stored) origin {
+func (t *target) originOf(id chat.FileID, m *storedMessage) fileOrigin {
 	switch {
 	case uint64(id) > m.Basis.Message.Index: // both are log indexes
-		return addedLater
+		return addedByAmendment
 	case m.Ordinal <= t.note.Unnoted:
-		return belowLevel8
+		return importedBelowLevel8
 	}
-	return fromLevel8
+	return importedFromLevel8
 }
 
 // isFailedCopyOf reports whether the stored attachment f has the name of wanted but not its contents, as when 0.3
 // imported a sign-in page. The cluster detects only image, audio and video types. A different size alone proves
 // nothing, because Slack may alter a file that it serves. The result must be false for the attachment that replaces a
 // failed copy, or every run would attach it again.
-func (f *file) isFailedCopyOf(wanted *file) bool {
+func (f *importFile) isFailedCopyOf(wanted *importFile) bool {
 	distance := func(size int64) int64 { return max(size-f.size, f.size-size) }
 	switch {
 	case f.mediaType != "application/octet-stream" || f.size == wanted.size || wanted.mediaType == canvasType:
 		return false
-	case wanted.needsSize && wanted.size > 0, f.size == wanted.pageSize && f.origin != addedLater:
+	case wanted.sizeIsExact && wanted.size > 0, f.size == wanted.pageSize && f.origin != addedByAmendment:
 		return true
-	case f.origin != belowLevel8 || wanted.size == 0:
+	case f.origin != importedBelowLevel8 || wanted.size == 0:
 		return false
 	case wanted.pageSize > 0: // the sign-in pages in two exports may differ slightly
 		return distance(wanted.pageSize) < min(distance(wanted.size), wanted.pageSize/4)

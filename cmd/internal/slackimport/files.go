@@ -21,59 +21,59 @@ import (
 )
 
 // importFile is an attachment of a message, either from the export or already stored.
-type file struct {
+type importFile struct {
 	name, mediaType string
 	size            int64 // according to the export
-	in              *target
+	target          *target
 	key             uint64 // idempotency key; lets a run reuse an earlier run's upload
 
 	// At most one of upload and link is set, and is the source of the contents.
 	upload *slackarchive.File
 	link   *url.URL
 
-	atSlack bool   // only available at Slack, and downloads are disabled
-	failure string // why the import failed, if the operator could fix it
-	id      chat.FileID
-	lost    bool // the cluster has lost the contents
+	notDownloaded bool   // only available at Slack, and downloads are disabled
+	failure       string // why the import failed, if the operator could fix it
+	id            chat.FileID
+	lost          bool // the cluster has lost the contents
 	// sentByEarlierRun means that an earlier run sent the message, but it is unknown whether it included this
 	// attachment.
-	earlier bool
-	hidden  bool // hidden by the limit of Slack's free plan
+	sentByEarlierRun bool
+	hiddenByFreePlan bool // hidden by the limit of Slack's free plan
 
 	// The remaining fields are for isFailedCopyOf. sizeIsExact means that the export's copy has the size that Slack
 	// reports, so a stored attachment of another size can't be this one.
-	needsSize bool
-	pageSize  int64  // size of the sign-in page exported in its place, or 0
-	origin    origin // set only for a stored attachment
+	sizeIsExact bool
+	pageSize    int64      // size of the sign-in page exported in its place, or 0
+	origin      fileOrigin // set only for a stored attachment
 }
 
-func (f *file) hasSource() bool { return f.upload != nil || f.link != nil }
+func (f *importFile) hasSource() bool { return f.upload != nil || f.link != nil }
 
 // needsUpload reports whether the attachment has a source and isn't stored yet.
-func (f *file) isDue() bool { return f.id == 0 && f.hasSource() }
+func (f *importFile) needsUpload() bool { return f.id == 0 && f.hasSource() }
 
-func (f *file) fail(why string) {
+func (f *importFile) fail(why string) {
 	f.upload = nil
 	f.link = nil
-	f.atSlack = false
+	f.notDownloaded = false
 	f.failure = why
 }
 
 // withFiles returns a record's text and attachments. Files hosted by other services are appended to the text as links.
-func (b *builder) withFiles(t *target, e *entry, m *slackarchive.Message, text string) (string, []*file) {
-	var files []*file
+func (b *batchBuilder) withFiles(t *target, e *entry, m *slackarchive.Message, text string) (string, []*importFile) {
+	var files []*importFile
 	for i, shared := range filesOf(m) {
-		f := &file{name: fileName(shared, b.site.MaxBody), mediaType: string(shared.Type), in: t,
+		f := &importFile{name: fileName(shared, b.site.MaxBody), mediaType: string(shared.Type), target: t,
 			upload: b.archive.UploadOf(shared)}
 		sum := sha256.Sum256(fmt.Append(nil, t.source, " ", e.ts, " ", i))
 		f.key = binary.BigEndian.Uint64(sum[:])
 		if link := externalLink(shared); link != "" && f.upload == nil {
-			text = strings.TrimPrefix(text+"\n["+inLabel.Replace(f.name)+"]("+link+")", "\n")
+			text = strings.TrimPrefix(text+"\n["+linkLabelEscaper.Replace(f.name)+"]("+link+")", "\n")
 			continue
 		}
 		b.findSource(f, shared)
-		if b.failures[f.key] != "" {
-			f.fail(b.failures[f.key])
+		if b.downloadFailures[f.key] != "" {
+			f.fail(b.downloadFailures[f.key])
 		}
 		files = append(files, f)
 	}
@@ -81,8 +81,8 @@ func (b *builder) withFiles(t *target, e *entry, m *slackarchive.Message, text s
 }
 
 var (
-	inLabel = strings.NewReplacer("[", "(", "]", ")")
-	inLink  = strings.NewReplacer("(", "%28", ")", "%29", " ", "%20")
+	linkLabelEscaper = strings.NewReplacer("[", "(", "]", ")")
+	linkURLEscaper   = strings.NewReplacer("(", "%28", ")", "%29", " ", "%20")
 )
 
 func fileName(shared *slackarchive.Shared, maxBody int) string {
@@ -106,7 +106,7 @@ func externalLink(shared *slackarchive.Shared) string {
 	link, err := url.Parse(slack.Redact(string(shared.Link)))
 	isExternal := bool(shared.External) || shared.Mode == "external"
 	isHTTP := err == nil && (link.Scheme == "https" || link.Scheme == "http")
-	if !isExternal || !isHTTP || atSlack(link) {
+	if !isExternal || !isHTTP || isSlackURL(link) {
 		return ""
 	}
 	query := link.Query()
@@ -114,33 +114,33 @@ func externalLink(shared *slackarchive.Shared) string {
 		query.Del("t")
 		link.RawQuery = query.Encode()
 	}
-	return inLink.Replace(link.String())
+	return linkURLEscaper.Replace(link.String())
 }
 
-func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
+func (b *batchBuilder) findSource(f *importFile, shared *slackarchive.Shared) {
 	f.size = shared.Size.Number()
-	f.hidden = shared.Mode == "hidden_by_limit"
+	f.hiddenByFreePlan = shared.Mode == "hidden_by_limit"
 	link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link)))
 	isPage := f.upload != nil && isSavedPage(f.upload, shared)
 	if isPage {
 		f.pageSize = f.upload.Size
 	}
-	f.needsSize = f.upload != nil && f.upload.Size == f.size
+	f.sizeIsExact = f.upload != nil && f.upload.Size == f.size
 	failedCopy := isPage || (f.upload != nil && f.upload.Size == 0 && f.size > 0)
 	switch {
-	case failedCopy && b.Download != nil && err == nil && atSlack(link):
+	case failedCopy && b.Download != nil && err == nil && isSlackURL(link):
 		f.upload = nil
 		f.link = link
 	case isPage:
-		f.failure = savedPage
+		f.failure = savedPageReason
 	case f.upload != nil:
 		f.size = f.upload.Size
 	case err != nil || link.Host == "":
 		return
 	case b.Download == nil:
-		f.atSlack = true
+		f.notDownloaded = true
 		return
-	case !atSlack(link):
+	case !isSlackURL(link):
 		f.failure = "its link is not one to Slack's hosts over HTTPS"
 		return
 	default:
@@ -159,13 +159,13 @@ func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
 }
 
 // cachedErasedLookup returns a function that reports whether a user's account has been erased, and caches the results.
-func (o Options) erasures(ctx context.Context) func(*person) (bool, error) {
+func (o Options) cachedErasedLookup(ctx context.Context) func(*person) (bool, error) {
 	known := map[chat.UID]bool{}
 	return func(who *person) (bool, error) {
 		if who.erased {
 			return true, nil
 		}
-		if erased, asked := known[who.uid]; asked || o.Erased == nil || !who.made || who.role.Lives() {
+		if erased, asked := known[who.uid]; asked || o.Erased == nil || !who.alreadyImported || who.role.Lives() {
 			return erased, nil
 		}
 		erased, err := o.Erased(ctx, who.name)
@@ -180,8 +180,8 @@ func (o Options) erasures(ctx context.Context) func(*person) (bool, error) {
 // dropErasedFiles prevents an erased author's attachments from being fetched, uploaded or named in the report. The
 // cluster blanks the message, but the upload would come first and stay on disk until it expires. The parts are kept
 // because they determine the sequence numbers.
-func (b *builder) dropErasedFiles(e *entry, parts []part) error {
-	if e.author == nobody || len(parts[len(parts)-1].files) == 0 {
+func (b *batchBuilder) dropErasedFiles(e *entry, parts []messagePart) error {
+	if e.author == noAuthor || len(parts[len(parts)-1].files) == 0 {
 		return nil
 	}
 	if erased, err := b.isErased(b.people.all[e.author]); !erased {
@@ -189,50 +189,50 @@ func (b *builder) dropErasedFiles(e *entry, parts []part) error {
 	}
 	for _, part := range parts {
 		for _, f := range part.files {
-			*f = file{name: f.name, in: f.in}
+			*f = importFile{name: f.name, target: f.target}
 		}
 	}
 	return nil
 }
 
 // count adds a record to its target's statistics. Except in check-only mode, it assumes that every upload will succeed.
-func (b *builder) count(t *target, want *converted) {
+func (b *batchBuilder) count(t *target, want *convertedMessage) {
 	if len(want.parts) > 1 {
-		t.tally.split++
+		t.stats.split++
 	}
-	t.tally.lostReactions += want.lostReactions
-	t.tally.files.External += want.external
+	t.stats.lostReactions += want.lostReactions
+	t.stats.files.External += want.external
 	for _, f := range want.files() {
-		switch counts := &t.tally.files; {
+		switch counts := &t.stats.files; {
 		case f.lost:
 			f.fail("the cluster has lost its bytes")
-			t.tally.leaveOut(f)
-		case f.isDue() && f.earlier:
+			t.stats.countSkippedFile(f)
+		case f.needsUpload() && f.sentByEarlierRun:
 			counts.Earlier++
-		case f.isDue() && b.checks:
+		case f.needsUpload() && b.checkOnly:
 			counts.Missing++
-		case f.isDue() || f.id != 0:
+		case f.needsUpload() || f.id != 0:
 			counts.Imported++
-		case f.atSlack:
+		case f.notDownloaded:
 			counts.AtSlack++
 		default:
-			t.tally.leaveOut(f)
+			t.stats.countSkippedFile(f)
 		}
 	}
 }
 
-func (t *tally) leaveOut(f *file) {
+func (t *targetStats) countSkippedFile(f *importFile) {
 	t.files.Unavailable++
 	if f.failure != "" {
-		t.leftOut = append(t.leftOut, f)
-	} else if f.hidden {
+		t.skippedFiles = append(t.skippedFiles, f)
+	} else if f.hiddenByFreePlan {
 		t.hiddenFiles++
 	}
 }
 
 // withFileLines appends a "[file: NAME]" line for each attachment. The lines of stored attachments must come last,
 // because clients hide them.
-func withLines(text string, files []*file, isStored func(*file) bool) string {
+func withFileLines(text string, files []*importFile, isStored func(*importFile) bool) string {
 	for _, last := range []bool{false, true} {
 		for _, f := range files {
 			if isStored(f) == last {
@@ -244,22 +244,22 @@ func withLines(text string, files []*file, isStored func(*file) bool) string {
 }
 
 // fileUploader uploads attachments to the cluster.
-type fileStore struct {
-	to        Cluster
+type fileUploader struct {
+	cluster   Cluster
 	transport http.RoundTripper
 	maxFile   int64
-	failed    []*file // in message order
+	failed    []*importFile // in message order
 }
 
-const parallelFiles = 4
+const parallelUploads = 4
 
 // attach uploads a batch's attachments, and adds their IDs and "[file: NAME]" lines to its messages.
-func (s *fileStore) attach(ctx context.Context, b batch) error {
+func (s *fileUploader) attach(ctx context.Context, b batch) error {
 	tasks, ctx := errgroup.WithContext(ctx)
-	tasks.SetLimit(parallelFiles)
+	tasks.SetLimit(parallelUploads)
 	for i := range b.list {
 		for _, f := range b.files[i] {
-			if f.isDue() {
+			if f.needsUpload() {
 				tasks.Go(func() error { return s.store(ctx, f) })
 			}
 		}
@@ -278,7 +278,7 @@ func (s *fileStore) attach(ctx context.Context, b batch) error {
 		}
 		b.list[i].Files = chat.FileIDsOf(ids...)
 		if !b.list[i].Late.Amends {
-			b.list[i].Body = withLines(b.list[i].Body, b.files[i], func(f *file) bool { return f.id != 0 })
+			b.list[i].Body = withFileLines(b.list[i].Body, b.files[i], func(f *importFile) bool { return f.id != 0 })
 		}
 	}
 	return nil
@@ -286,7 +286,7 @@ func (s *fileStore) attach(ctx context.Context, b batch) error {
 
 // store uploads one attachment, downloading it first if necessary. A permanent download failure is recorded in f. Any
 // other error is returned and aborts the import.
-func (s *fileStore) store(ctx context.Context, f *file) (err error) {
+func (s *fileUploader) store(ctx context.Context, f *importFile) (err error) {
 	var body io.ReadCloser
 	var size int64
 	if f.upload != nil {
@@ -295,17 +295,17 @@ func (s *fileStore) store(ctx context.Context, f *file) (err error) {
 			return err
 		}
 	} else if body, size, err = download(ctx, s.transport, f, s.maxFile); err != nil {
-		if why, isFinal := errors.AsType[unavailable](err); isFinal {
+		if why, isFinal := errors.AsType[permanentError](err); isFinal {
 			f.failure = string(why)
 			return nil
 		}
-		return refusal("the same command goes on from here. Without --download-files, the remaining files leave only their names",
+		return newImportError("the same command goes on from here. Without --download-files, the remaining files leave only their names",
 			"download the file %q: %v", f.name, err)
 	}
 	defer body.Close()
-	ctx, stop := context.WithTimeout(ctx, downloadTime)
+	ctx, stop := context.WithTimeout(ctx, downloadTimeout)
 	defer stop()
-	stored, err := s.to.Upload(ctx, f.key, f.name, size, body)
+	stored, err := s.cluster.Upload(ctx, f.key, f.name, size, body)
 	f.id = stored.ID
 	if err != nil {
 		return fmt.Errorf("store the file %q: %w", f.name, err)

@@ -349,7 +349,7 @@ func TestRereadAcrossWindows(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got string
-	err = p.reread(p.targets, p.byDate(), 100, func(_ *target, _ *entry, m *slackarchive.Message) error {
+	err = p.reread(p.targets, p.entriesByDate(), 100, func(_ *target, _ *entry, m *slackarchive.Message) error {
 		got += string(m.Body)
 		return nil
 	})
@@ -360,7 +360,7 @@ func TestRereadAcrossWindows(t *testing.T) {
 
 // A block of code that is split is one in each part.
 func TestSplitKeepsCode(t *testing.T) {
-	parts := split("```\n"+strings.Repeat("a line\n", 12)+"```", nil, 64)
+	parts := splitIntoParts("```\n"+strings.Repeat("a line\n", 12)+"```", nil, 64)
 	for _, p := range parts {
 		if len(parts) != 2 || !strings.HasPrefix(p.text, "```\na line") || !strings.HasSuffix(p.text, "a line\n```") {
 			t.Errorf("%q of %d parts", p.text, len(parts))
@@ -375,12 +375,12 @@ func FuzzSplit(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string, more, n uint8) {
 		text = strings.ToValidUTF8(text, "?")
 		most := 20 + int(more)
-		files := make([]*file, n)
+		files := make([]*importFile, n)
 		joined := ""
 		for i := range files {
-			files[i] = &file{name: "a.txt"}
+			files[i] = &importFile{name: "a.txt"}
 		}
-		for _, p := range split(text, files, most) {
+		for _, p := range splitIntoParts(text, files, most) {
 			body := p.text
 			for _, f := range p.files {
 				body = chat.WithFiles(body, f.name)

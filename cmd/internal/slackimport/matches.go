@@ -38,17 +38,17 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 	if err != nil {
 		return nil, err
 	} else if len(data) > maxMatchBytes {
-		return nil, refusal(matchHint, "the file has more than %d MiB", maxMatchBytes>>20)
+		return nil, newImportError(matchHint, "the file has more than %d MiB", maxMatchBytes>>20)
 	} else if bytes.HasPrefix(data, []byte("PK\x03\x04")) {
-		return nil, refusal("save it as CSV", "the file is a zip or a spreadsheet, and no text")
+		return nil, newImportError("save it as CSV", "the file is a zip or a spreadsheet, and no text")
 	}
 	separator := ","
 	for i, line := range strings.Split(textfile.Decode(data), "\n") {
 		n := i + 1
 		if fault, hint := textio.Check(line); fault != "" {
-			return nil, refusal(hint, "line %d %s", n, fault)
+			return nil, newImportError(hint, "line %d %s", n, fault)
 		}
-		line = strings.TrimSpace(plainSpaces.Replace(line))
+		line = strings.TrimSpace(spaceNormalizer.Replace(line))
 		if named := matchSeparator.FindStringSubmatch(line); named != nil && len(matches) == 0 {
 			separator = cmp.Or(named[1], separator)
 			continue
@@ -60,7 +60,7 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 		}
 		fields := matchLine.FindStringSubmatch(strings.TrimLeft(line, ",; \t")) // a table may begin with empty columns
 		if fields == nil || unquote(fields[1]) == "" {
-			return nil, refusal(matchHint, "line %d has only %q", n, line)
+			return nil, newImportError(matchHint, "line %d has only %q", n, line)
 		}
 		matches = append(matches, Match{unquote(fields[1]), unquote(fields[2]), n})
 	}
@@ -72,7 +72,7 @@ const maxMatchBytes = 32 << 20
 
 // spaceNormalizer replaces special spaces and removes the invisible characters that come from copying a web page or
 // concatenating files.
-var plainSpaces = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u3000", " ", "\u200b", "", "\ufeff", "")
+var spaceNormalizer = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u3000", " ", "\u200b", "", "\ufeff", "")
 
 func unquote(field string) string {
 	return strings.TrimPrefix(strings.Trim(field, "\"'‘’“”„ "), "@")
@@ -82,19 +82,19 @@ const matchHint = "each line has a person's id, name or email address in Slack, 
 
 // resolveMatch returns the user that a match refers to, or nil. An ID takes precedence over a name or email address,
 // which is an error if several users share it.
-func (p *people) matched(m Match) (*person, error) {
-	if i, known := p.byID[m.Slack]; known && i != nobody {
+func (p *people) resolveMatch(m Match) (*person, error) {
+	if i, known := p.byID[m.Slack]; known && i != noAuthor {
 		return p.all[i], nil
 	}
 	var found *person
 	name := norm.NFC.String(m.Slack)
 	isMeant := func(other string) bool { return strings.EqualFold(norm.NFC.String(other), name) }
 	for _, who := range p.all {
-		if (!isMeant(who.wanted) && !isMeant(who.email)) || !who.listed {
+		if (!isMeant(who.slackName) && !isMeant(who.email)) || !who.inUserList {
 			continue
 		}
 		if found != nil {
-			return nil, m.refusal("give the id instead", "%q is both %q and %q in the export",
+			return nil, m.lineError("give the id instead", "%q is both %q and %q in the export",
 				m.Slack, found.id, who.id)
 		}
 		found = who
@@ -104,33 +104,33 @@ func (p *people) matched(m Match) (*person, error) {
 
 // has reports whether the export has a user with this ID, name or email address.
 func (p *people) has(name string) bool {
-	who, ambiguous := p.matched(Match{Slack: name})
+	who, ambiguous := p.resolveMatch(Match{Slack: name})
 	return who != nil || ambiguous != nil
 }
 
 // unmatchedError explains a line whose Slack user or Parley account doesn't exist.
-func (p *people) whyUnmatched(m Match, isAccount func(name string) bool) error {
+func (p *people) unmatchedError(m Match, isAccount func(name string) bool) error {
 	columns := matchColumns.Split(m.Slack, -1)
 	inExport := p.has(m.Slack)
 	hasMoreColumns := len(columns) > 1 && (p.has(unquote(columns[0])) || strings.ContainsAny(m.Slack, ",;\t"))
 	neitherFits := !inExport && !hasMoreColumns && !isAccount(m.Account)
 	switch {
 	case p.has(m.Account) && (isAccount(m.Slack) || neitherFits):
-		return m.refusal(matchHint, "the columns seem swapped: %q is in the export, and must come before %q",
+		return m.lineError(matchHint, "the columns seem swapped: %q is in the export, and must come before %q",
 			m.Account, m.Slack)
 	case inExport:
-		return m.refusal("parleyd user list shows all names", "no account is called %q", m.Account)
+		return m.lineError("parleyd user list shows all names", "no account is called %q", m.Account)
 	case hasMoreColumns:
-		return m.refusal(matchHint+". Remove the others, or begin them with #", "it has more than two columns")
+		return m.lineError(matchHint+". Remove the others, or begin them with #", "it has more than two columns")
 	case swappedHeader.MatchString(m.Slack + " " + m.Account):
-		return m.refusal(matchHint, "the columns are swapped: %q must come before %q", m.Account, m.Slack)
+		return m.lineError(matchHint, "the columns are swapped: %q must come before %q", m.Account, m.Slack)
 	case m.Line == 1:
-		return m.refusal(matchHint+". If the line is a heading, begin it with #", "the export has nobody called %q",
+		return m.lineError(matchHint+". If the line is a heading, begin it with #", "the export has nobody called %q",
 			m.Slack)
 	}
-	return m.refusal(matchHint, "the export has nobody called %q", m.Slack)
+	return m.lineError(matchHint, "the export has nobody called %q", m.Slack)
 }
 
-func (m Match) refusal(hint, format string, args ...any) error {
-	return refusal(hint, "line %d of the matches: %s", m.Line, fmt.Sprintf(format, args...))
+func (m Match) lineError(hint, format string, args ...any) error {
+	return newImportError(hint, "line %d of the matches: %s", m.Line, fmt.Sprintf(format, args...))
 }

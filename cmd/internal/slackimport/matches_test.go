@@ -26,7 +26,7 @@ func TestMatchesSkipCommentsAndSeparators(t *testing.T) {
 
 // A name is found whether its accents are letters of their own or not.
 func TestMatchesIgnoreNormalForm(t *testing.T) {
-	p := &people{all: []*person{{wanted: "jos\u00e9", listed: true}, {wanted: "zoe\u0308", listed: true}}}
+	p := &people{all: []*person{{slackName: "jos\u00e9", inUserList: true}, {slackName: "zoe\u0308", inUserList: true}}}
 	if !p.has("jose\u0301") || !p.has("Zo\u00eb") || p.has("jose") {
 		t.Error("only the same letters with the same accents are a match")
 	}

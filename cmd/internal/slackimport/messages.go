@@ -26,29 +26,31 @@ const maxBatchFiles = 64
 type batch struct {
 	list []chat.ImportMessage
 	// files holds attachments by message index. The bodies get their "[file: NAME]" lines after the uploads.
-	files   map[int][]*file
-	bytes   int
-	waiting int
+	files          map[int][]*importFile
+	bytes          int
+	pendingUploads int
 }
 
-type builder struct {
-	*run
-	checks   bool // only count what is stored; send nothing
-	isErased func(*person) (bool, error)
-	batch    batch
-	send     func(batch) error
+type batchBuilder struct {
+	*importRun
+	checkOnly bool // only count what is stored; send nothing
+	isErased  func(*person) (bool, error)
+	batch     batch
+	send      func(batch) error
 }
 
-func (r *run) checker() *builder { return &builder{run: r, checks: true} }
+func (r *importRun) checkOnlyBuilder() *batchBuilder {
+	return &batchBuilder{importRun: r, checkOnly: true}
+}
 
 // importMessages runs the second pass and returns the number of batches sent. A dry run only counts them.
-func (r *run) importMessages() (sent int, _ error) {
+func (r *importRun) importMessages() (sent int, _ error) {
 	tasks, ctx := errgroup.WithContext(r.ctx)
 	batches := make(chan batch, 4)
-	store := &fileStore{to: r.to, transport: r.Download, maxFile: r.site.MaxFile}
+	store := &fileUploader{cluster: r.cluster, transport: r.Download, maxFile: r.site.MaxFile}
 	tasks.Go(func() error {
 		defer close(batches)
-		b := builder{run: r, isErased: r.erasures(ctx), send: func(full batch) error {
+		b := batchBuilder{importRun: r, isErased: r.cachedErasedLookup(ctx), send: func(full batch) error {
 			select {
 			case batches <- full:
 			case <-ctx.Done():
@@ -72,29 +74,29 @@ func (r *run) importMessages() (sent int, _ error) {
 	})
 	err := tasks.Wait()
 	for _, f := range store.failed {
-		r.failures[f.key] = f.failure
-		f.in.tally.files.Imported--
-		f.in.tally.leaveOut(f)
+		r.downloadFailures[f.key] = f.failure
+		f.target.stats.files.Imported--
+		f.target.stats.countSkippedFile(f)
 	}
 	return sent, err
 }
 
-func (b *builder) compareAll() (err error) {
+func (b *batchBuilder) compareAll() (err error) {
 	defer progress.From(b.ctx).Start("comparing conversations", int64(len(b.targets)), progress.Items)()
 	for i := 0; i < len(b.targets) && err == nil; i++ {
-		if t := b.targets[i]; t.continued {
+		if t := b.targets[i]; t.isIncremental {
 			if err = b.compare(t); err == nil {
 				err = b.readRoots(t)
 			}
-		} else if t.earlier.Done && b.readsBack {
-			err = b.checker().compare(t)
+		} else if t.imported.Done && b.canReadBack {
+			err = b.checkOnlyBuilder().compare(t)
 		}
 	}
 	return err
 }
 
-func (b *builder) addAll() error {
-	order := b.byDate()
+func (b *batchBuilder) addAll() error {
+	order := b.entriesByDate()
 	line := progress.From(b.ctx)
 	what := "importing messages"
 	done := 0
@@ -116,20 +118,20 @@ func (b *builder) addAll() error {
 	return b.flush()
 }
 
-func (r *run) sendBatch(ctx context.Context, store *fileStore, b batch) error {
+func (r *importRun) sendBatch(ctx context.Context, store *fileUploader, b batch) error {
 	if r.mode != importing {
 		return nil
 	}
 	if err := store.attach(ctx, b); err != nil {
 		return err
 	}
-	ctx, stop := context.WithTimeout(ctx, callTime)
+	ctx, stop := context.WithTimeout(ctx, callTimeout)
 	defer stop()
-	did, err := r.to.Messages(ctx, b.list)
+	did, err := r.cluster.Messages(ctx, b.list)
 	if err == nil {
 		return nil
 	}
-	if did.Code == chat.Retry && r.updates() {
+	if did.Code == chat.Retry && r.supportsUpdates() {
 		err = errOutdated
 	}
 	if i := slices.IndexFunc(r.targets, func(t *target) bool { return t.id == did.Conversation }); i >= 0 {
@@ -139,15 +141,15 @@ func (r *run) sendBatch(ctx context.Context, store *fileStore, b batch) error {
 }
 
 // add converts and counts one record, and queues the parts that the cluster doesn't have.
-func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
+func (b *batchBuilder) add(t *target, e *entry, m *slackarchive.Message) error {
 	want := b.convert(t, e, m)
 	if err := b.dropErasedFiles(e, want.parts); err != nil {
 		return err
 	}
 	note := b.noteFor(t, e, &want) // depends on e.presence, which changes below
-	e.seq = uint32(t.messages + 1)
+	e.seq = uint32(t.lastOrdinal + 1)
 	for _, f := range want.files() {
-		f.earlier = t.wasSent(uint64(e.seq)) && (f.link != nil || t.earlier.Done)
+		f.sentByEarlierRun = t.wasSent(uint64(e.seq)) && (f.link != nil || t.imported.Done)
 	}
 	erasedWithAuthor := b.erased[want.Author] && !want.isDeleted()
 	if e.presence == erased || erasedWithAuthor {
@@ -161,26 +163,26 @@ func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
 	}
 	if e.is(isNew) && len(want.parts) == 1 && !want.isDeleted() {
 		// The run's final comparison can then check the text without reading the record.
-		e.sum = sumOf(want.parts[0].text)
+		e.textSum = checksum(want.parts[0].text)
 	}
 	return nil
 }
 
 // sendParts numbers all parts of a record, and sends those that no earlier run has sent.
-func (b *builder) sendParts(t *target, e *entry, want *converted, note messageNote) error {
+func (b *batchBuilder) sendParts(t *target, e *entry, want *convertedMessage, note messageNote) error {
 	msg := want.ImportMessage
 	for i, part := range want.parts {
 		msg.Seq = t.takeOrdinal()
 		msg.Body = part.text
 		msg.EndsThread = e.is(endsThread) && i == len(want.parts)-1
-		interruptedHere := !t.earlier.Done && msg.Seq == t.earlier.Messages
-		if interruptedHere && msg.Mark != t.earlier.Mark { // the interrupted run gave this number to another record
-			return t.differs()
+		interruptedHere := !t.imported.Done && msg.Seq == t.imported.Messages
+		if interruptedHere && msg.Mark != t.imported.Mark { // the interrupted run gave this number to another record
+			return t.mismatchError()
 		}
 		if note.ts != 0 {
 			note.part = i
 			msg.Note = note.encode()
-			note.given = nil // only the first part has a baseline
+			note.baseline = nil // only the first part has a baseline
 		}
 		attachToRoot(&msg, t.roots[msg.Root])
 		if !t.wasSent(msg.Seq) {
@@ -189,14 +191,14 @@ func (b *builder) sendParts(t *target, e *entry, want *converted, note messageNo
 			}
 			e.flags |= isNew
 		}
-		msg = asFurtherPart(msg)
+		msg = asContinuationPart(msg)
 	}
 	return nil
 }
 
 // asContinuationPart clears the fields that only a record's first part carries: reactions, pin, quote and the
 // thread-root flag.
-func asFurtherPart(msg chat.ImportMessage) chat.ImportMessage {
+func asContinuationPart(msg chat.ImportMessage) chat.ImportMessage {
 	msg.Reactions = nil
 	msg.PinnedBy = 0
 	msg.Quote = 0
@@ -207,82 +209,84 @@ func asFurtherPart(msg chat.ImportMessage) chat.ImportMessage {
 // takeOrdinal counts one more message and returns its ordinal, which is its 1-based position among the target's
 // imported messages.
 func (t *target) takeOrdinal() uint64 {
-	t.tally.messages++
-	t.messages++
-	return t.messages
+	t.stats.messages++
+	t.lastOrdinal++
+	return t.lastOrdinal
 }
 
 // wasSent reports whether an earlier run already sent a converted message. It is always false for a target that is
 // being extended, because only missing messages are converted for it.
 func (t *target) wasSent(ordinal uint64) bool {
-	return !t.continued && (t.earlier.Done || ordinal <= t.earlier.Messages)
+	return !t.isIncremental && (t.imported.Done || ordinal <= t.imported.Messages)
 }
 
 // noteFor returns the note to store with a message. It returns the zero note if a later run can identify the message by
 // its date and needs no other information.
-func (b *builder) noteFor(t *target, e *entry, want *converted) messageNote {
-	note := messageNote{ts: e.ts, parts: len(want.parts), edited: e.edited, attached: e.attached,
-		given: givenIn(want.Reactions, want.PinnedBy)}
-	if t.continued {
+func (b *batchBuilder) noteFor(t *target, e *entry, want *convertedMessage) messageNote {
+	note := messageNote{ts: e.ts, parts: len(want.parts), editedAt: e.editedAt, reactionsSum: e.reactionsSum,
+		baseline: reactionAndPinSums(want.Reactions, want.PinnedBy)}
+	if t.isIncremental {
 		note.flags = noteLate
 	}
 	if e.is(isMissing) || e.presence == erased {
 		note.flags |= noteStandIn
 	}
-	isPlain := note.flags == 0 && note.parts == 1 && e.edited == 0 && e.attached == 0
-	if !b.updates() || (isPlain && !e.is(sharesDate) && len(t.from.redated) == 0) {
+	isPlain := note.flags == 0 && note.parts == 1 && e.editedAt == 0 && e.reactionsSum == 0
+	if !b.supportsUpdates() || (isPlain && !e.is(sharesMillisecond) && len(t.exported.overriddenDates) == 0) {
 		return messageNote{}
 	}
 	return note
 }
 
 // convertedMessage is a record converted to Parley's format.
-type converted struct {
+type convertedMessage struct {
 	chat.ImportMessage      // Seq and Body are set per part
-	parts                   []part
+	parts                   []messagePart
 	lostReactions, external int
 }
 
-func (c *converted) isDeleted() bool { return c.parts[0].text == "" && len(c.parts[0].files) == 0 }
+func (c *convertedMessage) isDeleted() bool {
+	return c.parts[0].text == "" && len(c.parts[0].files) == 0
+}
 
-func (c *converted) files() (list []*file) {
+func (c *convertedMessage) files() (list []*importFile) {
 	for _, part := range c.parts {
 		list = append(list, part.files...)
 	}
 	return list
 }
 
-func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converted {
+func (b *batchBuilder) convert(t *target, e *entry, m *slackarchive.Message) convertedMessage {
 	if e.is(isMissing) {
 		m = &slackarchive.Message{} // a stand-in must not show an edit record's content
 	}
 	extra := &m.Parley.Is
 	msg := chat.ImportMessage{
-		Conversation: t.id, Mark: markOf(t.first, e.ts), Date: dateOf(e, m), Root: t.seqAt(e.thread),
+		Conversation: t.id, Mark: encodeMark(t.firstTS, e.ts), Date: dateOf(e, m), Root: t.seqAt(e.threadTS),
 		OpensThread: e.is(opensThread),
 	}
 	switch {
 	case msg.Root == 0:
 		msg.Notice = e.is(isNotice)
-		msg.Quote = t.seqAt(cmp.Or(extra.Quote.Time(), linkedIn(t.from, e, m)))
+		msg.Quote = t.seqAt(cmp.Or(extra.Quote.Time(), linkedMessageTS(t.exported, e, m)))
 	case m.Subtype == "thread_broadcast" || m.Subtype == "reply_broadcast" || bool(m.Broadcast):
 		msg.Placement = chat.InBoth
 	default:
 		msg.Placement = chat.InThread
 	}
 	fromProgram := m.BotID != "" || m.Subtype == "bot_message"
-	if e.author != nobody {
+	if e.author != noAuthor {
 		author := b.people.all[e.author]
 		msg.Author = author.uid
-		fromProgram = fromProgram || author.isProgram()
-	} else if t.now.Pair[0] != 0 && (len(t.members) == 0 || !slices.Contains(t.now.Pair[:], t.members[0].uid)) {
-		msg.Author = t.now.Pair[0]
-	} else if t.from.kind == direct && len(t.members) > 0 && e.is(isMissing|isTombstone) {
+		fromProgram = fromProgram || author.isBotOrLabel()
+	} else if t.current.Pair[0] != 0 && (len(t.members) == 0 || !slices.Contains(t.current.Pair[:], t.members[0].uid)) {
+		msg.Author = t.current.Pair[0]
+	} else if t.exported.kind == direct && len(t.members) > 0 && e.is(isMissing|isTombstone) {
 		// The system user can't post in a DM.
 		msg.Author = t.members[0].uid
 	}
 	if e.is(isMissing|isTombstone) || bool(extra.Deleted) || e.presence == erased {
-		return converted{ImportMessage: msg, parts: []part{{}}}
+		return convertedMessage{ImportMessage: msg, parts: []messagePart{{}}}
 	}
 	var lost int
 	msg.Reactions, lost = b.people.reactionsOf(m)
@@ -292,7 +296,7 @@ func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converte
 	msg.Edited = e.is(isEdited)
 	msg.PinnedBy = b.pinnedBy(t, e, m, msg.Author)
 	text, files := b.withFiles(t, e, m, textOf(m, b.names, fromProgram))
-	return converted{msg, split(text, files, b.site.MaxBody), lost, len(filesOf(m)) - len(files)}
+	return convertedMessage{msg, splitIntoParts(text, files, b.site.MaxBody), lost, len(filesOf(m)) - len(files)}
 }
 
 // dateOf returns a message's date in milliseconds. It comes from the ts, unless a Parley export overrides it.
@@ -309,7 +313,7 @@ var messageLink = regexp.MustCompile(`\.slack\.com/archives/(\w+)/p(\d+)(\d{6})\
 
 // linkedMessageTS returns the ts of an earlier message in the same conversation that the record links to, or 0. It also
 // returns 0 if the record may already include a quote.
-func linkedIn(c *conversation, e *entry, m *slackarchive.Message) int64 {
+func linkedMessageTS(c *exportedConversation, e *entry, m *slackarchive.Message) int64 {
 	if link := messageLink.FindStringSubmatch(string(m.Body)); link != nil && link[1] == c.id &&
 		len(m.Attachments) == 0 && !m.Parley.Present {
 		if ts := slackarchive.String(link[2] + "." + link[3]).Time(); ts < e.ts {
@@ -340,8 +344,8 @@ func (t *target) seqAt(ts int64) uint64 {
 
 // pinnedBy returns the user who pinned a message, or 0 if it isn't pinned. If the export doesn't say who, it falls back
 // to the author and then to a member.
-func (b *builder) pinnedBy(t *target, e *entry, m *slackarchive.Message, author chat.UID) chat.UID {
-	listed, isListed := t.from.pins[e.ts]
+func (b *batchBuilder) pinnedBy(t *target, e *entry, m *slackarchive.Message, author chat.UID) chat.UID {
+	listed, isListed := t.exported.pins[e.ts]
 	switch who := cmp.Or(b.people.find(m.PinnedInfo.Is.By), b.people.find(listed)); {
 	case !isListed && !bool(m.PinnedTo):
 		return 0
@@ -353,31 +357,31 @@ func (b *builder) pinnedBy(t *target, e *entry, m *slackarchive.Message, author 
 	return author
 }
 
-func (b *builder) append(t *target, msg chat.ImportMessage, files []*file) error {
-	if t.continued {
-		b.steps++
-		msg.Late.Update = b.update
-		msg.Late.Step = b.steps
+func (b *batchBuilder) append(t *target, msg chat.ImportMessage, files []*importFile) error {
+	if t.isIncremental {
+		b.stepCount++
+		msg.Late.Update = b.updateID
+		msg.Late.Step = b.stepCount
 	}
 	size := msg.Size()
 	for _, f := range files {
 		size += len(chat.WithFiles("\n", f.name)) + 8
 	}
 	if len(b.batch.list) == replica.MaxImportMessages || b.batch.bytes+size > replica.MaxImportBytes ||
-		b.batch.waiting >= maxBatchFiles {
+		b.batch.pendingUploads >= maxBatchFiles {
 		if err := b.flush(); err != nil {
 			return err
 		}
 	}
 	if len(files) > 0 {
 		if b.batch.files == nil {
-			b.batch.files = map[int][]*file{}
+			b.batch.files = map[int][]*importFile{}
 		}
 		b.batch.files[len(b.batch.list)] = files
 	}
 	for _, f := range files {
-		if f.isDue() {
-			b.batch.waiting++
+		if f.needsUpload() {
+			b.batch.pendingUploads++
 		}
 	}
 	b.batch.list = append(b.batch.list, msg)
@@ -385,7 +389,7 @@ func (b *builder) append(t *target, msg chat.ImportMessage, files []*file) error
 	return nil
 }
 
-func (b *builder) flush() error {
+func (b *batchBuilder) flush() error {
 	full := b.batch
 	if len(full.list) == 0 {
 		return nil

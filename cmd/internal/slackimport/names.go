@@ -17,8 +17,8 @@ const maxAccountName = accountname.MaxLen
 // accountName returns the valid account name closest to a user's Slack name.
 func accountName(p *person) string {
 	mailbox, _, _ := strings.Cut(p.email, "@")
-	name := accountname.Choose(accountname.Imported, p.wanted, mailbox)
-	if name == "" && p.isProgram() {
+	name := accountname.Choose(accountname.Imported, p.slackName, mailbox)
+	if name == "" && p.isBotOrLabel() {
 		return "bot"
 	}
 	if name = cmp.Or(name, accountname.Imported(p.id), "user"); !chat.ValidName(name) {
@@ -63,7 +63,7 @@ func (t takenNames) take(name string) bool {
 
 // takeSimilar reserves and returns name or, if it is taken, the first free variant: ada-2, ada-3 and so on for
 // accounts, or #ops-slack, #ops-slack-2 and so on for rooms.
-func (t takenNames) takeLike(name string) string {
+func (t takenNames) takeSimilar(name string) string {
 	for like := name; ; {
 		if t.take(like) {
 			return like

@@ -16,12 +16,12 @@ import (
 
 // messageNote is the note of one message. A first import omits it if the message's date conveys the same information.
 type messageNote struct {
-	ts          int64
-	part, parts int
-	flags       noteFlags
-	edited      uint32   // see entry.editedAt
-	attached    uint32   // see entry.reactionsSum
-	given       []uint32 // checksums of the export's reactions and pin
+	ts           int64
+	part, parts  int
+	flags        noteFlags
+	editedAt     uint32   // see entry.editedAt
+	reactionsSum uint32   // see entry.reactionsSum
+	baseline     []uint32 // checksums of the export's reactions and pin
 }
 
 type noteFlags uint8
@@ -35,8 +35,8 @@ const (
 func (n *messageNote) encode() string {
 	b := binary.AppendUvarint(nil, uint64(n.ts))
 	for _, v := range append(
-		[]uint32{uint32(n.part), uint32(n.parts), uint32(n.flags), n.edited, n.attached, uint32(len(n.given))},
-		n.given...,
+		[]uint32{uint32(n.part), uint32(n.parts), uint32(n.flags), n.editedAt, n.reactionsSum, uint32(len(n.baseline))},
+		n.baseline...,
 	) {
 		b = binary.AppendUvarint(b, uint64(v))
 	}
@@ -55,24 +55,24 @@ func decodeNote(text string) messageNote {
 		return v
 	}
 	n := messageNote{ts: int64(next()), part: int(next()), parts: int(next()), flags: noteFlags(next()),
-		edited: uint32(next()), attached: uint32(next())}
+		editedAt: uint32(next()), reactionsSum: uint32(next())}
 	for left := next(); left > 0 && len(rest) > 0; left-- {
-		n.given = append(n.given, uint32(next()))
+		n.baseline = append(n.baseline, uint32(next()))
 	}
 	return n
 }
 
 // checksum returns a CRC-32 of text that is never 0 or pinSum.
-func sumOf(text string) uint32 { return max(crc32.ChecksumIEEE([]byte(text)), pinSum+1) }
+func checksum(text string) uint32 { return max(crc32.ChecksumIEEE([]byte(text)), pinSum+1) }
 
 // pinSum represents the pin in a list of reaction checksums.
 const pinSum = 1
 
 func reactionSum(emoji string, by chat.UID) uint32 {
-	return sumOf(fmt.Sprint(strings.ReplaceAll(emoji, "\ufe0f", ""), " ", by))
+	return checksum(fmt.Sprint(strings.ReplaceAll(emoji, "\ufe0f", ""), " ", by))
 }
 
-func givenIn(reactions []chat.ImportedReaction, pinnedBy chat.UID) (sums []uint32) {
+func reactionAndPinSums(reactions []chat.ImportedReaction, pinnedBy chat.UID) (sums []uint32) {
 	for _, r := range reactions {
 		for _, by := range r.By {
 			sums = append(sums, reactionSum(r.Emoji, by))
@@ -110,8 +110,8 @@ type roomNote struct {
 	AutoJoin bool       `json:"auto_join,omitempty"` // an import has enabled auto-join
 }
 
-func (p *plan) workspaceKey() string          { return "workspace " + p.people.source("") }
-func (p *plan) accountKey(who *person) string { return "account " + p.people.sourceOf(who) }
+func (p *plan) workspaceKey() string          { return "workspace " + p.people.sourceKey("") }
+func (p *plan) accountKey(who *person) string { return "account " + p.people.userSourceKey(who) }
 func (t *target) key() string                 { return fmt.Sprint("room ", t.id) }
 
 // readNote decodes the note with the given key, and reports whether it exists.
@@ -120,11 +120,11 @@ func (p *plan) readNote(key string, into any) bool {
 }
 
 // writeNote stores a note if it has changed. It does nothing in DryRun, in Verify or below feature level 8.
-func (r *run) writeNote(key string, note any) error {
+func (r *importRun) writeNote(key string, note any) error {
 	text, err := json.Marshal(note)
 	was := r.notes[key]
 	isUnchanged := was == string(text) || (was == "" && string(text) == "{}")
-	if err != nil || r.mode != importing || !r.updates() || isUnchanged {
+	if err != nil || r.mode != importing || !r.supportsUpdates() || isUnchanged {
 		return err
 	}
 	r.notes[key] = string(text)

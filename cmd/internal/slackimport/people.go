@@ -14,59 +14,59 @@ import (
 
 // person is a user from users.json, or an author who is missing from that file.
 type person struct {
-	id     string
-	wanted string // empty while only the ID is known
-	listed bool   // appears in users.json
-	role   chat.ImportRole
+	id         string
+	slackName  string // empty while only the ID is known
+	inUserList bool   // appears in users.json
+	role       chat.ImportRole
 
-	team, displayName, title, email string
-	admin, suspended, foreign       bool
+	team, displayName, title, email      string
+	admin, suspended, fromOtherWorkspace bool
 
 	// The plan sets the following fields. It also changes role to the account's role in Parley.
-	listedRole chat.ImportRole
-	name       string
-	uid        chat.UID
-	existing   bool // the operator matched this user to an existing account
-	made       bool // an earlier run imported this user
-	unclaimed  bool // the account needs an invite
-	erased     bool
-	namesake   string // an existing account with the same name, possibly this user's
+	exportRole         chat.ImportRole
+	name               string
+	uid                chat.UID
+	matchedExisting    bool // the operator matched this user to an existing account
+	alreadyImported    bool // an earlier run imported this user
+	unclaimed          bool // the account needs an invite
+	erased             bool
+	conflictingAccount string // an existing account with the same name, possibly this user's
 
 	// These fields mirror those of chat.ImportedAccount.
 	mayRematch bool
-	former     chat.UID
+	formerUID  chat.UID
 	formerName string
 }
 
 // noAuthor is the author index of system messages and of deleted or missing thread roots.
-const nobody = -1
+const noAuthor = -1
 
 // people indexes the export's users: those of users.json in order, followed by others in the order that the first pass
 // finds them.
 type people struct {
-	team    string
-	updated int64 // Unix nanoseconds
-	all     []*person
-	byID    map[string]int32
-	byBotID map[string]int32
-	apps    map[string]string // by bot ID, from bot_add notices
+	team              string
+	lastProfileUpdate int64 // Unix nanoseconds
+	all               []*person
+	byID              map[string]int32
+	byBotID           map[string]int32
+	appNames          map[string]string // by bot ID, from bot_add notices
 }
 
 func readPeople(list *slackarchive.File) (*people, error) {
-	p := &people{byID: map[string]int32{}, byBotID: map[string]int32{}, apps: map[string]string{}}
+	p := &people{byID: map[string]int32{}, byBotID: map[string]int32{}, appNames: map[string]string{}}
 	votes := map[string]int64{}
 	err := decodeAll(list, func(u *slackarchive.User) {
 		id := string(cmp.Or(u.ID, u.Name))
-		p.updated = max(p.updated, unlessFuture(u.Updated.Time()))
+		p.lastProfileUpdate = max(p.lastProfileUpdate, zeroIfFuture(u.Updated.Time()))
 		if _, known := p.byID[id]; known || id == "" {
 			return
 		}
 		if slackexport.Kind(u.Parley.Is.Kind) == slackexport.System {
-			p.byID[id] = nobody
+			p.byID[id] = noAuthor
 			return
 		}
 		if team := string(u.Team); team != "" && !u.Stranger {
-			if votes[team] += vote(u); votes[team] > votes[p.team] {
+			if votes[team] += workspaceVoteWeight(u); votes[team] > votes[p.team] {
 				p.team = team
 			}
 		}
@@ -79,7 +79,7 @@ func readPeople(list *slackarchive.File) (*people, error) {
 	for _, who := range p.all {
 		if who.role == chat.AsMember && who.team != "" && who.team != p.team {
 			who.role = chat.AsGuest
-			who.foreign = true
+			who.fromOtherWorkspace = true
 		}
 	}
 	return p, err
@@ -87,7 +87,7 @@ func readPeople(list *slackarchive.File) (*people, error) {
 
 // workspaceVoteWeight returns a user's weight in the vote that determines the export's own workspace. Users from shared
 // channels may outnumber its members, so owners and admins count for far more.
-func vote(u *slackarchive.User) int64 {
+func workspaceVoteWeight(u *slackarchive.User) int64 {
 	switch {
 	case bool(u.PrimaryOwner):
 		return 1 << 42
@@ -108,8 +108,8 @@ func listedPerson(id string, u *slackarchive.User) *person {
 	profile := &u.Profile.Is
 	extra := &u.Parley.Is
 	p := &person{
-		id: id, listed: true,
-		wanted:      string(cmp.Or(extra.Name, u.Name, profile.DisplayName, profile.RealName, u.RealName)),
+		id: id, inUserList: true,
+		slackName:   string(cmp.Or(extra.Name, u.Name, profile.DisplayName, profile.RealName, u.RealName)),
 		role:        chat.AsMember,
 		displayName: string(cmp.Or(profile.RealName, u.RealName, profile.DisplayName)), title: string(profile.Title),
 		team: string(u.Team), email: string(profile.Email), admin: bool(u.Admin),
@@ -139,7 +139,7 @@ func (p *people) add(new *person) int32 {
 
 // find returns the user with the given ID, or nil.
 func (p *people) find(id slackarchive.String) *person {
-	if i, known := p.byID[string(id)]; known && i != nobody {
+	if i, known := p.byID[string(id)]; known && i != noAuthor {
 		return p.all[i]
 	}
 	return nil
@@ -147,19 +147,19 @@ func (p *people) find(id slackarchive.String) *person {
 
 // findOrAdd returns the index of the user with the given ID, adding an unknown user as one who can't sign in. If the
 // user has no name yet and m is not nil, the name is taken from the profile in m.
-func (p *people) meet(id slackarchive.String, m *slackarchive.Message) int32 {
+func (p *people) findOrAdd(id slackarchive.String, m *slackarchive.Message) int32 {
 	i, known := p.byID[string(id)]
 	switch {
-	case id == "" || i == nobody:
-		return nobody
+	case id == "" || i == noAuthor:
+		return noAuthor
 	case !known && id == slackbot:
-		return p.add(&person{id: slackbot, wanted: "slackbot", role: chat.AsLabel})
+		return p.add(&person{id: slackbot, slackName: "slackbot", role: chat.AsLabel})
 	case !known:
 		i = p.add(&person{id: string(id), role: chat.AsDeleted})
 	}
-	if met := p.all[i]; met.wanted == "" && m != nil {
+	if met := p.all[i]; met.slackName == "" && m != nil {
 		profile := m.Profile()
-		met.wanted = string(cmp.Or(profile.Name, profile.RealName))
+		met.slackName = string(cmp.Or(profile.Name, profile.RealName))
 		met.displayName = string(profile.RealName)
 	}
 	return i
@@ -170,7 +170,7 @@ var addedApp = regexp.MustCompile(`/services/(B\w+)\|([^>]+)>`)
 func (p *people) authorOf(m *slackarchive.Message) int32 {
 	if m.Subtype == "bot_add" {
 		if found := addedApp.FindStringSubmatch(string(m.Body)); found != nil {
-			p.apps[found[1]] = found[2]
+			p.appNames[found[1]] = found[2]
 		}
 	}
 	id := cmp.Or(m.User, m.Comment.Is.User, m.File.Is.User)
@@ -184,50 +184,50 @@ func (p *people) authorOf(m *slackarchive.Message) int32 {
 	bot, isBotUser := p.byBotID[string(m.BotID)]
 	switch _, known := p.byID[string(id)]; {
 	case id != "" && (m.BotID == "" || m.UserProfile.Kind() == '{' || known):
-		return p.meet(id, m)
-	case isBotUser && (m.Username == "" || strings.EqualFold(name, p.all[bot].wanted)):
+		return p.findOrAdd(id, m)
+	case isBotUser && (m.Username == "" || strings.EqualFold(name, p.all[bot].slackName)):
 		return bot
 	case m.BotID == "" && name == "":
-		return p.meet("unknown", nil)
+		return p.findOrAdd("unknown", nil)
 	}
 	label := string(m.BotID) + "/" + name // one bot can post under many names
 	if i, known := p.byID[label]; known {
 		return i
 	}
-	return p.add(&person{id: label, wanted: name, displayName: name, role: chat.AsLabel})
+	return p.add(&person{id: label, slackName: name, displayName: name, role: chat.AsLabel})
 }
 
 // assignFallbackNames names the users for whom the export has only an ID.
-func (p *people) nameUnknown() {
+func (p *people) assignFallbackNames() {
 	for _, who := range p.all {
-		if who.wanted == "" && who.role == chat.AsLabel {
-			who.wanted = cmp.Or(p.apps[strings.TrimSuffix(who.id, "/")], "bot")
+		if who.slackName == "" && who.role == chat.AsLabel {
+			who.slackName = cmp.Or(p.appNames[strings.TrimSuffix(who.id, "/")], "bot")
 		}
-		who.wanted = cmp.Or(who.wanted, strings.ToLower(who.id))
+		who.slackName = cmp.Or(who.slackName, strings.ToLower(who.id))
 	}
 }
 
 // sourceKey returns the key under which the cluster records an imported account or conversation. It includes the
 // workspace, because Slack IDs are unique only within one.
-func (p *people) source(id string) string {
+func (p *people) sourceKey(id string) string {
 	source := cmp.Or(p.team, "slack") + "/" + id
-	if len(source) > maxSource || strings.ContainsFunc(source, func(r rune) bool { return r < ' ' || r > '~' }) {
+	if len(source) > maxSourceKeyBytes || strings.ContainsFunc(source, func(r rune) bool { return r < ' ' || r > '~' }) {
 		return fmt.Sprintf("%x", sha256.Sum256([]byte(source)))
 	}
 	return source
 }
 
-const maxSource = 200
+const maxSourceKeyBytes = 200
 
 // userSourceKey returns a user's source key. If the export has no workspace ID, the key includes the user's name, so
 // that users from two such exports aren't confused.
-func (p *people) sourceOf(who *person) string {
-	if p.team == "" && who.listed {
-		return p.source(who.id + "/" + who.wanted)
+func (p *people) userSourceKey(who *person) string {
+	if p.team == "" && who.inUserList {
+		return p.sourceKey(who.id + "/" + who.slackName)
 	}
-	return p.source(who.id)
+	return p.sourceKey(who.id)
 }
 
-func (p *person) isProgram() bool { return p.role == chat.AsBot || p.role == chat.AsLabel }
+func (p *person) isBotOrLabel() bool { return p.role == chat.AsBot || p.role == chat.AsLabel }
 
-func (p *person) isDeactivated() bool { return !p.listedRole.Lives() || p.suspended }
+func (p *person) isDeactivated() bool { return !p.exportRole.Lives() || p.suspended }

@@ -30,65 +30,65 @@ type plan struct {
 	withDeleted bool // Options.WithDeletedRooms
 
 	// The following maps index site.
-	earlier        map[string]int // index into site.Conversations
-	notes          map[string]string
-	living         map[chat.UID]chat.Account
-	erased, labels map[chat.UID]bool
-	rematched      map[chat.UID]chat.UID // former account -> its replacement
+	conversationBySource map[string]int // index into site.Conversations
+	notes                map[string]string
+	livingAccounts       map[chat.UID]chat.Account
+	erased, labels       map[chat.UID]bool
+	rematched            map[chat.UID]chat.UID // former account -> its replacement
 
 	// The following fields describe how the export relates to earlier ones, and are set by classifyExport.
-	workspace    workspaceNote
-	older, newer bool
-	unnoted      bool // earlier exports were imported below feature level 8
-	foreign      bool // the cluster's first import came from another workspace
+	workspaceState               workspaceNote
+	isOlderExport, isNewerExport bool
+	importedWithoutNotes         bool // earlier exports were imported below feature level 8
+	isOtherWorkspace             bool // the cluster's first import came from another workspace
 }
 
 // target is a destination conversation in the cluster. One exported conversation can have several: see addLegacyTargets
 // and addIncrementalTargets.
 type target struct {
-	from    *conversation
-	source  string
-	entries []entry
-	first   int64                     // ts of the first record; a missing root may be much older
-	earlier chat.ImportedConversation // state from earlier runs; zero if the target is new
-	later   bool                      // holds messages that the conversation's main target can't take
+	exported *exportedConversation
+	source   string
+	entries  []entry
+	firstTS  int64                     // ts of the first record; a missing root may be much older
+	imported chat.ImportedConversation // state from earlier runs; zero if the target is new
+	isExtra  bool                      // holds messages that the conversation's main target can't take
 
-	kind     kind // kind in Parley
-	name     string
-	wanted   string // the room name to use if it is free
-	whyRoom  string // why a DM or group DM becomes a private room
-	members  []*person
-	archived bool
-	id       chat.ConversationID
+	kind               conversationKind // kind in Parley
+	name               string
+	preferredName      string // the room name to use if it is free
+	roomFallbackReason string // why a DM or group DM becomes a private room
+	members            []*person
+	archived           bool
+	id                 chat.ConversationID
 
-	now      chat.ImportedState
+	current  chat.ImportedState
 	note     roomNote
 	restored restoreNote
-	noted    bool           // note was read from the cluster
+	hasNote  bool           // note was read from the cluster
 	replaces []*target      // see includesReplacedAccount
 	withheld map[int64]bool // by ts; see findWithheld
 
-	continued bool                        // messages are sent as steps of a chat.UpdateImport
-	compared  *compared                   // nil before the first comparison
-	roots     map[uint64]chat.ImportBasis // by ordinal
-	messages  uint64
-	tally     tally
+	isIncremental  bool                        // messages are sent as steps of a chat.UpdateImport
+	lastComparison *compareProgress            // nil before the first comparison
+	roots          map[uint64]chat.ImportBasis // by ordinal
+	lastOrdinal    uint64
+	stats          targetStats
 }
 
 // targetStats holds a target's counts for the report. Each comparison resets them.
-type tally struct {
+type targetStats struct {
 	messages, split, lostReactions int
 	files                          Files
-	leftOut                        []*file
+	skippedFiles                   []*importFile
 	hiddenFiles                    int
 
-	revised     []int64 // ts of each message edited in Parley
-	editedTwice int     // messages edited in both Parley and Slack
-	otherTexts  int     // texts that differ without any recorded edit
-	outdated    int     // messages missing an edit, reaction or pin
-	spare       int     // outdated messages that no import can amend
-	doubted     int     // see reactionMerge.shouldAdd
-	lateRoots   int     // roots imported after their stand-ins
+	revised            []int64 // ts of each message edited in Parley
+	editConflicts      int     // messages edited in both Parley and Slack
+	textMismatches     int     // texts that differ without any recorded edit
+	outdated           int     // messages missing an edit, reaction or pin
+	ambiguous          int     // outdated messages that no import can amend
+	uncertainReactions int     // see reactionMerge.shouldAdd
+	lateRoots          int     // roots imported after their stand-ins
 
 	guessedRoots int // see storedMessage.guessed
 }
@@ -99,13 +99,13 @@ const provisionalUID = chat.UID(1) << 62
 
 func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
 	p := &plan{Export: x, roomNames: takenNames{}, withDeleted: o.WithDeletedRooms, rematched: map[chat.UID]chat.UID{}}
-	p.takeSite(site)
-	if err := cmp.Or(p.planAccounts(o.Matches), p.relate()); err != nil {
+	p.setSite(site)
+	if err := cmp.Or(p.planAccounts(o.Matches), p.classifyExport()); err != nil {
 		return nil, err
 	}
-	add := p.addTargets
-	if p.updates() {
-		add = p.continueTargets
+	add := p.addLegacyTargets
+	if p.supportsUpdates() {
+		add = p.addIncrementalTargets
 	}
 	for _, c := range x.conversations {
 		if err := add(c); err != nil {
@@ -114,11 +114,11 @@ func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
 	}
 	p.planKinds()
 	p.planNames()
-	p.names = p.namesInTexts()
+	p.names = p.mentionNames()
 	for _, t := range p.targets {
 		living := slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return !who.role.Lives() })
-		if !t.earlier.Done && site.MaxMembers > 0 && int64(len(living)) > site.MaxMembers {
-			return nil, refusal(fmt.Sprintf("parleyd set max-members %d", len(living)),
+		if !t.imported.Done && site.MaxMembers > 0 && int64(len(living)) > site.MaxMembers {
+			return nil, newImportError(fmt.Sprintf("parleyd set max-members %d", len(living)),
 				"%s has %d members, and the limit is max-members=%d",
 				t.shownName(), len(living), site.MaxMembers)
 		}
@@ -126,21 +126,21 @@ func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
 	return p, nil
 }
 
-func (p *plan) takeSite(site chat.ImportSite) {
+func (p *plan) setSite(site chat.ImportSite) {
 	p.site = site
-	p.earlier = map[string]int{}
+	p.conversationBySource = map[string]int{}
 	p.notes = map[string]string{}
-	p.living = map[chat.UID]chat.Account{}
+	p.livingAccounts = map[chat.UID]chat.Account{}
 	p.erased = map[chat.UID]bool{}
 	p.labels = map[chat.UID]bool{}
 	for i, c := range site.Conversations {
-		p.earlier[c.Source] = i
+		p.conversationBySource[c.Source] = i
 	}
 	for _, n := range site.Notes {
 		p.notes[n.Key] = n.Note
 	}
 	for _, a := range site.Living {
-		p.living[a.UID] = a
+		p.livingAccounts[a.UID] = a
 	}
 	for _, a := range site.Accounts {
 		p.labels[a.UID] = a.Role == chat.AsLabel
@@ -158,15 +158,15 @@ func (p *plan) planAccounts(matches []Match) error {
 		living[chat.Key(a.Name)] = a
 	}
 	for _, m := range matches {
-		if err := p.match(m, living); err != nil {
+		if err := p.applyMatch(m, living); err != nil {
 			return err
 		}
 	}
-	taken := p.giveFreeNames()
-	p.giveSimilarNames(taken, living)
+	taken := p.assignFreeNames()
+	p.assignSimilarNames(taken, living)
 	for _, who := range p.people.all {
-		if who.former != 0 {
-			p.rematched[who.former] = who.uid
+		if who.formerUID != 0 {
+			p.rematched[who.formerUID] = who.uid
 		}
 	}
 	return nil
@@ -180,23 +180,23 @@ func (p *plan) findEarlierAccounts() {
 	}
 	for i, who := range p.people.all {
 		who.uid = provisionalUID + chat.UID(i)
-		who.listedRole = who.role
-		if a, made := earlier[p.people.sourceOf(who)]; made {
-			who.made = true
-			who.existing = a.Existing
+		who.exportRole = who.role
+		if a, made := earlier[p.people.userSourceKey(who)]; made {
+			who.alreadyImported = true
+			who.matchedExisting = a.Existing
 			who.erased = a.Erased
 			who.uid = a.UID
 			who.name = a.Name
 			who.role = a.Role
-			who.former = a.Former
+			who.formerUID = a.Former
 			who.formerName = a.FormerName
-			who.mayRematch = a.MayRematch && p.updates()
+			who.mayRematch = a.MayRematch && p.supportsUpdates()
 		}
 	}
 }
 
 // assignFreeNames is the first round of naming accounts (see plan). It returns the names in use afterwards.
-func (p *plan) giveFreeNames() takenNames {
+func (p *plan) assignFreeNames() takenNames {
 	taken := takenNames{}
 	for _, a := range p.site.Living {
 		taken.take(a.Name)
@@ -207,14 +207,14 @@ func (p *plan) giveFreeNames() takenNames {
 	for _, who := range p.people.all {
 		switch {
 		case who.name != "": // from an earlier import or a match
-		case who.role == chat.AsDeleted && p.userGroupCalled(accountName(who)) != 0:
+		case who.role == chat.AsDeleted && p.userGroupByName(accountName(who)) != 0:
 			// Leave this to the second round, or mentions of the user would resolve to the group.
 		case !who.role.Lives(): // deleted accounts don't need unique names
 			who.name = accountName(who)
-		case chat.ValidName(who.wanted):
-			wasFree := taken.take(who.wanted)
+		case chat.ValidName(who.slackName):
+			wasFree := taken.take(who.slackName)
 			if wasFree {
-				who.name = who.wanted
+				who.name = who.slackName
 			}
 		}
 	}
@@ -222,42 +222,42 @@ func (p *plan) giveFreeNames() takenNames {
 }
 
 // assignSimilarNames is the second round, for users whose names are taken or invalid. living is indexed by chat.Key.
-func (p *plan) giveSimilarNames(taken takenNames, living map[string]chat.Account) {
+func (p *plan) assignSimilarNames(taken takenNames, living map[string]chat.Account) {
 	for _, who := range p.people.all {
 		if who.name != "" {
 			continue
 		}
 		name := accountName(who)
-		who.name = taken.takeLike(name)
+		who.name = taken.takeSimilar(name)
 		other := living[chat.Key(name)]
-		mayBeSamePerson := !other.Unclaimed && !other.Bot && !who.isProgram()
+		mayBeSamePerson := !other.Unclaimed && !other.Bot && !who.isBotOrLabel()
 		if mayBeSamePerson { // the operator may have forgotten a match
-			who.namesake = other.Name
+			who.conflictingAccount = other.Name
 		}
 	}
 }
 
-func (p *plan) match(m Match, living map[string]chat.Account) error {
+func (p *plan) applyMatch(m Match, living map[string]chat.Account) error {
 	account := living[chat.Key(m.Account)]
-	switch who, err := p.people.matched(m); {
+	switch who, err := p.people.resolveMatch(m); {
 	case err != nil:
 		return err
 	case who == nil || account.UID == 0:
-		return p.people.whyUnmatched(m, func(name string) bool { return living[chat.Key(name)].UID != 0 })
-	case who.mayRematch && !who.existing && who.uid != account.UID:
-		who.former = who.uid
+		return p.people.unmatchedError(m, func(name string) bool { return living[chat.Key(name)].UID != 0 })
+	case who.mayRematch && !who.matchedExisting && who.uid != account.UID:
+		who.formerUID = who.uid
 		who.formerName = who.name
-		who.existing = true
+		who.matchedExisting = true
 		who.uid = account.UID
 		who.name = account.Name
 		who.role = roleOf(account)
-	case who.made && who.uid != account.UID:
-		return m.refusal("only an unclaimed account can be replaced, from feature level 8 on: remove the line",
+	case who.alreadyImported && who.uid != account.UID:
+		return m.lineError("only an unclaimed account can be replaced, from feature level 8 on: remove the line",
 			"an earlier import has made %q the account %s", m.Slack, who.name)
-	case who.existing && who.uid != account.UID:
-		return m.refusal("remove one of the lines", "%q is matched with %s already", m.Slack, who.name)
-	case !who.made:
-		who.existing = true
+	case who.matchedExisting && who.uid != account.UID:
+		return m.lineError("remove one of the lines", "%q is matched with %s already", m.Slack, who.name)
+	case !who.alreadyImported:
+		who.matchedExisting = true
 		who.uid = account.UID
 		who.name = account.Name
 		who.role = roleOf(account)
@@ -277,40 +277,40 @@ func roleOf(a chat.Account) chat.ImportRole {
 
 // encodeMark returns the mark sent with each imported message: its ts and that of the conversation's first message. A
 // conversation's last mark therefore gives the ts range that the cluster has.
-func markOf(first, ts int64) string { return formatTS(ts) + " " + formatTS(first) }
+func encodeMark(first, ts int64) string { return formatTS(ts) + " " + formatTS(first) }
 
-func spanOf(mark string) (first, last int64) {
+func decodeMark(mark string) (first, last int64) {
 	ts, since, _ := strings.Cut(mark, " ")
 	return slackarchive.String(since).Time(), slackarchive.String(ts).Time()
 }
 
 // addLegacyTargets plans a conversation below feature level 8, where a finished import can't be extended. Each finished
 // target takes the messages in its ts range, and the rest go to the next target.
-func (p *plan) addTargets(c *conversation) error {
+func (p *plan) addLegacyTargets(c *exportedConversation) error {
 	rest := c.entries
 	c.entries = nil
 	for n := 1; (n == 1 && c.kind > group) || len(rest) > 0; n++ {
 		t := p.newTarget(c, "")
 		if n > 1 {
 			t = p.newTarget(c, fmt.Sprint("+", n))
-			t.later = true
+			t.isExtra = true
 		}
-		first, last := spanOf(t.earlier.Mark)
+		first, last := decodeMark(t.imported.Mark)
 		from, to := 0, len(rest)
-		if t.earlier.Done {
+		if t.imported.Done {
 			from, _ = slices.BinarySearchFunc(rest, first, compareTS)
 			to, _ = slices.BinarySearchFunc(rest, last+1, compareTS)
 		}
 		if from < to {
-			t.first = rest[from].ts
+			t.firstTS = rest[from].ts
 		}
 		t.entries = linkThreads(rest[from:to:to])
 		rest = slices.Concat(rest[:from], rest[to:])
-		if !t.continues(first, last, to-from) {
-			return t.differs()
+		if !t.matchesEarlierImport(first, last, to-from) {
+			return t.mismatchError()
 		}
-		if t.earlier.Public && !t.earlier.Done && t.kind != public {
-			return t.conflict("an earlier import has begun %s as a public room, but it is private in this export")
+		if t.imported.Public && !t.imported.Done && t.kind != public {
+			return t.conflictError("an earlier import has begun %s as a public room, but it is private in this export")
 		}
 		p.targets = append(p.targets, t)
 	}
@@ -319,39 +319,39 @@ func (p *plan) addTargets(c *conversation) error {
 
 // matchesEarlierImport reports whether the target's entries are consistent with an earlier run that imported the ts
 // range from first to last.
-func (t *target) continues(first, last int64, records int) bool {
+func (t *target) matchesEarlierImport(first, last int64, records int) bool {
 	_, hasLast := slices.BinarySearchFunc(t.entries, last, compareTS)
-	hasFirst := t.first == first
+	hasFirst := t.firstTS == first
 	// Since then, Slack may have dropped old messages, or users may have deleted some.
-	if t.earlier.Done {
-		return records == 0 || ((hasFirst || hasLast) && uint64(records) <= t.earlier.Messages)
+	if t.imported.Done {
+		return records == 0 || ((hasFirst || hasLast) && uint64(records) <= t.imported.Messages)
 	}
-	return t.earlier.Messages == 0 || (hasFirst && hasLast)
+	return t.imported.Messages == 0 || (hasFirst && hasLast)
 }
 
-func (t *target) differs() error {
-	return t.conflict(
+func (t *target) mismatchError() error {
+	return t.conflictError(
 		"an earlier import has brought other messages for %s: it had another export with the same ids, or another max-body",
 	)
 }
 
 // conflictError returns the error for a conversation that conflicts with an earlier import. format receives the
 // conversation's title.
-func (t *target) conflict(format string) error {
+func (t *target) conflictError(format string) error {
 	hint := "give the export that was imported before, or use a new cluster"
-	if name, isRoom := strings.CutPrefix(t.earlier.Name, "#"); isRoom {
-		if !t.earlier.Done || t.archived {
-			name = fmt.Sprint(name, ":", t.earlier.ID)
+	if name, isRoom := strings.CutPrefix(t.imported.Name, "#"); isRoom {
+		if !t.imported.Done || t.archived {
+			name = fmt.Sprint(name, ":", t.imported.ID)
 		}
 		hint = fmt.Sprintf(
 			"give the export that was imported before. Or delete that room with all its messages, and import again: parleyd room delete %s", name,
 		)
 	}
-	return refusal(hint, format, t.from.title())
+	return newImportError(hint, format, t.exported.title())
 }
 
 // title describes the conversation for messages to the operator, using its name or ID in the export.
-func (c *conversation) title() string {
+func (c *exportedConversation) title() string {
 	if c.kind > group {
 		return fmt.Sprintf("the channel %q", c.wantedName())
 	}
@@ -360,7 +360,7 @@ func (c *conversation) title() string {
 
 var kindWords = []string{direct: "direct", group: "group", private: "private", public: "public"}
 
-func (c *conversation) wantedName() string {
+func (c *exportedConversation) wantedName() string {
 	return norm.NFC.String(strings.TrimPrefix(string(cmp.Or(c.record.Parley.Is.Name, c.record.Name, c.record.ID)), "#"))
 }
 
@@ -382,26 +382,26 @@ func (p *plan) planKinds() {
 			continue
 		}
 		key := fmt.Sprint(slices.Sorted(slices.Values(uidsOf(t.members))))
-		t.whyRoom = p.misfit(t, hasLabel)
+		t.roomFallbackReason = p.whyNotDM(t, hasLabel)
 		isUnique := t.kind == direct ||
 			(!t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.Lives() }))
-		becameRoom := t.kind == direct && t.id != 0 && p.updates() && t.now.Pair[0] == 0
+		becameRoom := t.kind == direct && t.id != 0 && p.supportsUpdates() && t.current.Pair[0] == 0
 		switch {
-		case t.earlier.Done && !chat.IsRoom(t.earlier.Name):
-			t.whyRoom = ""
-		case t.whyRoom != "":
-		case t.earlier.Done || becameRoom, isUnique && taken[key]:
-			t.whyRoom = haveOne
+		case t.imported.Done && !chat.IsRoom(t.imported.Name):
+			t.roomFallbackReason = ""
+		case t.roomFallbackReason != "":
+		case t.imported.Done || becameRoom, isUnique && taken[key]:
+			t.roomFallbackReason = duplicateDMReason
 		case isUnique:
 			taken[key] = true
 		}
-		if t.whyRoom != "" {
+		if t.roomFallbackReason != "" {
 			t.kind = private
 		}
 	}
 }
 
-const haveOne = "these people have one already"
+const duplicateDMReason = "these people have one already"
 
 // membersOf returns a target's members. It omits labels (bots without an account), which can't be members, and reports
 // whether there were any. If the export has no member list, the members are the authors who haven't left since posting.
@@ -417,17 +417,17 @@ func (p *plan) membersOf(t *target) (members []*person, hasLabel bool) {
 			seen[who.uid] = true
 		}
 	}
-	for _, id := range t.from.record.Members {
+	for _, id := range t.exported.record.Members {
 		add(p.people.find(id))
 	}
-	if t.from.record.Members != nil {
+	if t.exported.record.Members != nil {
 		return members, hasLabel
 	}
-	if t.from.kind == direct {
-		add(p.people.find(t.from.record.User))
+	if t.exported.kind == direct {
+		add(p.people.find(t.exported.record.User))
 	}
 	for _, e := range t.entries {
-		if e.author != nobody && e.ts > t.from.leftAt[p.people.all[e.author].id] {
+		if e.author != noAuthor && e.ts > t.exported.leftAt[p.people.all[e.author].id] {
 			add(p.people.all[e.author])
 		}
 	}
@@ -435,16 +435,16 @@ func (p *plan) membersOf(t *target) (members []*person, hasLabel bool) {
 }
 
 // whyNotDM returns the reason why an exported DM or group DM can't be one in Parley, or "".
-func (p *plan) misfit(t *target, hasLabel bool) string {
+func (p *plan) whyNotDM(t *target, hasLabel bool) string {
 	keys := takenNames{}
 	outside := func(e entry) bool {
-		return !e.is(isMissing|isTombstone) && (e.author == nobody || e.is(isNotice) ||
+		return !e.is(isMissing|isTombstone) && (e.author == noAuthor || e.is(isNotice) ||
 			!slices.ContainsFunc(t.members, func(who *person) bool { return who.uid == p.people.all[e.author].uid }))
 	}
 	switch n := len(t.members); {
 	case t.kind == direct && hasLabel:
 		return "it is with a program that has no account"
-	case t.kind == direct && n == 1 && t.from.record.Members == nil:
+	case t.kind == direct && n == 1 && t.exported.record.Members == nil:
 		return "the export names only one of its two people"
 	case t.kind == direct && (n == 0 || n > 2):
 		return fmt.Sprintf("it has %d members", n)
@@ -474,41 +474,41 @@ func (p *plan) planNames() {
 	generalIsFree := p.site.EmptyGeneral || !p.roomNames.has(chat.General)
 	p.roomNames.take(chat.General)
 	for _, t := range p.targets {
-		t.wanted = t.wantedName()
-		if t.earlier.Done && chat.IsRoom(t.earlier.Name) {
-			t.name = t.earlier.Name
-			if !t.sharesName() {
+		t.preferredName = t.wantedName()
+		if t.imported.Done && chat.IsRoom(t.imported.Name) {
+			t.name = t.imported.Name
+			if !t.mayShareName() {
 				generalIsFree = generalIsFree && chat.Key(t.name) != chat.General
 				p.roomNames.take(t.name) // the site doesn't list archived rooms' names
 			}
 		}
 	}
 	publicFirst := slices.SortedStableFunc(slices.Values(p.targets), func(a, b *target) int {
-		return cmp.Compare(b.from.kind, a.from.kind)
+		return cmp.Compare(b.exported.kind, a.exported.kind)
 	})
 	for _, t := range publicFirst {
 		switch {
 		case t.name != "" || !t.wantsOwnName():
-		case chat.Key(t.wanted) == chat.General && t.kind == public && generalIsFree && !t.archived:
-			t.name = t.wanted
+		case chat.Key(t.preferredName) == chat.General && t.kind == public && generalIsFree && !t.archived:
+			t.name = t.preferredName
 			generalIsFree = false
-		case t.sharesName() || p.roomNames.take(t.wanted):
-			t.name = t.wanted
+		case t.mayShareName() || p.roomNames.take(t.preferredName):
+			t.name = t.preferredName
 		}
 	}
 	for _, t := range publicFirst {
 		if t.kind > group && t.name == "" {
-			t.name = p.roomNames.takeLike(t.wanted)
+			t.name = p.roomNames.takeSimilar(t.preferredName)
 		}
 	}
 }
 
 // mentionNames returns the functions that resolve user, channel and group mentions to Parley names.
-func (p *plan) namesInTexts() slack.Names {
+func (p *plan) mentionNames() slack.Names {
 	rooms := map[string]string{}
 	for _, t := range p.targets {
-		if !t.later && t.from.kind > group {
-			rooms[t.from.id] = t.name[1:]
+		if !t.isExtra && t.exported.kind > group {
+			rooms[t.exported.id] = t.name[1:]
 		}
 	}
 	return slack.Names{Channel: func(id string) string {
@@ -523,24 +523,24 @@ func (p *plan) namesInTexts() slack.Names {
 
 // wantsOwnName reports whether t is the main target of a channel whose name is valid in Parley without changes.
 func (t *target) wantsOwnName() bool {
-	return t.from.kind > group && !t.later && strings.EqualFold(t.wanted[1:], t.from.wantedName())
+	return t.exported.kind > group && !t.isExtra && strings.EqualFold(t.preferredName[1:], t.exported.wantedName())
 }
 
 // mayShareName reports whether t is an archived room from a Parley export, which may have the same name as another
 // room.
-func (t *target) sharesName() bool {
-	return t.archived && t.from.record.Parley.Present && t.wantsOwnName()
+func (t *target) mayShareName() bool {
+	return t.archived && t.exported.record.Parley.Present && t.wantsOwnName()
 }
 
 // wantedName returns the preferred room name for t.
 func (t *target) wantedName() string {
-	switch t.from.kind {
+	switch t.exported.kind {
 	case direct:
 		return roomName("dm-" + t.memberNames("-"))
 	case group:
 		return roomName("group-" + t.memberNames("-"))
 	}
-	return roomName(t.from.wantedName())
+	return roomName(t.exported.wantedName())
 }
 
 func (t *target) memberNames(between string) string {
@@ -561,13 +561,13 @@ func (t *target) shownName() string {
 
 // topicOf joins a channel's Slack topic and purpose. topic is truncated to Parley's limit, and whole is the full text.
 func (p *plan) topicOf(t *target) (topic, whole string) {
-	r := t.from.record
+	r := t.exported.record
 	switch {
-	case t.from.kind <= group: // ignore Slack's generated "Group messaging with: …"
+	case t.exported.kind <= group: // ignore Slack's generated "Group messaging with: …"
 	case r.Parley.Present:
 		whole = strings.ReplaceAll(string(r.Parley.Is.Topic), "\x00", "")
 	default:
-		lines := []string{convert(r.Topic, p.names), convert(r.Purpose, p.names)}
+		lines := []string{convertMrkdwn(r.Topic, p.names), convertMrkdwn(r.Purpose, p.names)}
 		whole = strings.Join(slices.DeleteFunc(slices.Compact(lines), func(line string) bool { return line == "" }),
 			" · ")
 	}
@@ -582,16 +582,16 @@ func (p *plan) topicOf(t *target) (topic, whole string) {
 }
 
 func (p *plan) ownersOf(t *target) (owners []chat.UID) {
-	ids := t.from.record.Parley.Is.Owners
-	if !t.from.record.Parley.Present {
-		ids = append(ids, t.from.record.Creator)
+	ids := t.exported.record.Parley.Is.Owners
+	if !t.exported.record.Parley.Present {
+		ids = append(ids, t.exported.record.Creator)
 	}
 	for _, id := range ids {
-		if who := p.people.find(id); who != nil && (who.role == chat.AsMember || t.from.record.Parley.Present) {
+		if who := p.people.find(id); who != nil && (who.role == chat.AsMember || t.exported.record.Parley.Present) {
 			owners = append(owners, who.uid)
 		}
 	}
-	if t.from.kind <= group { // all members of a DM are equal, so all become owners
+	if t.exported.kind <= group { // all members of a DM are equal, so all become owners
 		return uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool {
 			return who.role != chat.AsMember
 		}))

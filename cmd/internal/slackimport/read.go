@@ -29,35 +29,35 @@ type Export struct {
 	archive       *slackarchive.Archive
 	days          []*slackarchive.File
 	people        *people
-	conversations []*conversation
+	conversations []*exportedConversation
 	userGroups    []*slackarchive.UserGroup
 	report        Report
 	// latestTime is the latest time in the export, in Unix nanoseconds, ignoring future times. It approximates the
 	// export's age, because exports don't record when they were created.
-	horizon      int64
-	samples      []*file  // see checkDownloadToken
-	unread       []string // content other than messages that is lost, for Report.Lost
-	blankRecords int      // empty records among those without a ts
+	latestTime   int64
+	sampleLinks  []*importFile // see checkDownloadToken
+	notImported  []string      // content other than messages that is lost, for Report.Lost
+	blankRecords int           // empty records among those without a ts
 }
 
 // exportedConversation is a conversation in the export, with the index of its messages.
-type conversation struct {
-	record   *slackarchive.Conversation
-	id       string
-	kind     kind
-	days     []*slackarchive.File
-	entries  []entry                       // sorted by ts, which is unique
-	edits    []entry                       // see indexEdit
-	leftAt   map[string]int64              // each user's last leave time; nil if there is a member list
-	joinedAt map[string]int64              // each user's last join time
-	pins     map[int64]slackarchive.String // who pinned each ts, from the conversation's record
-	redated  map[int64][]int64             // date -> ts of messages whose date differs from their ts
+type exportedConversation struct {
+	record          *slackarchive.Conversation
+	id              string
+	kind            conversationKind
+	days            []*slackarchive.File
+	entries         []entry                       // sorted by ts, which is unique
+	edits           []entry                       // see indexEdit
+	leftAt          map[string]int64              // each user's last leave time; nil if there is a member list
+	joinedAt        map[string]int64              // each user's last join time
+	pins            map[int64]slackarchive.String // who pinned each ts, from the conversation's record
+	overriddenDates map[int64][]int64             // date -> ts of messages whose date differs from their ts
 }
 
-type kind uint8
+type conversationKind uint8
 
 const (
-	direct kind = iota
+	direct conversationKind = iota
 	group
 	private
 	public
@@ -65,17 +65,17 @@ const (
 
 // entry indexes one message between the two passes. There can be millions, so it is small and contains no pointers.
 type entry struct {
-	ts, thread int64 // Unix nanoseconds; threadTS is the root's ts, or 0
-	offset     int64
-	size       int32
-	day        int32  // index into Export.days
-	author     int32  // index into people.all, or noAuthor
-	seq        uint32 // ordinal of the first part, once known
-	edited     uint32 // Unix seconds, undatedEdit, or 0 if never edited
-	attached   uint32 // checksum of the reactions and pin; 0 if there are none
-	sum        uint32 // checksum of the converted text; 0 if that needs the record
-	flags      entryFlags
-	presence   presence
+	ts, threadTS int64 // Unix nanoseconds; threadTS is the root's ts, or 0
+	offset       int64
+	size         int32
+	dayIndex     int32  // index into Export.days
+	author       int32  // index into people.all, or noAuthor
+	seq          uint32 // ordinal of the first part, once known
+	editedAt     uint32 // Unix seconds, undatedEdit, or 0 if never edited
+	reactionsSum uint32 // checksum of the reactions and pin; 0 if there are none
+	textSum      uint32 // checksum of the converted text; 0 if that needs the record
+	flags        entryFlags
+	presence     presence
 }
 
 const undatedEdit = 1
@@ -89,22 +89,22 @@ const (
 	isNotice
 	opensThread
 	endsThread
-	needsRecord   // the record must be read for the report, e.g. to count attachments
-	sharesDate    // another entry is in the same millisecond
-	needsStandIn  // erased in Parley, but has new replies
-	hasStandIn    // stored only as a deleted placeholder
-	isNew         // imported by this run
-	hasEditRecord // with isMissing: dayIndex and offset locate its last edit record
+	needsRecord       // the record must be read for the report, e.g. to count attachments
+	sharesMillisecond // another entry is in the same millisecond
+	needsStandIn      // erased in Parley, but has new replies
+	hasStandIn        // stored only as a deleted placeholder
+	isNew             // imported by this run
+	hasEditRecord     // with isMissing: dayIndex and offset locate its last edit record
 )
 
 func (e *entry) is(f entryFlags) bool { return e.flags&f != 0 }
 
-func (e *entry) hasPlace() bool { return !e.is(isMissing) || e.is(hasEditRecord) }
+func (e *entry) hasRecord() bool { return !e.is(isMissing) || e.is(hasEditRecord) }
 
 func (e *entry) setEdited(ns int64) {
-	e.edited = undatedEdit
-	if unlessFuture(ns) != 0 && ns != e.ts {
-		e.edited = max(uint32(ns/1e9), undatedEdit+1)
+	e.editedAt = undatedEdit
+	if zeroIfFuture(ns) != 0 && ns != e.ts {
+		e.editedAt = max(uint32(ns/1e9), undatedEdit+1)
 	}
 }
 
@@ -114,8 +114,8 @@ func compareTS(e entry, ts int64) int { return cmp.Compare(e.ts, ts) }
 
 // skippedSubtypes maps the record subtypes that aren't messages to the reason reported for skipping them.
 var skippedSubtypes = map[slackarchive.String]Reason{
-	"channel_join": joined, "group_join": joined, "channel_leave": left, "group_leave": left,
-	"channel_topic": topicSet, "group_topic": topicSet, "channel_purpose": topicSet, "group_purpose": topicSet,
+	"channel_join": joinNotice, "group_join": joinNotice, "channel_leave": leaveNotice, "group_leave": leaveNotice,
+	"channel_topic": topicNotice, "group_topic": topicNotice, "channel_purpose": topicNotice, "group_purpose": topicNotice,
 	"channel_archive": archiveNotice, "group_archive": archiveNotice, "channel_unarchive": archiveNotice,
 	"group_unarchive": archiveNotice,
 	"pinned_item":     pinNotice, "unpinned_item": pinNotice,
@@ -145,9 +145,9 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 	defer stop()
 	shared := map[string]bool{} // IDs of the attachments that messages refer to
 	next := int32(0)
-	x.horizon = x.people.updated
+	x.latestTime = x.people.lastProfileUpdate
 	for _, c := range x.conversations {
-		c.prepare()
+		c.initIndexes()
 		for range c.days {
 			day := <-days
 			if day == nil {
@@ -158,18 +158,18 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 			}
 			next++
 		}
-		x.sort(c)
+		x.sortAndDedupe(c)
 		c.sortEdits()
 		// DMs and group DMs need all their members, even those missing from users.json.
 		if c.kind <= group && len(c.entries) > 0 {
 			for _, id := range append(slices.Clip(c.record.Members), c.record.User) {
-				x.people.meet(id, nil)
+				x.people.findOrAdd(id, nil)
 			}
 		}
 	}
-	x.people.nameUnknown()
+	x.people.assignFallbackNames()
 	x.readUserGroups()
-	if err := x.nameUnread(shared); err != nil {
+	if err := x.reportUnsupported(shared); err != nil {
 		return nil, err
 	}
 	return x, nil
@@ -205,12 +205,12 @@ func (x *Export) readLists() error {
 	}
 	known := map[string]*slackarchive.Conversation{}
 	for k, name := range lists {
-		add := func(r *slackarchive.Conversation) { x.addListed(r, kind(k), known) }
+		add := func(r *slackarchive.Conversation) { x.addListed(r, conversationKind(k), known) }
 		if err := decodeAll(x.archive.List(name), add); err != nil {
 			return err
 		}
 	}
-	slices.SortStableFunc(x.conversations, func(a, b *conversation) int { return cmp.Compare(a.kind, b.kind) })
+	slices.SortStableFunc(x.conversations, func(a, b *exportedConversation) int { return cmp.Compare(a.kind, b.kind) })
 	// Exact names come first, so that no conversation takes the folder of another with a similar name.
 	for _, exact := range []bool{true, false} {
 		if err := x.takeFolders(exact); err != nil {
@@ -218,14 +218,14 @@ func (x *Export) readLists() error {
 		}
 	}
 	for _, folder := range x.archive.Untaken() {
-		x.report.adapt("folder", "the folder %q is not read, because no list of conversations has it", folder)
+		x.report.addAdaptation("folder", "the folder %q is not read, because no list of conversations has it", folder)
 	}
 	return nil
 }
 
 // addListed adds the conversation for a list record, unless it is already in known. Records with the same ID but
 // different names are treated as separate conversations.
-func (x *Export) addListed(r *slackarchive.Conversation, listed kind, known map[string]*slackarchive.Conversation) {
+func (x *Export) addListed(r *slackarchive.Conversation, listed conversationKind, known map[string]*slackarchive.Conversation) {
 	id := string(cmp.Or(r.ID, r.Name))
 	first := known[id]
 	sharesID := first != nil && first.Name != r.Name && r.Name != "" && first.Name != ""
@@ -234,7 +234,7 @@ func (x *Export) addListed(r *slackarchive.Conversation, listed kind, known map[
 	}
 	if id != "" && known[id] == nil {
 		known[id] = r
-		x.conversations = append(x.conversations, &conversation{record: r, id: id, kind: kindOf(r, listed)})
+		x.conversations = append(x.conversations, &exportedConversation{record: r, id: id, kind: kindOf(r, listed)})
 	}
 }
 
@@ -255,7 +255,7 @@ func (x *Export) takeFolders(exact bool) error {
 	return x.archive.Ambiguous(without)
 }
 
-func kindOf(r *slackarchive.Conversation, listed kind) kind {
+func kindOf(r *slackarchive.Conversation, listed conversationKind) conversationKind {
 	switch {
 	case bool(r.Direct):
 		return direct
@@ -267,10 +267,10 @@ func kindOf(r *slackarchive.Conversation, listed kind) kind {
 	return listed
 }
 
-func (c *conversation) prepare() {
+func (c *exportedConversation) initIndexes() {
 	c.joinedAt = map[string]int64{}
 	c.pins = map[int64]slackarchive.String{}
-	c.redated = map[int64][]int64{}
+	c.overriddenDates = map[int64][]int64{}
 	if c.record.Members == nil {
 		c.leftAt = map[string]int64{}
 	}
@@ -280,26 +280,26 @@ func (c *conversation) prepare() {
 }
 
 func (x *Export) readDay(
-	ctx context.Context, c *conversation, day *decodedDay, number int32, shared map[string]bool,
+	ctx context.Context, c *exportedConversation, day *decodedDay, number int32, shared map[string]bool,
 ) error {
 	line := progress.From(ctx)
 	shown := int64(0)
 	garbled := 0
-	for piece := range day.pieces {
+	for piece := range day.chunks {
 		for _, m := range piece {
 			line.Add(m.at.Offset - shown)
 			if m.Subtype == "message_changed" {
 				c.indexEdit(m, number)
 			}
 			shown = m.at.Offset
-			if x.skips(c, m) {
+			if x.countAndSkip(c, m) {
 				continue
 			}
-			if m.garbled {
+			if m.invalidUTF8 {
 				garbled++
 			}
 			e := x.entryOf(m.Message)
-			e.day = number
+			e.dayIndex = number
 			e.offset = m.at.Offset
 			e.size = m.at.Size
 			c.summarize(&e, m.Message)
@@ -314,27 +314,27 @@ func (x *Export) readDay(
 	}
 	line.Add(day.Size - shown)
 	if garbled > 0 {
-		x.report.adapt("text", "%q is not UTF-8: some characters become \uFFFD in %s",
+		x.report.addAdaptation("text", "%q is not UTF-8: some characters become \uFFFD in %s",
 			day.Name, overview.Count(garbled, "message"))
 	}
 	return day.err
 }
 
 // countAndSkip counts a record and reports whether it should be skipped because it isn't a message.
-func (x *Export) skips(c *conversation, m decoded) bool {
+func (x *Export) countAndSkip(c *exportedConversation, m decodedMessage) bool {
 	reason := skipReason(m.Message)
 	ts := m.TS.Time()
 	user := string(m.User)
 	x.report.Read++
-	x.horizon = max(x.horizon, unlessFuture(ts), unlessFuture(m.Edited.Time))
+	x.latestTime = max(x.latestTime, zeroIfFuture(ts), zeroIfFuture(m.Edited.Time))
 	switch {
 	case reason == "":
 		return false
 	case m.blank:
 		x.blankRecords++
-	case reason == joined:
+	case reason == joinNotice:
 		c.joinedAt[user] = max(c.joinedAt[user], ts)
-	case reason == left && c.leftAt != nil:
+	case reason == leaveNotice && c.leftAt != nil:
 		c.leftAt[user] = max(c.leftAt[user], ts)
 	}
 	x.report.skip(reason)
@@ -343,18 +343,18 @@ func (x *Export) skips(c *conversation, m decoded) bool {
 
 // summarize stores the checksums and flags that a comparison needs in the entry, so that most records don't have to be
 // read again.
-func (c *conversation) summarize(e *entry, m *slackarchive.Message) {
+func (c *exportedConversation) summarize(e *entry, m *slackarchive.Message) {
 	if e.is(isEdited) {
 		e.setEdited(m.Edited.Time)
 	}
 	if _, listed := c.pins[e.ts]; listed || bool(m.PinnedTo) {
-		e.attached = pinSum
+		e.reactionsSum = pinSum
 	}
 	reactions := 0
 	for _, r := range m.Reactions {
 		for _, id := range r.Is.Users {
 			// Hash twice, because CRCs are linear and swapped reactions could otherwise have the same total.
-			e.attached += sumOf(fmt.Sprint(sumOf(string(r.Is.Name + " " + id))))
+			e.reactionsSum += checksum(fmt.Sprint(checksum(string(r.Is.Name + " " + id))))
 		}
 		reactions += len(r.Is.Users)
 		if r.Is.Count.Number() > int64(len(r.Is.Users)) || r.Is.Name == "" || slices.Contains(r.Is.Users, "") {
@@ -362,12 +362,12 @@ func (c *conversation) summarize(e *entry, m *slackarchive.Message) {
 		}
 	}
 	if date := dateOf(e, m); date != e.ts/1e6 {
-		c.redated[date] = append(c.redated[date], e.ts)
+		c.overriddenDates[date] = append(c.overriddenDates[date], e.ts)
 	}
 	if len(filesOf(m)) > 0 || reactions > chat.MaxImportedEmoji {
 		e.flags |= needsRecord
 	} else if len(m.Attachments) == 0 && m.BotID == "" && !strings.ContainsAny(string(m.Body), "<&") {
-		e.sum = sumOf(strings.TrimSpace(string(m.Body)))
+		e.textSum = checksum(strings.TrimSpace(string(m.Body)))
 	}
 }
 
@@ -385,9 +385,9 @@ func skipReason(m *slackarchive.Message) Reason {
 }
 
 func (x *Export) entryOf(m *slackarchive.Message) entry {
-	e := entry{ts: m.TS.Time(), thread: m.ThreadTS.Time(), author: nobody}
-	if e.thread >= e.ts {
-		e.thread = 0
+	e := entry{ts: m.TS.Time(), threadTS: m.ThreadTS.Time(), author: noAuthor}
+	if e.threadTS >= e.ts {
+		e.threadTS = 0
 	}
 	if m.Subtype == "tombstone" && !m.Parley.Is.Deleted { // Slack attributes tombstones to Slackbot
 		e.flags = isTombstone
@@ -402,7 +402,7 @@ func (x *Export) entryOf(m *slackarchive.Message) entry {
 	e.author = x.people.authorOf(m)
 	for _, reaction := range m.Reactions {
 		for _, id := range reaction.Is.Users {
-			x.people.meet(id, nil)
+			x.people.findOrAdd(id, nil)
 		}
 	}
 	return e
@@ -424,13 +424,13 @@ func (x *Export) checkUploads(m *slackarchive.Message, shared map[string]bool) e
 
 // sortAndDedupe sorts the entries by ts, regardless of which day file they were in. Among entries with the same ts, it
 // keeps the most recently edited, or else the first. It also drops tombstones without replies.
-func (x *Export) sort(c *conversation) {
+func (x *Export) sortAndDedupe(c *exportedConversation) {
 	slices.SortFunc(c.entries, func(a, b entry) int {
 		if a.ts != b.ts {
 			return cmp.Compare(a.ts, b.ts)
 		}
-		return cmp.Or(cmp.Compare(a.flags&isTombstone, b.flags&isTombstone), cmp.Compare(b.edited, a.edited),
-			cmp.Compare(a.day, b.day), cmp.Compare(a.offset, b.offset))
+		return cmp.Or(cmp.Compare(a.flags&isTombstone, b.flags&isTombstone), cmp.Compare(b.editedAt, a.editedAt),
+			cmp.Compare(a.dayIndex, b.dayIndex), cmp.Compare(a.offset, b.offset))
 	})
 	roots := map[int64]bool{} // for each tombstone, whether it has replies
 	kept := c.entries[:0]
@@ -442,8 +442,8 @@ func (x *Export) sort(c *conversation) {
 		kept = append(kept, e)
 		if e.is(isTombstone) {
 			roots[e.ts] = false
-		} else if _, ok := roots[e.thread]; ok {
-			roots[e.thread] = true
+		} else if _, ok := roots[e.threadTS]; ok {
+			roots[e.threadTS] = true
 		}
 	}
 	c.entries = slices.DeleteFunc(kept, func(e entry) bool {
@@ -461,13 +461,13 @@ func linkThreads(entries []entry) []entry {
 	var missing []entry
 	for i := range entries {
 		e := &entries[i]
-		if e.thread == 0 {
+		if e.threadTS == 0 {
 			continue
 		}
-		if root, found := slices.BinarySearchFunc(entries[:i], e.thread, compareTS); !found {
-			missing = append(missing, entry{ts: e.thread, author: nobody, flags: isMissing})
-		} else if entries[root].thread != 0 {
-			e.thread = entries[root].thread
+		if root, found := slices.BinarySearchFunc(entries[:i], e.threadTS, compareTS); !found {
+			missing = append(missing, entry{ts: e.threadTS, author: noAuthor, flags: isMissing})
+		} else if entries[root].threadTS != 0 {
+			e.threadTS = entries[root].threadTS
 		}
 	}
 	if len(missing) > 0 {
@@ -477,11 +477,11 @@ func linkThreads(entries []entry) []entry {
 	}
 	for i := len(entries) - 1; i >= 0; i-- {
 		if i > 0 && entries[i-1].ts/1e6 == entries[i].ts/1e6 {
-			entries[i-1].flags |= sharesDate
-			entries[i].flags |= sharesDate
+			entries[i-1].flags |= sharesMillisecond
+			entries[i].flags |= sharesMillisecond
 		}
-		if e := &entries[i]; e.thread != 0 {
-			if root, _ := slices.BinarySearchFunc(entries, e.thread, compareTS); !entries[root].is(opensThread) {
+		if e := &entries[i]; e.threadTS != 0 {
+			if root, _ := slices.BinarySearchFunc(entries, e.threadTS, compareTS); !entries[root].is(opensThread) {
 				entries[root].flags |= opensThread
 				e.flags |= endsThread
 			}

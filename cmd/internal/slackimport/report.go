@@ -62,7 +62,7 @@ func (c *Changes) count(b batch) {
 	for i := range b.list {
 		if step := &b.list[i]; step.Late.Amends {
 			c.Edits = c.Edits + min(len(step.Body), 1)
-			c.Reactions += attachedIn(step)
+			c.Reactions += countReactionChanges(step)
 		}
 		for _, f := range b.files[i] {
 			if f.hasSource() && f.failure == "" {
@@ -76,7 +76,7 @@ func (c *Changes) count(b batch) {
 func (r *Report) Verdict() string {
 	end := "."
 	// The channel of a room deleted in Parley may still have been in use in Slack.
-	if n := r.Reasons[erasedHere]; n > 0 {
+	if n := r.Reasons[erasedInParley]; n > 0 {
 		end = ", apart from " + overview.Count(n, "message") + " left out because of deletions or retention in Parley."
 	}
 	if len(r.Lost) == 0 {
@@ -90,7 +90,7 @@ func (r *Report) Advice() string {
 	switch {
 	case r.Files.AtSlack > 0:
 		return "With --download-files in place of --verify, the command adds what it can"
-	case r.Reasons[notThere]+r.Files.Missing+r.Outdated > 0:
+	case r.Reasons[missingFromCluster]+r.Files.Missing+r.Outdated > 0:
 		return "Without --verify, the command adds what it can"
 	}
 	return "Parley cannot take that from this export: save it from Slack"
@@ -107,32 +107,32 @@ func appendCount(list []string, n int, noun, rest string) []string {
 type Reason string
 
 const (
-	joined        Reason = "join"
-	left          Reason = "leave"
-	topicSet      Reason = "topic"
-	archiveNotice Reason = "archive"
-	pinNotice     Reason = "pin"
-	changeNotice  Reason = "change"
-	deleted       Reason = "deleted"
-	duplicate     Reason = "duplicate"
-	empty         Reason = "empty"
-	noTS          Reason = "no_ts"
-	erasedHere    Reason = "erased"
-	notThere      Reason = "missing"
+	joinNotice         Reason = "join"
+	leaveNotice        Reason = "leave"
+	topicNotice        Reason = "topic"
+	archiveNotice      Reason = "archive"
+	pinNotice          Reason = "pin"
+	changeNotice       Reason = "change"
+	deleted            Reason = "deleted"
+	duplicate          Reason = "duplicate"
+	empty              Reason = "empty"
+	noTS               Reason = "no_ts"
+	erasedInParley     Reason = "erased"
+	missingFromCluster Reason = "missing"
 )
 
 // Words describes the reason, as a phrase to print after the number of skipped records.
 func (r Reason) Words() string {
 	return map[Reason]string{
-		joined: "notices that somebody joined", left: "notices that somebody left",
-		topicSet:      "notices of a new topic or purpose",
+		joinNotice: "notices that somebody joined", leaveNotice: "notices that somebody left",
+		topicNotice:   "notices of a new topic or purpose",
 		archiveNotice: "notices that a channel was archived or opened again",
 		pinNotice:     "notices of pins", changeNotice: "notices that a message was changed or deleted",
 		deleted:   "deleted messages without replies",
 		duplicate: "repeats of a message, with the same ts", empty: "without any text or file",
-		noTS:       "without a readable ts",
-		erasedHere: "deleted or erased in Parley, or no newer than what its retention has erased",
-		notThere:   "messages that the cluster lacks",
+		noTS:               "without a readable ts",
+		erasedInParley:     "deleted or erased in Parley, or no newer than what its retention has erased",
+		missingFromCluster: "messages that the cluster lacks",
 	}[r]
 }
 
@@ -189,10 +189,10 @@ func (r *Report) skip(why Reason) {
 
 // addAdaptation adds an adaptation to the report. The text is printed at a terminal, so callers must format anything
 // from the export with %q.
-func (r *Report) adapt(kind, format string, args ...any) {
+func (r *Report) addAdaptation(kind, format string, args ...any) {
 	r.Adaptations = append(r.Adaptations, Adaptation{kind, slack.Redact(fmt.Sprintf(format, args...))})
 }
 
-func refusal(hint, format string, args ...any) error {
+func newImportError(hint, format string, args ...any) error {
 	return &slackarchive.Error{Text: slack.Redact(fmt.Sprintf(format, args...)), Hint: hint}
 }

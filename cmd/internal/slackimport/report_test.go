@@ -108,7 +108,7 @@ func FuzzNoteOfCopy(f *testing.F) {
 	f.Fuzz(func(t *testing.T, note string, touched bool) {
 		original := chat.ImportedMessage{Note: note, Touched: touched, Basis: chat.ImportBasis{Revised: true}}
 		copied := chat.ImportedMessage{Note: NoteOfCopy(&chat.ImportedMessage{Note: NoteOfCopy(&original)})}
-		if was, is := newStored(&original), newStored(&copied); is.Note != was.Note || is.Touched != was.Touched ||
+		if was, is := newStoredMessage(&original), newStoredMessage(&copied); is.Note != was.Note || is.Touched != was.Touched ||
 			!is.isRevised() {
 			t.Errorf("%+v has become %+v", was, is)
 		}

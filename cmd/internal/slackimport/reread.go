@@ -18,44 +18,44 @@ const (
 )
 
 // entryRef identifies an entry by its target index and entry index.
-type ref struct{ target, entry int32 }
+type entryRef struct{ target, entry int32 }
 
 type rereader struct {
 	*Export
-	targets []*target
-	unread  map[int32]int32 // records still to be read, by day file
-	cursors map[int32]*slackarchive.Cursor
-	buffer  []byte
+	targets   []*target
+	remaining map[int32]int32 // records still to be read, by day file
+	cursors   map[int32]*slackarchive.Cursor
+	buffer    []byte
 }
 
-func (r *rereader) entryAt(at ref) *entry { return &r.targets[at.target].entries[at.entry] }
+func (r *rereader) entryAt(at entryRef) *entry { return &r.targets[at.target].entries[at.entry] }
 
 // needsConversion reports whether the second pass must convert an entry.
-func (t *target) isDue(e *entry) bool {
-	if t.compared == nil {
+func (t *target) needsConversion(e *entry) bool {
+	if t.lastComparison == nil {
 		return true
 	}
-	return t.continued && (e.presence == absent || (e.is(needsStandIn) && e.seq == 0))
+	return t.isIncremental && (e.presence == absent || (e.is(needsStandIn) && e.seq == 0))
 }
 
 // entriesByDate returns the entries of all targets that need conversion, sorted by ts.
-func (p *plan) byDate() []ref {
+func (p *plan) entriesByDate() []entryRef {
 	total := 0
 	for _, t := range p.targets {
-		if t.compared == nil {
+		if t.lastComparison == nil {
 			total += len(t.entries)
 		}
 	}
-	order := make([]ref, 0, total)
+	order := make([]entryRef, 0, total)
 	for i, t := range p.targets {
 		for j := range t.entries {
-			if t.isDue(&t.entries[j]) {
-				order = append(order, ref{int32(i), int32(j)})
+			if t.needsConversion(&t.entries[j]) {
+				order = append(order, entryRef{int32(i), int32(j)})
 			}
 		}
 	}
 	r := rereader{targets: p.targets}
-	slices.SortFunc(order, func(a, b ref) int {
+	slices.SortFunc(order, func(a, b entryRef) int {
 		return cmp.Or(cmp.Compare(r.entryAt(a).ts, r.entryAt(b).ts), cmp.Compare(a.target, b.target))
 	})
 	return order
@@ -65,11 +65,11 @@ func (p *plan) byDate() []ref {
 type recordVisitor func(*target, *entry, *slackarchive.Message) error
 
 // reread calls visit for each entry in order with its record. It reads about window bytes of records at a time.
-func (p *plan) reread(targets []*target, order []ref, window int, visit recordVisitor) error {
+func (p *plan) reread(targets []*target, order []entryRef, window int, visit recordVisitor) error {
 	r := newRereader(p.Export, targets, order)
 	defer r.closeAll()
 	for len(order) > 0 {
-		records, err := r.window(order, window)
+		records, err := r.readWindow(order, window)
 		if err != nil {
 			return err
 		}
@@ -89,11 +89,11 @@ func (p *plan) reread(targets []*target, order []ref, window int, visit recordVi
 }
 
 // newRereader counts the records to be read from each day file, so that the file can be closed after its last one.
-func newRereader(x *Export, targets []*target, order []ref) *rereader {
-	r := &rereader{Export: x, targets: targets, unread: map[int32]int32{}, cursors: map[int32]*slackarchive.Cursor{}}
+func newRereader(x *Export, targets []*target, order []entryRef) *rereader {
+	r := &rereader{Export: x, targets: targets, remaining: map[int32]int32{}, cursors: map[int32]*slackarchive.Cursor{}}
 	for _, at := range order {
-		if e := r.entryAt(at); e.hasPlace() {
-			r.unread[e.day]++
+		if e := r.entryAt(at); e.hasRecord() {
+			r.remaining[e.dayIndex]++
 		}
 	}
 	return r
@@ -101,7 +101,7 @@ func newRereader(x *Export, targets []*target, order []ref) *rereader {
 
 // decode returns an entry's record. For a missing message, it returns the last edit, or an empty record.
 func (r *rereader) decode(e *entry, raw []byte) (*slackarchive.Message, error) {
-	if !e.hasPlace() {
+	if !e.hasRecord() {
 		return &slackarchive.Message{}, nil
 	}
 	m, err := slackarchive.Decode[slackarchive.Message](raw)
@@ -109,13 +109,13 @@ func (r *rereader) decode(e *entry, raw []byte) (*slackarchive.Message, error) {
 		m = m.Changed()
 	}
 	if err != nil || m.TS.Time() != e.ts { // the first pass found this ts at this offset
-		return nil, fmt.Errorf("%q has changed since it was checked", r.days[e.day].Name)
+		return nil, fmt.Errorf("%q has changed since it was checked", r.days[e.dayIndex].Name)
 	}
 	return m, nil
 }
 
 // readWindow reads the leading records of order until their total size reaches most bytes.
-func (r *rereader) window(order []ref, most int) (records [][]byte, err error) {
+func (r *rereader) readWindow(order []entryRef, most int) (records [][]byte, err error) {
 	n := 0
 	size := 0
 	for ; n < len(order) && size < most; n++ {
@@ -130,21 +130,21 @@ func (r *rereader) window(order []ref, most int) (records [][]byte, err error) {
 	slices.SortFunc(places, func(i, j int32) int {
 		a := r.entryAt(order[i])
 		b := r.entryAt(order[j])
-		return cmp.Or(cmp.Compare(a.day, b.day), cmp.Compare(a.offset, b.offset))
+		return cmp.Or(cmp.Compare(a.dayIndex, b.dayIndex), cmp.Compare(a.offset, b.offset))
 	})
 	free := r.buffer[:size]
 	previous := int32(-1)
 	for _, i := range places {
 		e := r.entryAt(order[i])
-		if !e.hasPlace() {
+		if !e.hasRecord() {
 			continue
 		}
-		if e.day != previous && len(r.cursors) > maxOpenFiles {
+		if e.dayIndex != previous && len(r.cursors) > maxOpenFiles {
 			r.close(previous)
 		}
 		records[i] = free[:e.size]
 		free = free[e.size:]
-		previous = e.day
+		previous = e.dayIndex
 		if err := r.read(e, records[i]); err != nil {
 			return nil, err
 		}
@@ -153,17 +153,17 @@ func (r *rereader) window(order []ref, most int) (records [][]byte, err error) {
 }
 
 func (r *rereader) read(e *entry, record []byte) error {
-	if c := r.cursors[e.day]; c == nil || c.Passed(e.place()) {
-		r.close(e.day)
-		c, err := r.days[e.day].Text()
+	if c := r.cursors[e.dayIndex]; c == nil || c.Passed(e.place()) {
+		r.close(e.dayIndex)
+		c, err := r.days[e.dayIndex].Text()
 		if err != nil {
 			return err
 		}
-		r.cursors[e.day] = c
+		r.cursors[e.dayIndex] = c
 	}
-	err := r.cursors[e.day].Record(e.place(), record)
-	if r.unread[e.day]--; r.unread[e.day] == 0 {
-		r.close(e.day)
+	err := r.cursors[e.dayIndex].Record(e.place(), record)
+	if r.remaining[e.dayIndex]--; r.remaining[e.dayIndex] == 0 {
+		r.close(e.dayIndex)
 	}
 	return err
 }

@@ -21,7 +21,7 @@ type restoreNote struct {
 func (t *target) restoreKey() string { return fmt.Sprint("restored ", t.id) }
 
 // addedInParley reports whether m became a member in Parley rather than through an import.
-func (t *target) wasAdded(m chat.ImportedMember) bool {
+func (t *target) addedInParley(m chat.ImportedMember) bool {
 	return m.Added || slices.Contains(t.restored.Added, m.UID)
 }
 
@@ -40,7 +40,7 @@ func NotesOfCopy(
 	p.readNote(old.restoreKey(), &old.restored)
 	imported := map[chat.UID]bool{}
 	for _, m := range backup.States[i].Members {
-		imported[m.UID] = !old.wasAdded(m)
+		imported[m.UID] = !old.addedInParley(m)
 	}
 	added := slices.DeleteFunc(slices.Clone(members), func(uid chat.UID) bool { return imported[uid] })
 	notes := []chat.NoteImport{encodeNote(copied.restoreKey(), restoreNote{old.restored.Trimmed || lacking > 0, added})}
@@ -58,25 +58,25 @@ func encodeNote(key string, note any) chat.NoteImport {
 
 // restoredChanges records what users had done to a message before it was restored. If it is non-zero, the message's
 // note is prefixed with a zero byte and this value. No other note starts with zero, because a ts is never 0.
-type earlierChanges byte
+type restoredChanges byte
 
 const (
-	wasRevised earlierChanges = 1 << iota
+	wasRevised restoredChanges = 1 << iota
 	wasTouched
 )
 
-func (c earlierChanges) prefix() string {
+func (c restoredChanges) prefix() string {
 	if c == 0 {
 		return ""
 	}
 	return string([]byte{0, byte(c)})
 }
 
-func splitNote(note string) (c earlierChanges, rest string) {
+func splitNote(note string) (c restoredChanges, rest string) {
 	if len(note) < 2 || note[0] != 0 {
 		return 0, note
 	}
-	return earlierChanges(note[1]), note[2:]
+	return restoredChanges(note[1]), note[2:]
 }
 
 // NoteOfCopy returns the note for the restored copy of an imported message.
@@ -92,12 +92,12 @@ func NoteOfCopy(m *chat.ImportedMessage) string {
 }
 
 // newStoredMessage decodes a message that was read back. A restored copy is made to look like its original.
-func newStored(read *chat.ImportedMessage) *stored {
-	m := &stored{ImportedMessage: *read}
-	m.earlier, m.Note = splitNote(m.Note)
+func newStoredMessage(read *chat.ImportedMessage) *storedMessage {
+	m := &storedMessage{ImportedMessage: *read}
+	m.preRestoreChanges, m.Note = splitNote(m.Note)
 	m.note = decodeNote(m.Note)
-	m.Touched = m.Touched || m.earlier&wasTouched != 0
-	if m.earlier&wasRevised != 0 {
+	m.Touched = m.Touched || m.preRestoreChanges&wasTouched != 0
+	if m.preRestoreChanges&wasRevised != 0 {
 		m.Basis.Revised = true
 		m.Body = ""
 	}

@@ -19,7 +19,7 @@ func TestLinkInCodeOfAnOlderImport(t *testing.T) {
 		{"`1a2b` (https://git.example/2) is in", "`<https://git.example/1|1a2b>` is in", false},
 		{"it is in", "it (https://git.example/1) is in", false},
 	} {
-		if text := convert(c.exported, slack.Names{}); sameText(c.stored, text) != c.same {
+		if text := convertMrkdwn(c.exported, slack.Names{}); sameText(c.stored, text) != c.same {
 			t.Errorf("%q and %q: the same is %v", c.stored, text, !c.same)
 		}
 	}

@@ -22,7 +22,7 @@ func textOf(m *slackarchive.Message, names slack.Names, fromProgram bool) string
 	}
 	text, _ := m.TextAndLiterals(names, fromProgram) // literals aren't needed: imported messages mention nobody
 	if text == "" && m.Comment.Present {
-		text = convert(m.Comment.Is.Text, names)
+		text = convertMrkdwn(m.Comment.Is.Text, names)
 	}
 	if text == "" && m.Room.Present {
 		text = "A huddle"
@@ -38,7 +38,7 @@ var (
 )
 
 // stripURLsInCode removes the " (URL)" suffixes of links inside code.
-func withoutCodeAddresses(text string) string {
+func stripURLsInCode(text string) string {
 	return codeWithAddresses.ReplaceAllStringFunc(text, func(code string) string {
 		return addedAddress.ReplaceAllString(code, "")
 	})
@@ -55,10 +55,10 @@ func sameText(a, b string) bool {
 	}
 	a = plain(a)
 	b = plain(b)
-	return a == b || a == withoutCodeAddresses(b) || b == withoutCodeAddresses(a)
+	return a == b || a == stripURLsInCode(b) || b == stripURLsInCode(a)
 }
 
-func convert[T ~string](text T, names slack.Names) string {
+func convertMrkdwn[T ~string](text T, names slack.Names) string {
 	return slack.Content{Body: slack.String(text)}.Text(names, false)
 }
 
@@ -78,27 +78,27 @@ func filesOf(m *slackarchive.Message) (files []*slackarchive.Shared) {
 
 // messagePart is one Parley message produced from a record. Its body consists of the text and one line per attachment,
 // whether or not the attachment can be fetched. Message numbering therefore doesn't depend on downloads.
-type part struct {
+type messagePart struct {
 	text  string
-	files []*file
+	files []*importFile
 }
 
 // splitIntoParts splits a text and its attachments into one or more parts of at most maxBody bytes.
-func split(text string, files []*file, maxBody int) (parts []part) {
+func splitIntoParts(text string, files []*importFile, maxBody int) (parts []messagePart) {
 	for len(text) > maxBody {
 		var head string
 		if head, text = cutText(text, maxBody); strings.TrimSpace(head) != "" {
-			parts = append(parts, part{text: head})
+			parts = append(parts, messagePart{text: head})
 		}
 	}
 	if text != "" || len(parts) == 0 {
-		parts = append(parts, part{text: text})
+		parts = append(parts, messagePart{text: text})
 	}
 	size := len(parts[len(parts)-1].text)
 	for _, f := range files {
 		line := len(chat.WithFiles("", f.name))
 		if size > 0 && (size+1+line > maxBody || len(parts[len(parts)-1].files) == chat.MaxFiles) {
-			parts = append(parts, part{})
+			parts = append(parts, messagePart{})
 			size = 0
 		}
 		last := &parts[len(parts)-1]
@@ -108,14 +108,14 @@ func split(text string, files []*file, maxBody int) (parts []part) {
 	return parts
 }
 
-const fence = "```"
+const codeFence = "```"
 
 // cutText splits text so that head has at most the given number of bytes, preferably at a line break, or else at a
 // space. A code block that spans the cut is closed in head and reopened in rest.
 func cutText(text string, most int) (head, rest string) {
-	keepsCode := most >= 64 && strings.Contains(text[:most], fence)
+	keepsCode := most >= 64 && strings.Contains(text[:most], codeFence)
 	if keepsCode {
-		most -= len("\n" + fence)
+		most -= len("\n" + codeFence)
 	}
 	end := most
 	for end > 0 && !utf8.RuneStart(text[end]) {
@@ -134,8 +134,8 @@ func cutText(text string, most int) (head, rest string) {
 			break
 		}
 	}
-	if keepsCode && strings.Count(head, fence)%2 == 1 && strings.Contains(rest, fence) {
-		return head + "\n" + fence, fence + "\n" + rest
+	if keepsCode && strings.Count(head, codeFence)%2 == 1 && strings.Contains(rest, codeFence) {
+		return head + "\n" + codeFence, codeFence + "\n" + rest
 	}
 	return head, rest
 }

@@ -24,8 +24,8 @@ func (x *Export) readUserGroups() {
 	})
 	if err != nil && !list.IsBlank() {
 		x.userGroups = nil
-		x.report.adapt("unread", "%s is not imported, and cannot be read: %v", slackarchive.UserGroups, err)
-		x.unread = append(x.unread, slackarchive.UserGroups)
+		x.report.addAdaptation("unread", "%s is not imported, and cannot be read: %v", slackarchive.UserGroups, err)
+		x.notImported = append(x.notImported, slackarchive.UserGroups)
 	}
 }
 
@@ -39,7 +39,7 @@ func (x *Export) handleOf(id string) string {
 	return ""
 }
 
-func (p *plan) userGroupCalled(name string) chat.UserGroupID {
+func (p *plan) userGroupByName(name string) chat.UserGroupID {
 	for _, g := range p.site.UserGroups {
 		if chat.Key(g.Name) == chat.Key(name) {
 			return g.ID
@@ -48,13 +48,13 @@ func (p *plan) userGroupCalled(name string) chat.UserGroupID {
 	return 0
 }
 
-func (r *run) bringUserGroups() error {
+func (r *importRun) importUserGroups() error {
 	lacking := 0
 	for _, g := range r.userGroups {
 		if g.Disabled.Number() != 0 {
 			continue
 		}
-		whyNot, err := r.bringUserGroup(g)
+		whyNot, err := r.importUserGroup(g)
 		if err != nil {
 			return fmt.Errorf("make the user group %q: %w", g.Handle, err)
 		}
@@ -63,26 +63,26 @@ func (r *run) bringUserGroups() error {
 			continue
 		}
 		lacking++
-		r.report.adapt("usergroup", "the user group %q is not imported: %s", g.Handle, whyNot)
+		r.report.addAdaptation("usergroup", "the user group %q is not imported: %s", g.Handle, whyNot)
 	}
-	r.unread = appendCount(r.unread, lacking, "user group", "")
+	r.notImported = appendCount(r.notImported, lacking, "user group", "")
 	return nil
 }
 
 // Reasons for not importing a user group or custom emoji.
 const (
-	needsEveryday = "that needs feature level 10. Run parleyd upgrade, and import again"
-	notInCluster  = "it is not in the cluster"
+	needsLevel10Reason = "that needs feature level 10. Run parleyd upgrade, and import again"
+	notInClusterReason = "it is not in the cluster"
 )
 
 // importUserGroup creates a user group, or returns the reason why it can't. An existing group with the same name is
 // adopted unchanged. The group's note is 0 while it is being created, so that an interrupted run can finish the job.
-func (r *run) bringUserGroup(g *slackarchive.UserGroup) (whyNot string, err error) {
-	key := chat.UserGroupNote + r.people.source(string(g.ID))
+func (r *importRun) importUserGroup(g *slackarchive.UserGroup) (whyNot string, err error) {
+	key := chat.UserGroupNote + r.people.sourceKey(string(g.ID))
 	name := string(g.Handle)
 	var noted chat.UserGroupID
 	wasBegun := r.readNote(key, &noted)
-	id := r.userGroupCalled(name)
+	id := r.userGroupByName(name)
 	members := r.livingNames(g.Users)
 	switch {
 	case noted != 0:
@@ -90,7 +90,7 @@ func (r *run) bringUserGroup(g *slackarchive.UserGroup) (whyNot string, err erro
 	case id != 0 && !wasBegun:
 		return "", r.writeNote(key, id)
 	case r.site.Level < chat.Everyday:
-		return needsEveryday, nil
+		return needsLevel10Reason, nil
 	case !chat.ValidName(name) || chat.ReachOf("@"+name) != chat.ReachesNamed:
 		return "its name is not allowed here", nil
 	case r.isAccount(name):
@@ -99,7 +99,7 @@ func (r *run) bringUserGroup(g *slackarchive.UserGroup) (whyNot string, err erro
 		return fmt.Sprintf("it has more than %d members", chat.MaxUserGroupMembers), nil
 	case r.mode == verifying:
 		r.report.Outdated++
-		return notInCluster, nil
+		return notInClusterReason, nil
 	case r.mode == planning:
 		return "", nil
 	}
@@ -125,14 +125,14 @@ func (r *run) bringUserGroup(g *slackarchive.UserGroup) (whyNot string, err erro
 
 // setManagers sets a group's managers. If the cluster rejects them, for example because one is a guest, only
 // administrators can manage the group.
-func (r *run) setManagers(id chat.UserGroupID, g *slackarchive.UserGroup) error {
+func (r *importRun) setManagers(id chat.UserGroupID, g *slackarchive.UserGroup) error {
 	if !g.Parley.Present {
 		return nil
 	}
 	did, err := r.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, ID: id,
 		People: strings.Join(r.livingNames(g.Parley.Is.Managers), ","), MembersManage: bool(g.Parley.Is.MembersManage)})
 	if did.Code == chat.NotAllowed || did.Code == chat.UserGroupFull {
-		r.report.adapt("usergroup", "only administrators can change the user group %q: %v", g.Handle, err)
+		r.report.addAdaptation("usergroup", "only administrators can change the user group %q: %v", g.Handle, err)
 		return nil
 	}
 	return err

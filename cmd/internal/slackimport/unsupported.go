@@ -10,7 +10,7 @@ import (
 // reportUnsupported reports the content that isn't imported, such as canvases, lists and files that no message refers
 // to. known holds the IDs of message attachments. The IDs of reported files are added to it, so that each is counted
 // once.
-func (x *Export) nameUnread(known map[string]bool) error {
+func (x *Export) reportUnsupported(known map[string]bool) error {
 	for _, list := range []struct{ file, one, many string }{
 		{"canvases.json", "canvas", "canvases"}, {"lists.json", "list", "lists"},
 		{"huddle_transcripts.json", "transcript", "transcripts"},
@@ -26,42 +26,42 @@ func (x *Export) nameUnread(known map[string]bool) error {
 			if upload := x.archive.Upload(string(id)); upload != nil && !isSavedPage(upload, &slackarchive.Shared{}) {
 				advice += fmt.Sprintf(", or see %q in the export", upload.Name)
 			}
-			x.report.adapt("unread", "the %s %s is not imported: %s", list.one, title, advice)
+			x.report.addAdaptation("unread", "the %s %s is not imported: %s", list.one, title, advice)
 		}
 		err := decodeAll(x.archive.List(list.file), func(f *slackarchive.Shared) {
 			name(f.ID, fmt.Sprintf("%q", cmp.Or(f.Title, f.Name, f.ID)))
 		})
 		if err != nil && !x.archive.List(list.file).IsBlank() {
-			x.report.adapt("unread", "%s is not imported, and cannot be read: %v", list.file, err)
-			x.unread = append(x.unread, list.file)
+			x.report.addAdaptation("unread", "%s is not imported, and cannot be read: %v", list.file, err)
+			x.notImported = append(x.notImported, list.file)
 		}
 		for _, c := range x.conversations {
 			c.eachTab(list.one, name)
 		}
 		if n == 1 {
-			x.unread = append(x.unread, "1 "+list.one)
+			x.notImported = append(x.notImported, "1 "+list.one)
 		} else if n > 1 {
-			x.unread = append(x.unread, fmt.Sprint(n, " ", list.many))
+			x.notImported = append(x.notImported, fmt.Sprint(n, " ", list.many))
 		}
 	}
 	for _, c := range x.conversations {
 		// A bookmark folder may be empty, so it doesn't count as a loss.
 		c.eachTab("folder", func(_ slackarchive.String, title string) {
-			x.report.adapt("unread", "the bookmarks %s are not in the export: save them from Slack", title)
+			x.report.addAdaptation("unread", "the bookmarks %s are not in the export: save them from Slack", title)
 		})
 	}
 	others := x.archive.Others(known)
 	for _, name := range others {
-		x.report.adapt("unread", "%q is not imported, because no message has it", name)
+		x.report.addAdaptation("unread", "%q is not imported, because no message has it", name)
 	}
-	x.unread = appendCount(x.unread, len(others), "file", " of no message")
-	x.unread = appendCount(x.unread, len(x.archive.Untaken()), "folder", " of unlisted conversations")
+	x.notImported = appendCount(x.notImported, len(others), "file", " of no message")
+	x.notImported = appendCount(x.notImported, len(x.archive.Untaken()), "folder", " of unlisted conversations")
 	return x.archive.RefuseGarbled()
 }
 
 // eachTab calls visit for each tab of the given type. Slack shows tabs above a conversation's messages. A canvas that
 // is known to be empty is skipped.
-func (c *conversation) eachTab(tabType string, visit func(file slackarchive.String, title string)) {
+func (c *exportedConversation) eachTab(tabType string, visit func(file slackarchive.String, title string)) {
 	canvas := c.record.Properties.Is.Canvas.Is
 	// A channel's own canvas also has a tab. If the tabs have no file IDs, the first is assumed to be that one.
 	var own slackarchive.String

@@ -330,10 +330,10 @@ func TestOddZips(t *testing.T) {
 
 // Any bytes are some note, which keeps its form.
 func FuzzMessageNote(f *testing.F) {
-	f.Add((&messageNote{ts: 5, parts: 1, given: []uint32{7}}).encode())
+	f.Add((&messageNote{ts: 5, parts: 1, baseline: []uint32{7}}).encode())
 	f.Fuzz(func(t *testing.T, text string) {
 		n := decodeNote(text)
-		if again := decodeNote(n.encode()); again.encode() != n.encode() || !slices.Equal(again.given, n.given) {
+		if again := decodeNote(n.encode()); again.encode() != n.encode() || !slices.Equal(again.baseline, n.baseline) {
 			t.Errorf("%+v became %+v", n, again)
 		}
 	})

@@ -13,11 +13,11 @@ import (
 // 8, which conversations receive its messages.
 
 // supportsUpdates reports whether the feature level allows an import to extend existing conversations.
-func (p *plan) updates() bool { return p.site.Level >= chat.Upkeep }
+func (p *plan) supportsUpdates() bool { return p.site.Level >= chat.Upkeep }
 
 // zeroIfFuture returns ns, a time in Unix nanoseconds, or 0 if it is more than a day ahead of the local clock. Such a
 // time is wrong, and would make every later export or edit appear older.
-func unlessFuture(ns int64) int64 {
+func zeroIfFuture(ns int64) int64 {
 	if ns == 0 || ns > time.Now().Add(24*time.Hour).UnixNano() {
 		return 0
 	}
@@ -25,54 +25,54 @@ func unlessFuture(ns int64) int64 {
 }
 
 // classifyExport determines whether the export is older or newer than those imported before, or from another workspace.
-func (p *plan) relate() error {
-	ours := p.people.source("")
+func (p *plan) classifyExport() error {
+	ours := p.people.sourceKey("")
 	known := false
 	lastMark := int64(0)
 	for _, c := range p.site.Conversations {
 		if strings.HasPrefix(c.Source, ours) {
-			first, last := spanOf(c.Mark)
-			lastMark = max(lastMark, unlessFuture(first), unlessFuture(last))
+			first, last := decodeMark(c.Mark)
+			lastMark = max(lastMark, zeroIfFuture(first), zeroIfFuture(last))
 			known = true
 		}
 	}
-	if !p.readNote(p.workspaceKey(), &p.workspace) {
-		p.workspace = workspaceNote{Newest: lastMark, Unnoted: lastMark}
+	if !p.readNote(p.workspaceKey(), &p.workspaceState) {
+		p.workspaceState = workspaceNote{Newest: lastMark, Unnoted: lastMark}
 	}
-	p.unnoted = known && p.workspace.Followed == 0
-	p.older = p.horizon < p.workspace.Newest
-	p.newer = p.horizon > max(p.workspace.Followed, p.workspace.Unnoted)
+	p.importedWithoutNotes = known && p.workspaceState.Followed == 0
+	p.isOlderExport = p.latestTime < p.workspaceState.Newest
+	p.isNewerExport = p.latestTime > max(p.workspaceState.Followed, p.workspaceState.Unnoted)
 	if i := slices.IndexFunc(p.site.Accounts, func(a chat.ImportedAccount) bool {
 		return strings.Contains(a.Source, "/")
 	}); i >= 0 {
-		p.foreign = !strings.HasPrefix(p.site.Accounts[i].Source, ours)
+		p.isOtherWorkspace = !strings.HasPrefix(p.site.Accounts[i].Source, ours)
 	}
 	switch export := &p.report.Changes.Export; {
-	case !known && p.foreign:
+	case !known && p.isOtherWorkspace:
 		*export = OtherWorkspace
 	case !known:
 		*export = FirstExport
-	case p.older:
+	case p.isOlderExport:
 		*export = OlderExport
-	case p.newer:
+	case p.isNewerExport:
 		*export = LaterExport
 	default:
 		*export = SameAge
 	}
-	return p.refuseLookalike()
+	return p.checkSameWorkspace()
 }
 
 // checkSameWorkspace rejects an export without a workspace ID that shares a conversation ID with an earlier import, but
 // none of its users. Conversation IDs can collide between workspaces.
-func (p *plan) refuseLookalike() error {
-	listed := slices.DeleteFunc(slices.Clone(p.people.all), func(who *person) bool { return !who.listed })
-	if p.people.team != "" || !p.updates() || len(listed) == 0 ||
-		slices.ContainsFunc(listed, func(who *person) bool { return who.made }) {
+func (p *plan) checkSameWorkspace() error {
+	listed := slices.DeleteFunc(slices.Clone(p.people.all), func(who *person) bool { return !who.inUserList })
+	if p.people.team != "" || !p.supportsUpdates() || len(listed) == 0 ||
+		slices.ContainsFunc(listed, func(who *person) bool { return who.alreadyImported }) {
 		return nil
 	}
 	for _, c := range p.conversations {
-		if _, known := p.earlier[p.people.source(c.id)]; known {
-			return refusal("give its people a team_id in users.json, or use a new cluster",
+		if _, known := p.conversationBySource[p.people.sourceKey(c.id)]; known {
+			return newImportError("give its people a team_id in users.json, or use a new cluster",
 				"this export is of another workspace: an earlier import has the id of %s, but none of its people",
 				c.title())
 		}
@@ -82,26 +82,26 @@ func (p *plan) refuseLookalike() error {
 
 // newTarget returns a target for c, including any state that the cluster already has for it. suffix distinguishes
 // several targets of one conversation.
-func (p *plan) newTarget(c *conversation, suffix string) *target {
-	t := &target{from: c, source: p.people.source(c.id + suffix), kind: c.kind, archived: bool(c.record.Archived)}
-	p.lookUp(t)
+func (p *plan) newTarget(c *exportedConversation, suffix string) *target {
+	t := &target{exported: c, source: p.people.sourceKey(c.id + suffix), kind: c.kind, archived: bool(c.record.Archived)}
+	p.loadTargetState(t)
 	p.resumed = p.resumed || t.id != 0
 	p.readNote(t.restoreKey(), &t.restored)
-	if t.noted = p.readNote(t.key(), &t.note); !t.noted {
-		t.note.Unnoted = t.earlier.Messages
+	if t.hasNote = p.readNote(t.key(), &t.note); !t.hasNote {
+		t.note.Unnoted = t.imported.Messages
 	}
 	return t
 }
 
 // loadTargetState copies a target's state from the site, and reports whether the cluster has the conversation.
-func (p *plan) lookUp(t *target) bool {
-	i, known := p.earlier[t.source]
+func (p *plan) loadTargetState(t *target) bool {
+	i, known := p.conversationBySource[t.source]
 	if known {
 		t.id = p.site.Conversations[i].ID
-		t.earlier = p.site.Conversations[i]
+		t.imported = p.site.Conversations[i]
 	}
 	if known && i < len(p.site.States) {
-		t.now = p.site.States[i]
+		t.current = p.site.States[i]
 	}
 	return known
 }
@@ -113,15 +113,15 @@ func (p *plan) wasDeleted(t *target) bool {
 // addIncrementalTargets plans a conversation from feature level 8, assigning its messages to the conversation already
 // imported. There are two exceptions: messages in the range of an extra room created by an import below level 8, and
 // messages by a third author in a DM.
-func (p *plan) continueTargets(c *conversation) error {
+func (p *plan) addIncrementalTargets(c *exportedConversation) error {
 	main := p.newTarget(c, "")
-	if main.earlier.Public && !main.earlier.Done && c.kind != public {
-		return main.conflict("an earlier import has begun %s as a public room, but it is private in this export")
+	if main.imported.Public && !main.imported.Done && c.kind != public {
+		return main.conflictError("an earlier import has begun %s as a public room, but it is private in this export")
 	}
 	all := []*target{main}
 	for n := 2; ; n++ {
 		t := p.newTarget(c, fmt.Sprint("+", n))
-		t.later = true
+		t.isExtra = true
 		if t.id != 0 {
 			all = append(all, t)
 		} else if !p.wasDeleted(t) {
@@ -131,36 +131,36 @@ func (p *plan) continueTargets(c *conversation) error {
 	main.entries = c.entries
 	c.entries = nil
 	if len(all) > 1 {
-		spread(all)
+		distributeEntries(all)
 	}
-	for suffix := "+matched"; p.hasFormer(main); suffix += "+" {
+	for suffix := "+matched"; p.includesReplacedAccount(main); suffix += "+" {
 		next := p.newTarget(c, suffix)
 		next.entries = slices.Clone(main.entries)
 		next.replaces = append(main.replaces, main)
 		main = next
 		all[0] = next
 	}
-	if main.now.Pair != [2]chat.UID{} {
-		all = append(all, p.takeOutsiders(main))
+	if main.current.Pair != [2]chat.UID{} {
+		all = append(all, p.splitOffThirdParties(main))
 	}
 	for _, t := range all {
-		p.addContinued(t)
+		p.addTargetIfNeeded(t)
 	}
 	return nil
 }
 
-func (p *plan) addContinued(t *target) {
-	wasImported := t.id != 0 && (t.earlier.Done || t.earlier.Messages > 0)
+func (p *plan) addTargetIfNeeded(t *target) {
+	wasImported := t.id != 0 && (t.imported.Done || t.imported.Messages > 0)
 	switch {
 	case p.wasDeleted(t) && !p.withDeleted:
 		for range t.entries {
-			p.report.skip(erasedHere)
+			p.report.skip(erasedInParley)
 		}
-		p.report.adapt("deleted", "%s was deleted in Parley, and is left out. --with-deleted-rooms imports it again",
-			t.from.title())
-	case len(t.entries) > 0 || wasImported || (t.from.kind > group && !t.later):
+		p.report.addAdaptation("deleted", "%s was deleted in Parley, and is left out. --with-deleted-rooms imports it again",
+			t.exported.title())
+	case len(t.entries) > 0 || wasImported || (t.exported.kind > group && !t.isExtra):
 		if len(t.entries) > 0 {
-			t.first = t.entries[0].ts
+			t.firstTS = t.entries[0].ts
 		}
 		t.addEdits()
 		t.entries = linkThreads(t.entries)
@@ -170,10 +170,10 @@ func (p *plan) addContinued(t *target) {
 
 // distributeEntries moves each of the first target's entries to the target whose imported ts range contains it. Replies
 // outside all ranges follow their roots.
-func spread(all []*target) {
+func distributeEntries(all []*target) {
 	spans := make([][2]int64, len(all))
 	for i, t := range all {
-		spans[i][0], spans[i][1] = spanOf(t.earlier.Mark)
+		spans[i][0], spans[i][1] = decodeMark(t.imported.Mark)
 	}
 	find := func(ts int64) int {
 		return slices.IndexFunc(spans, func(span [2]int64) bool { return ts != 0 && span[0] <= ts && ts <= span[1] })
@@ -183,7 +183,7 @@ func spread(all []*target) {
 	for _, e := range entries {
 		i := find(e.ts)
 		if i < 0 {
-			i = max(find(e.thread), 0)
+			i = max(find(e.threadTS), 0)
 		}
 		all[i].entries = append(all[i].entries, e)
 	}
@@ -191,28 +191,28 @@ func spread(all []*target) {
 
 // includesReplacedAccount reports whether t is a DM or group DM with an account that a match has replaced. Its
 // participants can't be changed, so it is imported again as a new conversation.
-func (p *plan) hasFormer(t *target) bool {
+func (p *plan) includesReplacedAccount(t *target) bool {
 	return t.id != 0 && slices.ContainsFunc(p.people.all, func(who *person) bool {
-		if who.former == 0 {
+		if who.formerUID == 0 {
 			return false
 		}
-		if slices.Contains(t.now.Pair[:], who.former) {
+		if slices.Contains(t.current.Pair[:], who.formerUID) {
 			return true
 		}
-		isNamedInGroup := chat.IsGroup(t.earlier.Name) &&
-			slices.Contains(strings.Split(t.earlier.Name, ","), who.formerName)
-		return isNamedInGroup && t.noted == slices.Contains(t.note.Members, who.former) &&
-			!slices.ContainsFunc(t.now.Members, func(m chat.ImportedMember) bool { return m.UID == who.uid })
+		isNamedInGroup := chat.IsGroup(t.imported.Name) &&
+			slices.Contains(strings.Split(t.imported.Name, ","), who.formerName)
+		return isNamedInGroup && t.hasNote == slices.Contains(t.note.Members, who.formerUID) &&
+			!slices.ContainsFunc(t.current.Members, func(m chat.ImportedMember) bool { return m.UID == who.uid })
 	})
 }
 
 // splitOffThirdParties moves the messages that neither participant of a DM wrote to a new target, which it returns.
-func (p *plan) takeOutsiders(pair *target) *target {
-	t := p.newTarget(pair.from, "+others")
-	t.later = true
+func (p *plan) splitOffThirdParties(pair *target) *target {
+	t := p.newTarget(pair.exported, "+others")
+	t.isExtra = true
 	pair.entries = slices.DeleteFunc(pair.entries, func(e entry) bool {
 		outside := !e.is(isTombstone) &&
-			(e.author == nobody || e.is(isNotice) || !slices.Contains(pair.now.Pair[:], p.people.all[e.author].uid))
+			(e.author == noAuthor || e.is(isNotice) || !slices.Contains(pair.current.Pair[:], p.people.all[e.author].uid))
 		if outside {
 			t.entries = append(t.entries, e)
 		}
@@ -224,13 +224,13 @@ func (p *plan) takeOutsiders(pair *target) *target {
 // keepKind overrides a target's kind with that of the conversation that an earlier run created, regardless of this
 // export.
 func (t *target) keepKind() {
-	switch name := t.earlier.Name; {
-	case t.earlier.Public:
+	switch name := t.imported.Name; {
+	case t.imported.Public:
 		t.kind = public
 	case t.id == 0:
-	case t.earlier.Done && name == "":
+	case t.imported.Done && name == "":
 		t.kind = direct
-	case t.earlier.Done && !chat.IsRoom(name):
+	case t.imported.Done && !chat.IsRoom(name):
 		t.kind = group
 	case t.kind == public:
 		t.kind = private
