@@ -39,9 +39,9 @@ func write(path string, ordinary, changedEvery int) (Counts, error) {
 	}
 	w := &writer{zip: zip.NewWriter(f)}
 	w.zip.RegisterCompressor(zip.Deflate, w.compressor)
-	w.lists()
-	w.oddities()
-	w.ordinary(ordinary, changedEvery)
+	w.writeLists()
+	w.writeOddities()
+	w.writeOrdinary(ordinary, changedEvery)
 	// Sync now, so that writeback doesn't disturb a benchmark.
 	return w.counts, errors.Join(w.err, w.zip.Close(), f.Sync(), f.Close())
 }
@@ -69,7 +69,7 @@ func (w *writer) compressor(to io.Writer) (_ io.WriteCloser, err error) {
 }
 
 // addFile adds a zip entry. As in Slack's exports, its name is UTF-8 but the UTF-8 flag is not set.
-func (w *writer) file(name string, data []byte) {
+func (w *writer) addFile(name string, data []byte) {
 	to, err := w.zip.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, NonUTF8: true})
 	if err == nil {
 		_, err = to.Write(data)
@@ -77,10 +77,10 @@ func (w *writer) file(name string, data []byte) {
 	w.err = errors.Join(w.err, err)
 }
 
-func (w *writer) json(name string, v any) {
+func (w *writer) addJSON(name string, v any) {
 	data, err := json.MarshalIndent(v, "", "    ")
 	w.err = errors.Join(w.err, err)
-	w.file(topFolder+name, data)
+	w.addFile(topFolder+name, data)
 }
 
 // pacific is the time zone in which Slack splits messages into day files.

@@ -25,8 +25,8 @@ func channel(id, name string, more object, members ...string) object {
 }
 
 // writeLists writes users.json and the conversation lists.
-func (w *writer) lists() {
-	w.json("users.json", append([]object{
+func (w *writer) writeLists() {
+	w.addJSON("users.json", append([]object{
 		person("UADA", "ada", "Ada", object{"is_admin": true}),
 		person("UBOB", "bob", "Bob", nil),
 		person("UZOE", "zoë müller", "Zoë Müller", nil),
@@ -38,7 +38,7 @@ func (w *writer) lists() {
 		{"id": "UGONE", "name": "dan", "deleted": true},
 	}, ordinaryPeople()...))
 	topic := func(text string) object { return object{"value": text, "creator": "UADA", "last_set": 1} }
-	w.json("channels.json", append([]object{
+	w.addJSON("channels.json", append([]object{
 		channel("CGENERAL", "general", object{"is_general": true, "topic": topic("Everybody"),
 			"pins": []object{{"id": ts(0, 30), "type": "C", "user": "UBOB"}}},
 			"UADA", "UBOB", "UZOE", "USCORE", "UOTHERBOB", "USYSTEM", "UGONE"),
@@ -51,13 +51,13 @@ func (w *writer) lists() {
 		channel("COLD", "launch", object{"is_archived": true}, "UGONE", "UADA"),
 		channel("CEMPTY", "no-folder", nil, "UADA"),
 	}, ordinaryChannels()...))
-	w.json("groups.json",
+	w.addJSON("groups.json",
 		[]object{channel("GBOARD", "board", nil, "UADA", "UZOE"), channel("GALERTS", "Alerts", nil, "UADA")})
-	w.json("mpims.json", []object{
+	w.addJSON("mpims.json", []object{
 		channel("GTHREE", "mpdm-ada--bob--zoe-1", nil, "UADA", "UBOB", "UZOE"),
 		channel("GWITHGONE", "mpdm-ada--bob--dan-1", nil, "UADA", "UBOB", "UGONE"),
 	})
-	w.json("dms.json", []object{
+	w.addJSON("dms.json", []object{
 		{"id": "DADABOB", "members": []string{"UADA", "UBOB"}},
 		{"id": "DADAGONE", "members": []string{"UADA", "UGONE"}},
 		{"id": "DSELF", "members": []string{"UADA", "UADA"}}, {"id": "DSILENT", "members": []string{"UBOB", "UZOE"}},
@@ -80,7 +80,7 @@ func subtype(name string) object { return object{"subtype": name} }
 
 func inThread(root int) object { return object{"thread_ts": ts(0, root)} }
 
-func linked(id, name string) object {
+func linkedFile(id, name string) object {
 	link := "https://files.slack.com/files-pri/T0EXAMPLE-" + id + "/" + name + "?t=" + FileToken
 	return object{"id": id, "name": name, "title": name, "mode": "hosted", "url_private": link,
 		"url_private_download": link}
@@ -89,49 +89,49 @@ func linked(id, name string) object {
 func files(list ...object) object { return object{"files": list} }
 
 // writeDay writes a day file. others is the number of its records that aren't messages.
-func (w *writer) day(folder string, day, others int, records ...object) {
-	w.json(dayFile(folder, day), records)
+func (w *writer) writeDay(folder string, day, others int, records ...object) {
+	w.addJSON(dayFile(folder, day), records)
 	w.counts.Records += len(records)
 	w.counts.Messages += len(records) - others
 }
 
-func (w *writer) oddities() {
-	w.general()
-	w.programs()
-	w.day("cafe\u0301", 0, 0, // NFD, whereas the channel's name is NFC
+func (w *writer) writeOddities() {
+	w.writeGeneral()
+	w.writeBotMessages()
+	w.writeDay("cafe\u0301", 0, 0, // NFD, whereas the channel's name is NFC
 		record(10, "UZOE", "Grüße, 世界 :coffee:"),
 		record(20, "UGUEST", strings.Repeat("This goes on and on. ", 1500)+"The end."))
-	w.day("_drafts", 0, 0, record(10, "USCORE", "A draft"))
-	w.day("parley", 0, 0, record(10, "USYSTEM", "A reserved name"))
-	w.day("launch", 0, 1, record(10, "UGONE", "We launch on Monday"),
+	w.writeDay("_drafts", 0, 0, record(10, "USCORE", "A draft"))
+	w.writeDay("parley", 0, 0, record(10, "USYSTEM", "A reserved name"))
+	w.writeDay("launch", 0, 1, record(10, "UGONE", "We launch on Monday"),
 		record(20, "UADA", "archived the channel", subtype("channel_archive")))
-	w.day("board", 0, 0, record(10, "UADA", "The budget is secret"))
-	w.day("Alerts", 0, 0, record(10, "UADA", "A name that differs only in its case"))
-	w.day("mpdm-ada--bob--zoe-1", 0, 0, record(10, "UZOE", "Lunch?"), record(20, "UBOB", "Yes"))
-	w.day("mpdm-ada--bob--dan-1", 0, 0, record(10, "UGONE", "I am leaving"))
-	w.day("DADAGONE", 0, 0, record(10, "UGONE", "Goodbye"))
-	w.day("DSELF", 0, 0, record(10, "UADA", "A note to myself"))
+	w.writeDay("board", 0, 0, record(10, "UADA", "The budget is secret"))
+	w.writeDay("Alerts", 0, 0, record(10, "UADA", "A name that differs only in its case"))
+	w.writeDay("mpdm-ada--bob--zoe-1", 0, 0, record(10, "UZOE", "Lunch?"), record(20, "UBOB", "Yes"))
+	w.writeDay("mpdm-ada--bob--dan-1", 0, 0, record(10, "UGONE", "I am leaving"))
+	w.writeDay("DADAGONE", 0, 0, record(10, "UGONE", "Goodbye"))
+	w.writeDay("DSELF", 0, 0, record(10, "UADA", "A note to myself"))
 
 	direct, err := json.MarshalIndent([]object{record(10, "UADA", "Just between us"),
 		record(20, "UBOB", "Of course", inThread(10))}, "", "\t")
 	w.err = errors.Join(w.err, err)
-	w.file(topFolder+dayFile("DADABOB", 0),
+	w.addFile(topFolder+dayFile("DADABOB", 0),
 		append([]byte("\ufeff"), bytes.ReplaceAll(direct, []byte("\n"), []byte("\r\n"))...))
 	w.counts.Records += 2
 	w.counts.Messages += 2
 
-	w.file("__MACOSX/"+topFolder+"general/._2021-03-01.json", []byte{0, 5, 22, 7})
-	w.json("general/canvas_in_the_conversation.json", object{"not": "a day"})
-	w.json(dayFile("not-listed", 0), []object{record(10, "UADA", "In no listed conversation")})
+	w.addFile("__MACOSX/"+topFolder+"general/._2021-03-01.json", []byte{0, 5, 22, 7})
+	w.addJSON("general/canvas_in_the_conversation.json", object{"not": "a day"})
+	w.addJSON(dayFile("not-listed", 0), []object{record(10, "UADA", "In no listed conversation")})
 }
 
-func (w *writer) general() {
+func (w *writer) writeGeneral() {
 	reactions := object{"reactions": []object{
 		{"name": "clap::skin-tone-2", "users": []string{"UBOB", "UGONE"}, "count": 2},
 		{"name": "+1", "users": []string{"UZOE"}, "count": 1},
 		{"name": "partyparrot", "users": []string{"UBOB"}, "count": 1},
 	}}
-	w.day("general", 0, 5,
+	w.writeDay("general", 0, 5,
 		record(40, "UBOB",
 			"Thanks! See <#CALERTS|alerts>, <https://example.org/plan?a=1&amp;b=2|the plan>, or <mailto:ops@example.org|ops@example.org>",
 			object{"attachments": []object{{"from_url": "https://example.org/plan",
@@ -155,8 +155,8 @@ func (w *writer) general() {
 		record(100, "USLACKBOT", "This message was deleted.", subtype("tombstone"), inThread(100)),
 		record(110, "UADA", "The answer outlives the question", inThread(100)),
 		record(120, "UADA", "The first message of this thread is missing", inThread(115)),
-		record(130, "UADA", "Our new colours", subtype("file_share"), files(linked("FPICTURE", "colours.png"))),
-		record(140, "UBOB", "", files(linked("FNOTES", "notes.txt"), linked("FREMOTE", "slides.pdf"))),
+		record(130, "UADA", "Our new colours", subtype("file_share"), files(linkedFile("FPICTURE", "colours.png"))),
+		record(140, "UBOB", "", files(linkedFile("FNOTES", "notes.txt"), linkedFile("FREMOTE", "slides.pdf"))),
 		record(150, "UZOE", "Some files are not there",
 			files(object{"id": "FGONE", "mode": "tombstone"}, object{"id": "FOLD", "mode": "hidden_by_limit"},
 				object{"id": "FEXTERNAL", "name": "Roadmap", "mode": "external", "is_external": true,
@@ -165,16 +165,16 @@ func (w *writer) general() {
 			subtype("file_comment"), object{"comment": object{"user": "UBOB", "comment": "Nice"}}),
 		record(170, "", "An old kind of upload",
 			subtype("file_share"), object{"file": object{"id": "FLEGACY", "name": "old.txt", "user": "UZOE"}}))
-	w.day("general", 1, 0,
+	w.writeDay("general", 1, 0,
 		record(0, "UBOB", "A reply on the next day", inThread(30), object{"ts": ts(1, 10)}),
 		record(0, "UZOE", "A reply for everybody", inThread(30), subtype("thread_broadcast"), object{"ts": ts(1, 20)}))
-	w.file(topFolder+"__uploads/FPICTURE/colours.png", w.picture())
-	w.file(topFolder+"general/attachments/FNOTES-notes.txt", []byte("Notes of the meeting\n"))
+	w.addFile(topFolder+"__uploads/FPICTURE/colours.png", w.picture())
+	w.addFile(topFolder+"general/attachments/FNOTES-notes.txt", []byte("Notes of the meeting\n"))
 }
 
-func (w *writer) programs() {
+func (w *writer) writeBotMessages() {
 	github := object{"subtype": "bot_message", "bot_id": "BGITHUB", "username": "GitHub"}
-	w.day("alerts", 0, 0,
+	w.writeDay("alerts", 0, 0,
 		record(10, "", "", github, inThread(10), object{"attachments": []object{{
 			"pretext": "Build failed", "title": "main: 2 tests", "title_link": "https://ci.example.org/7",
 			"text":   "TestLogin timed out",

@@ -10,15 +10,15 @@ import (
 // A fifth are replies, a tenth have a reaction, and one in twenty is edited.
 
 const (
-	people   = 50
-	channels = 20
-	perFile  = 50 // per channel and day
+	userCount       = 50
+	channelCount    = 20
+	messagesPerFile = 50 // per channel and day
 )
 
 func personID(n int) string { return fmt.Sprintf("U%09d", n) }
 
 func ordinaryPeople() (list []object) {
-	for n := range people {
+	for n := range userCount {
 		list = append(list, person(personID(n), fmt.Sprint("person", n), fmt.Sprint("Person ", n), nil))
 	}
 	return list
@@ -26,10 +26,10 @@ func ordinaryPeople() (list []object) {
 
 func ordinaryChannels() (list []object) {
 	var members []string
-	for n := range people {
+	for n := range userCount {
 		members = append(members, personID(n))
 	}
-	for n := range channels {
+	for n := range channelCount {
 		list = append(list, channel(fmt.Sprintf("C%09d", n), fmt.Sprint("team-", n), nil, members...))
 	}
 	return list
@@ -37,21 +37,21 @@ func ordinaryChannels() (list []object) {
 
 // writeOrdinary writes n ordinary messages. If changedEvery is not 0, one message in every changedEvery day files gets
 // a new edit or reaction.
-func (w *writer) ordinary(n, changedEvery int) {
+func (w *writer) writeOrdinary(n, changedEvery int) {
 	w.counts.Records += n
 	w.counts.Messages += n
 	random := rand.New(rand.NewPCG(4, 1))
 	words := rand.NewZipf(random, 1.1, 3, 50_000)
 	var data []byte
-	for file := 0; n > 0; file, n = file+1, n-perFile {
+	for file := 0; n > 0; file, n = file+1, n-messagesPerFile {
 		data = append(data[:0], '[')
-		for i := range min(n, perFile) {
-			changed := changedEvery > 0 && i == 7 && file/channels%changedEvery == 0
-			data = append(appendOrdinary(data, random, words, file/channels, i, changed && file%2 == 0,
+		for i := range min(n, messagesPerFile) {
+			changed := changedEvery > 0 && i == 7 && file/channelCount%changedEvery == 0
+			data = append(appendOrdinary(data, random, words, file/channelCount, i, changed && file%2 == 0,
 				changed && file%2 == 1), ',')
 		}
 		data[len(data)-1] = ']'
-		w.file(topFolder+dayFile(fmt.Sprint("team-", file%channels), file/channels), data)
+		w.addFile(topFolder+dayFile(fmt.Sprint("team-", file%channelCount), file/channelCount), data)
 	}
 }
 
@@ -62,7 +62,7 @@ func appendOrdinary(b []byte, random *rand.Rand, words *rand.Zipf, day, i int, n
 		roots = 5
 		apart = 600
 	)
-	author := random.IntN(people)
+	author := random.IntN(userCount)
 	text := sentence(random, words)
 	edited := i*apart + 1
 	if newEdit {
@@ -76,7 +76,7 @@ func appendOrdinary(b []byte, random *rand.Rand, words *rand.Zipf, day, i int, n
 	}
 	if random.IntN(10) == 0 {
 		b = fmt.Appendf(b, ",\n        \"reactions\": [{\"name\": \"+1\", \"users\": [%q], \"count\": 1}]",
-			personID(random.IntN(people)))
+			personID(random.IntN(userCount)))
 	} else if newReaction {
 		b = fmt.Appendf(b, `, "reactions": [{"name": "eyes", "users": [%q], "count": 1}]`, personID(author))
 	}
