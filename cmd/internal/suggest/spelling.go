@@ -24,7 +24,7 @@ func BySpelling(word string, names []string) (closest []string) {
 		if len(word) > len(name)+best {
 			continue
 		}
-		edits := distance(word, name)
+		edits := editDistance(word, name)
 		if len(word) >= 3 && strings.HasPrefix(name, word) {
 			edits = min(edits, 1)
 		}
@@ -42,7 +42,7 @@ func BySpelling(word string, names []string) (closest []string) {
 
 // editDistance counts the insertions, deletions, substitutions and adjacent swaps that turn a into b. Cobra's own
 // measure counts a swap, the most common typo, as two edits.
-func distance(a, b string) int {
+func editDistance(a, b string) int {
 	d := make([][]int, len(a)+1)
 	for i := range d {
 		d[i] = make([]int, len(b)+1)

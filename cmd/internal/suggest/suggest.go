@@ -72,10 +72,10 @@ func (s Synonyms) guess(parent *cobra.Command, words []string) []*cobra.Command 
 		found = s.byPair(parent, a, b)
 	}
 	if found == nil {
-		found = nested(parent, first)
+		found = findNested(parent, first)
 	}
 	if found == nil {
-		found = misspelt(parent, first)
+		found = findMisspelt(parent, first)
 	}
 	if found == nil && len(rest) > 0 { // an extra word, as in "cluster status"
 		return children(parent, func(name string) bool { return name == rest[0] && !isDestructive(name) })
@@ -132,14 +132,14 @@ func (s Synonyms) byPhrase(parent *cobra.Command, typed string) (found []*cobra.
 }
 
 // findNested finds a subcommand that was typed without its parent.
-func nested(parent *cobra.Command, word string) (found []*cobra.Command) {
+func findNested(parent *cobra.Command, word string) (found []*cobra.Command) {
 	for _, group := range parent.Commands() {
 		found = append(found, children(group, func(name string) bool { return name == word })...)
 	}
 	return found
 }
 
-func misspelt(parent *cobra.Command, word string) []*cobra.Command {
+func findMisspelt(parent *cobra.Command, word string) []*cobra.Command {
 	var names []string
 	for _, c := range parent.Commands() {
 		names = append(names, c.Name())
