@@ -33,7 +33,7 @@ func NewReader(source io.Reader) *Reader { return &Reader{source: source} }
 
 // detectEncoding initialises r.in and checks for a byte-order mark. It waits for a second byte only if the first could
 // start one.
-func (r *Reader) begin() {
+func (r *Reader) detectEncoding() {
 	if r.in != nil {
 		return
 	}
@@ -51,7 +51,7 @@ func (r *Reader) Line() (string, error) {
 		r.unread = r.unread[1:]
 		return line, nil
 	}
-	r.begin()
+	r.detectEncoding()
 	var line []byte
 	for {
 		part, err := r.in.ReadSlice('\n')
@@ -85,7 +85,7 @@ func (r *Reader) Unread(lines []string) {
 // All reads the remaining text. Text longer than MaxBytes is truncated, but remains long enough to fail the caller's
 // length check.
 func (r *Reader) All() (string, error) {
-	r.begin()
+	r.detectEncoding()
 	data, err := io.ReadAll(io.LimitReader(r.in, MaxBytes))
 	text := strings.Join(append(r.unread, string(data)), "\n")
 	r.unread = nil
@@ -121,7 +121,7 @@ func (r *Reader) Pending(within time.Duration) bool {
 
 // Discard drops input until none arrives within the timeout.
 func (r *Reader) Discard(within time.Duration) {
-	r.begin()
+	r.detectEncoding()
 	for r.unread = nil; r.Pending(within); {
 		if _, err := r.in.Peek(1); err != nil {
 			return
