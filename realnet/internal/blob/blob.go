@@ -29,11 +29,11 @@ import (
 )
 
 var (
-	// ErrDamaged says that a copy on the disk differs from its file, or that the disk cannot read it.
+	// ErrDamaged means that a stored copy differs from the original file, or that the disk can't read it.
 	ErrDamaged = errors.New("the copy is damaged")
-	// ErrWrong says that the bytes that were offered for a file have another size or hash.
+	// ErrWrong means that the data received for a file has the wrong size or hash.
 	ErrWrong = errors.New("the bytes are not those of the file")
-	// ErrDiscarded says that a draft cannot be kept any more.
+	// ErrDiscarded means that Keep was called on a draft that has already been kept or discarded.
 	ErrDiscarded = errors.New("the draft was kept or discarded before")
 )
 
@@ -44,35 +44,41 @@ const (
 	shards        = 256
 )
 
-// Store is a directory of copies. Any goroutine may use it. One process may change the directory, while others read it.
+// Store is a directory of attachment copies. It is safe for concurrent use. Only one process may modify the directory,
+// but others may read it at the same time.
 type Store struct {
-	// Yield is called after each mebibyte that is written or checked, and may wait. Set it before the first use; nil:
-	// nothing waits.
+	// Yield, if not nil, is called after each mebibyte that is written or verified, and may block to throttle the work.
+	// Set it before the first use.
 	Yield func(context.Context)
 
-	// IO times all disk operations, and Reads only those that read. A frozen file system can still be read.
+	// IO measures the duration of all disk operations, and Reads that of reads alone. They are separate because a
+	// frozen file system can still be read.
 	IO, Reads Monitor
 
-	disk     disk.Disk
-	dir      string
-	prefix   string // of this Store's drafts; others are left from an earlier process
+	disk disk.Disk
+	dir  string
+	// draftPrefix starts the names of this Store's temporary files. Files with other names were left by an earlier
+	// process.
+	prefix   string
 	drafts   atomic.Uint64
-	made     sync.Map // directories that are known to be durable
-	stuck    sync.Map // the paths of drafts whose removal has failed
-	unsynced sync.Map // directories whose sync after a removal has failed
+	made     sync.Map // set of directories whose creation has been synced
+	stuck    sync.Map // set of paths of temporary files whose removal failed
+	unsynced sync.Map // set of directories whose sync failed after a removal
 	sums     sumCache
 
-	mu       disk.Mutex                // held while the name of a copy changes, and for what follows
-	heldBack map[chat.FileKey]struct{} // removals that wait for the end of all holds, or have failed
-	held     atomic.Int64              // how many those are. It is read without mu, which is held while the disk works
-	retrying atomic.Int64              // running calls of RemoveHeldBack
+	mu disk.Mutex // held while a copy is renamed or removed; also guards pendingRemovals
+	// pendingRemovals contains the files whose removal has failed or is deferred until all holds are released.
+	heldBack map[chat.FileKey]struct{}
+	// pendingRemovalCount is len(pendingRemovals). It can be read without mu, which is held during disk I/O.
+	held     atomic.Int64
+	retrying atomic.Int64 // number of RemoveHeldBack calls in progress
 }
 
-// Open makes a Store of dir, and changes nothing there. The directory is made with the first copy, and may be a link to
-// another disk.
+// Open returns a Store for dir without changing anything there. The directory is created when the first copy is stored,
+// and may be a symbolic link to another disk.
 func Open(dir string) (*Store, error) { return OpenOn(disk.System{}, dir) }
 
-// OpenOn is Open on a server's disk.
+// OpenOn is like Open, but accesses files through d.
 func OpenOn(d disk.Disk, dir string) (*Store, error) {
 	if info, err := d.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
@@ -81,14 +87,14 @@ func OpenOn(d disk.Disk, dir string) (*Store, error) {
 		heldBack: map[chat.FileKey]struct{}{}}, nil
 }
 
-// Path is where the copy of a file is, if there is one.
+// Path returns the path at which a file's copy is stored. The copy need not exist.
 func (s *Store) Path(key chat.FileKey) string {
 	return filepath.Join(s.dir, shardName(uint64(key.ID)), key.String())
 }
 
 func shardName(id uint64) string { return fmt.Sprintf("%02x", id%shards) }
 
-// makeDir makes a directory of the store and its parents, durably.
+// makeDir creates a directory in the store, including missing parents, and syncs their directory entries.
 func (s *Store) makeDir(dir string) error {
 	if err := s.Mounted(); err != nil {
 		return err
@@ -100,7 +106,7 @@ func (s *Store) makeDir(dir string) error {
 		if err := s.makeDir(filepath.Dir(dir)); err != nil {
 			return err
 		}
-	} else if !s.exists(dir) { // an operator has removed the link
+	} else if !s.exists(dir) { // an operator has removed the symbolic link to the other disk
 		s.Unmark()
 	}
 	if err := s.timed(func() error { return s.disk.Mkdir(dir) }); err == nil {
@@ -120,22 +126,22 @@ func (s *Store) exists(path string) bool {
 	return err == nil
 }
 
-// Copy is what List finds of one file.
+// Copy describes a stored copy that List has found.
 type Copy struct {
 	Key     chat.FileKey
 	Size    int64
-	Damaged bool // it was set aside, and there is no good one
+	Damaged bool // true if only a quarantined corrupt copy exists
 }
 
-// List finds all copies, without reading them. It skips what has another name. After an error it gives
-// those that it could find.
+// List returns all copies without reading their contents, and ignores files with unexpected names. After an error, it
+// also returns the copies that it did find.
 func (s *Store) List() ([]Copy, error) { return s.list(context.Background(), false) }
 
-// Recover is List for the process that changes the directory, at its start or later. It removes the drafts of other
-// processes, and previews without a copy. It also makes the names durable that it finds: a process may have been killed
-// between a rename and its sync.
+// Recover is like List, but also cleans up after a crash. Only the process that modifies the directory may call it, at
+// startup or later. It removes other processes' temporary files and orphaned previews. It also syncs the directories
+// that contain copies, because a process may have been killed between a rename and its sync.
 func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
-	drafts, _ := s.disk.Names(filepath.Join(s.dir, tempName)) // else the next call finds them
+	drafts, _ := s.disk.Names(filepath.Join(s.dir, tempName)) // after an error, the next call tries again
 	for _, name := range drafts {
 		if !strings.HasPrefix(name, s.prefix) {
 			s.removeDraft(filepath.Join(s.dir, tempName, name))
@@ -173,7 +179,7 @@ func (s *Store) list(ctx context.Context, withSync bool) (all []Copy, failed err
 }
 
 func (s *Store) listShard(dir string, shard uint64) (found []Copy, err error) {
-	entries, err := s.disk.Names(dir) // sorted, so a damaged copy follows the good one
+	entries, err := s.disk.Names(dir) // sorted, so a corrupt copy follows the intact one
 	for _, entry := range entries {
 		name, damaged := strings.CutSuffix(entry, damagedSuffix)
 		key, ok := chat.ParseFileKey(name)
@@ -191,7 +197,7 @@ func (s *Store) listShard(dir string, shard uint64) (found []Copy, err error) {
 	return found, err
 }
 
-// NoSpace reports whether err says that the disk is full, or the user's quota on it.
+// NoSpace reports whether err indicates a full disk or an exceeded disk quota.
 func NoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

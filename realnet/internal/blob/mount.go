@@ -9,21 +9,24 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// The mount point of a disk that is not mounted looks like a directory without copies. So a directory on another disk
-// gets a mark, and a note beside it says that the mark must be there.
+// The mount point of an unmounted disk looks like a directory that has lost all its copies. To tell the two apart, a
+// store on another disk contains a marker file, and a note file next to the store's directory records that the marker
+// must exist.
 
 const markName = "mounted"
 
-// ErrAway says that the directory is on a disk that is not there.
+// ErrAway means that the disk that holds the store's directory is not mounted.
 var ErrAway = errors.New("the disk for files is not mounted")
 
-// NotePath is where the note is. An operator deletes it to go on with an empty disk.
+// NotePath returns the path of the note file, which records that the store is on another disk. An operator deletes the
+// file to continue with an empty disk.
 func (s *Store) NotePath() string { return s.dir + "-disk" }
 
-// Mounted fails with ErrAway if the directory is a link that leads nowhere, or lacks its mark.
+// Mounted returns ErrAway if the store's directory is a dangling symbolic link or its required marker file is missing.
 func (s *Store) Mounted() error {
 	defer s.BeginRead()()
-	if _, err := s.disk.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) { // there is no link and no mount point
+	// Neither a symbolic link nor a mount point exists.
+	if _, err := s.disk.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	_, err := s.disk.Stat(s.dir)
@@ -31,12 +34,12 @@ func (s *Store) Mounted() error {
 		_, err = s.disk.Stat(filepath.Join(s.dir, markName))
 	}
 	if err != nil {
-		return fmt.Errorf("%w (%v)", ErrAway, err) // it must not pass for a copy that does not exist
+		return fmt.Errorf("%w (%v)", ErrAway, err) // not wrapped, or fs.ErrNotExist would suggest a missing copy
 	}
 	return nil
 }
 
-// Mark records that the directory is on another disk. The mark is durable before the note.
+// Mark records that the directory is on another disk. It makes the marker file durable before it writes the note file.
 func (s *Store) Mark() error {
 	if s.exists(s.NotePath()) {
 		return nil
@@ -48,9 +51,9 @@ func (s *Store) Mark() error {
 		[]byte("The files are on another disk. The server uses it only while files/"+markName+" exists.\n"))
 }
 
-// Unmark undoes Mark, for a directory that has come back from another disk.
+// Unmark reverses Mark, for a directory that is no longer on another disk.
 func (s *Store) Unmark() {
 	if s.exists(s.NotePath()) && s.disk.Remove(s.NotePath()) == nil && s.syncDir(filepath.Dir(s.dir)) == nil {
-		_ = s.disk.Remove(filepath.Join(s.dir, markName)) // it means nothing without the note
+		_ = s.disk.Remove(filepath.Join(s.dir, markName)) // a leftover marker is ignored without the note file
 	}
 }

@@ -13,14 +13,14 @@ import (
 	"parley/internal/disk"
 )
 
-// A preview can be made again, so it is not synced. It ends with its own SHA-256, which shows what a
-// crash or the disk has changed.
+// Previews can be regenerated, so they are not synced. Each preview file ends with the SHA-256 of its data, to detect
+// corruption caused by a crash or by the disk.
 
 func (s *Store) previewPath(key chat.FileKey, kind string) string {
 	return filepath.Join(s.dir, previewsName, shardName(uint64(key.ID)), key.String()+"."+kind)
 }
 
-// Preview gives what KeepPreview has kept. It fails with fs.ErrNotExist also if that is damaged.
+// Preview returns the data that KeepPreview stored. It returns fs.ErrNotExist if the preview is missing or corrupt.
 func (s *Store) Preview(key chat.FileKey, kind string) ([]byte, error) {
 	defer s.BeginRead()()
 	all, err := disk.ReadFile(s.disk, s.previewPath(key, kind))
@@ -34,7 +34,8 @@ func (s *Store) Preview(key chat.FileKey, kind string) ([]byte, error) {
 	return data, nil
 }
 
-// KeepPreview keeps data until the file is removed. kind has only letters and digits, and never comes from a client.
+// KeepPreview stores a preview, which lasts until the file is removed. kind becomes part of the path, so it must
+// contain only letters and digits and must never come from a client.
 func (s *Store) KeepPreview(key chat.FileKey, kind string, data []byte) error {
 	path := s.previewPath(key, kind)
 	if err := s.makeDir(filepath.Dir(path)); err != nil {
@@ -52,7 +53,7 @@ func (s *Store) KeepPreview(key chat.FileKey, kind string, data []byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, err := s.disk.Stat(s.Path(key)); err != nil { // it was removed meanwhile
+	if _, err := s.disk.Stat(s.Path(key)); err != nil { // the copy was removed in the meantime
 		return err
 	}
 	return s.disk.Rename(d.path, path)
@@ -60,7 +61,7 @@ func (s *Store) KeepPreview(key chat.FileKey, kind string, data []byte) error {
 
 func (s *Store) removePreviews(key chat.FileKey) error {
 	dir, prefix := filepath.Split(s.previewPath(key, ""))
-	names, err := s.disk.Names(dir) // mostly there are none
+	names, err := s.disk.Names(dir) // the directory usually doesn't exist
 	err = ignoreMissing(err)
 	for _, name := range names {
 		if strings.HasPrefix(name, prefix) {
@@ -70,8 +71,9 @@ func (s *Store) removePreviews(key chat.FileKey) error {
 	return err
 }
 
-// removeStrayPreviews removes the previews of a file that has no copy here. The replica asks only for the removal of
-// copies that it knows, so these would outlast their file. If this fails, the next start tries again.
+// removeStrayPreviews removes a file's previews if the store has no copy of the file. The replica requests the removal
+// only of copies that it knows about, so such previews would otherwise outlive their file. A failure is retried at the
+// next start.
 func (s *Store) removeStrayPreviews(key chat.FileKey) {
 	defer s.IO.Begin()()
 	s.mu.Lock()
@@ -81,7 +83,8 @@ func (s *Store) removeStrayPreviews(key chat.FileKey) {
 	}
 }
 
-// removeAllStrayPreviews does so for all files. A power cut can also bring back a preview that was removed.
+// removeAllStrayPreviews calls removeStrayPreviews for every file that has a preview. This also covers removed previews
+// that reappear after a power failure.
 func (s *Store) removeAllStrayPreviews(ctx context.Context) {
 	for shard := uint64(0); shard < shards && ctx.Err() == nil; shard++ {
 		names, _ := s.disk.Names(filepath.Join(s.dir, previewsName, shardName(shard)))

@@ -17,22 +17,22 @@ import (
 	"parley/internal/disk"
 )
 
-// A file's SHA-256 proves nothing about a part of it, and a disk may change a copy at any time. So whoever hashes a
-// whole file also takes a checksum of each block. These stay in memory, and each block that is read later is compared
-// with its checksum.
+// A file's SHA-256 can't verify a partial read, and a disk can corrupt a copy at any time. Whenever a whole file is
+// hashed, a checksum of each block is therefore computed too. These checksums are cached in memory, and every block
+// that is read later is verified against them.
 const blockSize = 64 << 10
 
 var seed = maphash.MakeSeed()
 
-// Reader reads a copy. Where the copy differs from the file, it fails with ErrDamaged. ReadAt may be called
-// concurrently.
+// Reader reads a stored copy and returns ErrDamaged for any part that differs from the original file. ReadAt may be
+// called concurrently.
 type Reader struct {
 	*io.SectionReader
 	file namedFile
 }
 
-// Open opens the copy of a file. It hashes all of it, unless it was written or hashed lately. It fails with
-// fs.ErrNotExist or ErrDamaged.
+// Open opens the copy of a file. It first hashes the whole copy, unless the block checksums are cached from a recent
+// write or read. It returns fs.ErrNotExist if the copy is missing and ErrDamaged if it is corrupt.
 func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 	f, err := s.openFile(s.Path(key))
 	if err != nil {
@@ -55,7 +55,7 @@ func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 		f}, nil
 }
 
-// OpenUnlessStalled is Open that fails with ErrStalled when m, which may be nil, detects a stall.
+// OpenUnlessStalled is like Open, but returns ErrStalled if m detects a disk stall. m may be nil.
 func (s *Store) OpenUnlessStalled(m *Monitor, key chat.FileKey, size int64) (*Reader, error) {
 	return Await(m, func() (*Reader, error) { return s.Open(key, size) }, func(r *Reader) { _ = r.Close() })
 }
@@ -85,7 +85,7 @@ func checkSize(f namedFile, size int64) error {
 	return asDamage(err)
 }
 
-// asDamage marks the errors with which a disk or a file system says that it has lost something.
+// wrapCorruption wraps err in ErrDamaged if it is an error with which a disk or file system reports data loss.
 func asDamage(err error) error {
 	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -93,7 +93,7 @@ func asDamage(err error) error {
 	return err
 }
 
-// checked reads whole blocks, and compares them with their checksums.
+// verifyingReader is an io.ReaderAt that reads whole blocks and verifies their checksums.
 type checked struct {
 	store  *Store
 	file   namedFile
@@ -101,11 +101,11 @@ type checked struct {
 	blocks []uint64
 
 	mu       disk.Mutex
-	buffer   []byte // for reads of less than a block
-	buffered int64  // where the block in buffer begins; -1: there is none
+	buffer   []byte // holds one block, for reads of partial blocks
+	buffered int64  // file offset of the block in buffer, or -1
 }
 
-// ReadAt is only asked for bytes within the file.
+// ReadAt implements io.ReaderAt. The requested range must lie within the file.
 func (c *checked) ReadAt(b []byte, at int64) (n int, err error) {
 	for n < len(b) {
 		rest := b[n:]
@@ -161,13 +161,13 @@ func (c *checked) readBlocks(b []byte, at int64) error {
 	return nil
 }
 
-// hashCopy gives the checksums of the blocks of a copy that is right.
+// hashCopy verifies a copy's size and SHA-256, and returns its block checksums.
 func (s *Store) hashCopy(ctx context.Context, f namedFile, key chat.FileKey, size int64,
 	yield func(context.Context)) ([]uint64, error) {
 	if err := checkSize(f, size); err != nil {
 		return nil, err
 	}
-	r := timedReader{s, io.NewSectionReader(f, 0, size+1)} // digest wants to see the end
+	r := timedReader{s, io.NewSectionReader(f, 0, size+1)} // one extra byte, because hashStream must read until EOF
 	sum, blocks, err := digest(ctx, size, r, yield, func([]byte) error { return nil })
 	if errors.Is(err, ErrWrong) || (err == nil && sum != key.Sum) {
 		return nil, fmt.Errorf("%s: %w: its SHA-256 is not the one in its name", f.Name(), ErrDamaged)
@@ -175,7 +175,8 @@ func (s *Store) hashCopy(ctx context.Context, f namedFile, key chat.FileKey, siz
 	return blocks, asDamage(err)
 }
 
-// Verify hashes a copy again, and changes nothing. It fails with fs.ErrNotExist or ErrDamaged.
+// Verify rehashes a copy without changing anything. It returns fs.ErrNotExist if the copy is missing and ErrDamaged if
+// it is corrupt.
 func (s *Store) Verify(ctx context.Context, key chat.FileKey, size int64) error {
 	return s.verify(ctx, s.Path(key), key, size)
 }
@@ -191,9 +192,9 @@ func (s *Store) verify(ctx context.Context, path string, key chat.FileKey, size 
 	return err
 }
 
-// Check is Verify that also sets a damaged copy aside, durably. If there is only one that was set aside, it hashes
-// that, and brings it back if it is right: a disk may have failed only for a while. Who checks a copy wants it, so a
-// removal that was held back is dropped.
+// Check is like Verify, but also quarantines a corrupt copy by renaming it and syncing the directory. If only a
+// quarantined copy exists, Check hashes that one and restores it if it is intact, because the disk failure may have
+// been temporary. Checking a copy implies that it is still needed, so any pending removal is cancelled.
 func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	path := s.Path(key)
 	s.mu.Lock()
@@ -215,7 +216,7 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	now, _ := s.disk.Stat(path)
 	replaced := now != nil && !os.SameFile(before, now)
 	if !replaced {
-		// if it stays, readers still refuse it
+		// If the rename fails, readers still reject the corrupt copy.
 		_ = s.timed(func() error { return s.disk.Rename(path, path+damagedSuffix) })
 		s.sums.forget(key)
 	}
@@ -223,7 +224,7 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	if replaced {
 		return s.Check(ctx, key, size)
 	}
-	_ = s.syncDir(filepath.Dir(path)) // the same
+	_ = s.syncDir(filepath.Dir(path)) // as above, a failure is harmless
 	return err
 }
 
@@ -251,13 +252,13 @@ func (s *Store) bringBack(ctx context.Context, key chat.FileKey, size int64) err
 	return s.syncDir(filepath.Dir(path))
 }
 
-// sumCache keeps the checksums of the blocks of the files that were used last.
+// checksumCache is an LRU cache of the block checksums of files.
 type sumCache struct {
 	mu      sync.Mutex
 	byKey   map[chat.FileKey]*list.Element
-	order   list.List // of *cachedSums, the latest first
+	order   list.List // *checksumEntry values, most recently used first
 	bytes   int
-	hashing map[chat.FileKey]chan struct{} // closed when that has ended
+	hashing map[chat.FileKey]chan struct{} // files being hashed; the channel is closed on completion
 }
 
 type cachedSums struct {
@@ -265,12 +266,13 @@ type cachedSums struct {
 	blocks []uint64
 }
 
-// cacheBytes is enough for 30 GiB of large files, or 15,000 small ones.
+// checksumCacheBytes is the capacity of a checksumCache. It covers 30 GiB of large files, or 15,000 small files.
 const cacheBytes = 4 << 20
 
 func (e *cachedSums) bytes() int { return 256 + 8*cap(e.blocks) }
 
-// get calls hash if it lacks the checksums. Of those who ask for one file, one hashes at a time.
+// get returns a file's block checksums, calling hash on a cache miss. Concurrent calls for the same file wait for each
+// other, so only one of them hashes at a time.
 func (c *sumCache) get(key chat.FileKey, hash func() ([]uint64, error)) ([]uint64, error) {
 	c.mu.Lock()
 	for c.hashing[key] != nil {

@@ -10,10 +10,10 @@ import (
 	"parley/realnet/internal/filelock"
 )
 
-// Hold keeps any process from removing copies, until release is called or this process ends. So a backup finds the
-// files that its snapshot names. A hold is a shared lock on the directory.
+// Hold prevents every process from removing copies until release is called or this process exits. A backup uses it to
+// keep the files that its snapshot refers to. A hold is a shared lock on the store's directory.
 func (s *Store) Hold() (release func(), err error) {
-	if !s.exists(s.dir) && s.makeDir(s.dir) != nil { // then nobody can put a copy there either
+	if !s.exists(s.dir) && s.makeDir(s.dir) != nil { // without a directory, there are no copies to protect
 		return func() {}, nil
 	}
 	lock, err := filelock.ShareDir(s.dir)
@@ -23,8 +23,9 @@ func (s *Store) Hold() (release func(), err error) {
 	return func() { _ = lock.Close() }, nil
 }
 
-// Remove removes the copy of a file, good or damaged, and its previews. That there is none is no error. During a hold
-// it leaves that to RemoveHeldBack; if the process ends before, the copy stays.
+// Remove removes a file's copy, whether intact or quarantined, and its previews. A missing copy is not an error. During
+// a Hold, the removal is deferred to RemoveHeldBack. Deferred removals are not persisted, so the copy stays if the
+// process exits first.
 func (s *Store) Remove(key chat.FileKey) error {
 	s.mu.Lock()
 	s.heldBack[key] = struct{}{}
@@ -34,7 +35,8 @@ func (s *Store) Remove(key chat.FileKey) error {
 	return err
 }
 
-// removeDurably also syncs after a failure, because the copy itself may be gone.
+// removeDurably removes a copy and syncs its directory, unless a Hold is active. It syncs even if the removal returns
+// an error, because the copy itself may have been removed.
 func (s *Store) removeDurably(key chat.FileKey) (tried bool, err error) {
 	if tried, err = s.removeUnlessHeld(key); tried {
 		err = errors.Join(err, s.syncRemovals(filepath.Dir(s.Path(key))))
@@ -42,7 +44,8 @@ func (s *Store) removeDurably(key chat.FileKey) (tried bool, err error) {
 	return tried, err
 }
 
-// syncRemovals remembers a failure, because a power cut could bring an erased file back.
+// syncRemovals syncs dir after a removal. It records a failure for a retry, because a power failure could otherwise
+// bring back an erased file.
 func (s *Store) syncRemovals(dir string) error {
 	s.unsynced.Delete(dir)
 	err := ignoreMissing(s.syncDir(dir))
@@ -52,7 +55,7 @@ func (s *Store) syncRemovals(dir string) error {
 	return err
 }
 
-// HeldBack is how many removals a hold has delayed, or have failed.
+// HeldBack returns the number of removals that have failed or that a Hold has deferred.
 func (s *Store) HeldBack() int {
 	n := int(s.held.Load())
 	for range s.stuck.Range {
@@ -61,17 +64,18 @@ func (s *Store) HeldBack() int {
 	for range s.unsynced.Range {
 		n++
 	}
-	return max(n, int(s.retrying.Load())) // a retry takes its removal off the lists before the sync
+	// Count running retries too, because a retry takes its removal off the lists before the sync.
+	return max(n, int(s.retrying.Load()))
 }
 
-// unhold takes a file off the removals that wait. The caller holds s.mu.
+// cancelRemoval takes a file off the set of pending removals. The caller must hold s.mu.
 func (s *Store) unhold(key chat.FileKey) {
 	delete(s.heldBack, key)
 	s.held.Store(int64(len(s.heldBack)))
 }
 
-// RemoveHeldBack does one removal that a hold has delayed or that has failed, and reports whether it could. It also
-// retries the removal of drafts, and failed syncs.
+// RemoveHeldBack attempts one deferred or failed removal, and reports whether it succeeded. It also retries failed
+// removals of temporary files and failed directory syncs.
 func (s *Store) RemoveHeldBack() bool {
 	if s.HeldBack() == 0 {
 		return false
@@ -100,7 +104,8 @@ func (s *Store) RemoveHeldBack() bool {
 	return tried && err == nil
 }
 
-// removeDraft remembers a failure, because the draft may contain a file that is erased later.
+// removeDraft removes a temporary file. It records a failure for a retry, because the file may contain an attachment
+// that has to be erased later.
 func (s *Store) removeDraft(path string) {
 	if ignoreMissing(s.timed(func() error { return s.disk.Remove(path) })) == nil {
 		s.stuck.Delete(path)
@@ -112,16 +117,17 @@ func (s *Store) removeDraft(path string) {
 func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
 	defer s.IO.Begin()()
 	if f, err := s.disk.Open(s.Path(key), os.O_RDONLY); err == nil {
-		defer f.Close() // freeing a large file takes long, and so happens outside the locks
+		// Freeing a large file's blocks is slow. Keeping the file open postpones that until the locks are released.
+		defer f.Close()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, wanted := s.heldBack[key]; !wanted { // a new copy has come
+	if _, wanted := s.heldBack[key]; !wanted { // a new copy has been stored meanwhile
 		return true, nil
 	}
 	if lock, err := filelock.OpenDir(s.dir); err == nil {
 		defer lock.Close()
-		if free, err := lock.TryLock(); err == nil && !free { // where there are no locks, there are no holds
+		if free, err := lock.TryLock(); err == nil && !free { // a system without file locks has no holds
 			return false, nil
 		}
 	}

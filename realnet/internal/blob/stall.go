@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// ErrStalled says that the caller stopped waiting for a disk that does not respond.
+// ErrStalled means that the caller stopped waiting for an unresponsive disk.
 var ErrStalled = errors.New("this server's disk for files does not respond")
 
 const (
-	// One disk operation may take minStall, which is longer than the slowest supported fsync. After a slow operation
-	// has completed, the limit is twice its duration for slowFor, so that a disk that is always slow remains usable.
+	// A disk operation counts as stalled after minStall, which is longer than the slowest supported fsync. For
+	// slowPeriod after a slow operation completes, the limit is twice that operation's duration, up to maxStall, so
+	// that a disk that is always slow remains usable.
 	minStall = 7 * time.Second
 	maxStall = 30 * time.Second
 	slowFor  = time.Minute
@@ -22,7 +23,7 @@ const (
 // The zero value is ready to use.
 type Monitor struct {
 	mu      sync.Mutex
-	overdue int           // operations that are still running after their limit
+	overdue int           // number of running operations that have exceeded their limit
 	stalled chan struct{} // closed while overdue > 0
 	slowest time.Duration
 	slowAt  time.Time
@@ -57,7 +58,7 @@ func (m *Monitor) countOverdue(change int) {
 	}
 }
 
-// signal requires m.mu.
+// stalledChan returns the channel that is closed while the disk is stalled. The caller must hold m.mu.
 func (m *Monitor) signal() chan struct{} {
 	if m.stalled == nil {
 		m.stalled = make(chan struct{})
@@ -100,7 +101,7 @@ func Await[T any](m *Monitor, work func() (T, error), discard func(T)) (none T, 
 	if m == nil {
 		return work()
 	}
-	if m.Stalled() { // which bounds the number of blocked threads
+	if m.Stalled() { // failing early bounds the number of blocked threads
 		return none, ErrStalled
 	}
 	var result T
@@ -138,7 +139,8 @@ func (m *Monitor) Run(work func()) (done <-chan struct{}) {
 	return returned
 }
 
-// BeginRead is Monitor.Begin for an operation that only reads.
+// BeginRead starts timing a read-only operation on both of the store's monitors. Call end when the operation has
+// returned.
 func (s *Store) BeginRead() (end func()) {
 	endRead := s.Reads.Begin()
 	endAny := s.IO.Begin()

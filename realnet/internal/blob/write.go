@@ -18,12 +18,12 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// step is how many bytes are written before the disk is told to take them. At most two steps are not on the disk, so
-// the last sync is short, and no sync of the database waits behind a whole file.
+// writebackChunk is the number of bytes written between requests for writeback. At most two chunks are dirty at a time,
+// which keeps the final sync short and stops database syncs from queueing behind a whole file.
 const step = 1 << 20
 
-// Put makes what r gives the copy of a file, durably. It fails with ErrWrong if that is not the file, and then leaves
-// nothing behind.
+// Put durably stores the data from r as the copy of a file. If the size or hash doesn't match, it returns ErrWrong and
+// leaves nothing on disk.
 func (s *Store) Put(ctx context.Context, key chat.FileKey, size int64, r io.Reader) error {
 	d, err := s.Receive(ctx, size, r)
 	if err != nil {
@@ -33,7 +33,8 @@ func (s *Store) Put(ctx context.Context, key chat.FileKey, size int64, r io.Read
 	return d.Keep(key)
 }
 
-// Draft is bytes that are synced, and are no file's copy yet. Its maker calls Discard, also after Keep.
+// Draft is a synced temporary file that has not yet become the copy of a file. Its creator must call Discard, even
+// after Keep.
 type Draft struct {
 	Sum [sha256.Size]byte
 
@@ -42,11 +43,11 @@ type Draft struct {
 
 	mu   disk.Mutex
 	file disk.File
-	path string // empty: it was kept or discarded
+	path string // empty once the draft has been kept or discarded
 }
 
-// Receive writes and syncs what r gives. It fails with ErrWrong unless r ends after size bytes. An error of r is
-// returned as it is.
+// Receive writes the data from r to a new Draft and syncs it. It returns ErrWrong unless r contains exactly size bytes.
+// Errors from r are returned unwrapped.
 func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*Draft, error) {
 	d, err := s.newDraft()
 	if err != nil {
@@ -88,10 +89,10 @@ func (s *Store) newDraft() (*Draft, error) {
 	return &Draft{store: s, file: f, path: path}, nil
 }
 
-// ReadAt reads the draft until it is discarded.
+// ReadAt reads the draft's data. It is valid until Discard is called.
 func (d *Draft) ReadAt(b []byte, at int64) (int, error) { return d.file.ReadAt(b, at) }
 
-// Keep makes the draft the copy of a file, durably.
+// Keep durably renames the draft to become the copy of the file with the given key.
 func (d *Draft) Keep(key chat.FileKey) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -115,7 +116,7 @@ func (d *Draft) Keep(key chat.FileKey) error {
 	if err == nil {
 		d.path = ""
 		s.unhold(key)
-		_ = s.disk.Remove(path + damagedSuffix) // mostly there is none
+		_ = s.disk.Remove(path + damagedSuffix) // there is usually no quarantined copy
 	}
 	end()
 	s.mu.Unlock()
@@ -124,8 +125,9 @@ func (d *Draft) Keep(key chat.FileKey) error {
 	}
 	s.sums.put(key, d.blocks)
 	err = s.syncDir(filepath.Dir(path))
-	if err != nil && isNew { // the caller does not know of this copy, so it would never ask for its removal
-		_ = s.Remove(key) // else RemoveHeldBack does it
+	// The caller won't learn that this copy exists, so it would never request its removal.
+	if err != nil && isNew {
+		_ = s.Remove(key) // RemoveHeldBack retries after a failure
 	}
 	return err
 }
@@ -139,16 +141,17 @@ func (d *Draft) Discard() {
 		d.store.removeDraft(d.path)
 	}
 	d.path = ""
-	_ = d.file.Close() // it is synced, or not wanted
+	_ = d.file.Close() // the data is either synced or no longer needed
 }
 
-// piece is what is read and written at once. Invariant: blockSize divides it, and it divides step.
+// ioBuffer is the unit of reading and writing. Its size must be a multiple of blockSize and a divisor of
+// writebackChunk.
 type piece [4 * blockSize]byte
 
 var pieces = sync.Pool{New: func() any { return new(piece) }}
 
-// digest reads all of r, which must have size bytes, and gives their hash and the checksums of their
-// blocks. take sees each piece.
+// hashStream reads r, which must contain exactly size bytes, and returns the data's SHA-256 and block checksums. It
+// passes each buffer of data to take.
 func digest(ctx context.Context, size int64, r io.Reader, yield func(context.Context),
 	take func([]byte) error) (sum [sha256.Size]byte, blocks []uint64, err error) {
 	buffer := pieces.Get().(*piece)
@@ -185,8 +188,8 @@ func digest(ctx context.Context, size int64, r io.Reader, yield func(context.Con
 	return sum, blocks, nil
 }
 
-// fill is io.ReadFull, but keeps a reader that ends apart from one that fails with io.ErrUnexpectedEOF, as a cut
-// connection does.
+// readFull is like io.ReadFull, but returns io.EOF after a partial read. That distinguishes a short stream from a
+// reader that itself fails with io.ErrUnexpectedEOF, such as a broken connection.
 func fill(r io.Reader, b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var more int

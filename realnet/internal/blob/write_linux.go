@@ -9,8 +9,8 @@ import (
 	"parley/internal/disk"
 )
 
-// writeBack has the disk begin with the step that ends at end, and waits for the one before. Unlike a
-// sync, it commits no journal.
+// writeBack starts writeback of the chunk that ends at offset end, and waits for the previous chunk. Unlike a sync, it
+// doesn't commit the file system's journal.
 func writeBack(file disk.File, end int64) error {
 	f, ok := file.(*os.File)
 	if !ok {
@@ -23,10 +23,10 @@ func writeBack(file disk.File, end int64) error {
 	if errors.Is(err, errors.ErrUnsupported) || err == unix.EINVAL || err == unix.EPERM || err == unix.EINTR {
 		return f.Sync()
 	}
-	return os.NewSyscallError("sync_file_range", err) // the last sync would not report it again
+	return os.NewSyscallError("sync_file_range", err) // the final sync would not report this error again
 }
 
-// dropCache makes the next read of a synced file come from the disk.
+// dropCache evicts a synced file from the page cache, so that the next read comes from the disk.
 func dropCache(file disk.File) {
 	if f, ok := file.(*os.File); ok {
 		_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)

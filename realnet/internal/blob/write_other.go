@@ -4,7 +4,7 @@ package blob
 
 import "parley/internal/disk"
 
-// writeBack syncs after some steps: this system has nothing cheaper.
+// writeBack syncs the file after every eighth chunk, because this system has no cheaper way to start writeback.
 func writeBack(f disk.File, end int64) error {
 	if end%(8*step) != 0 {
 		return nil
@@ -12,5 +12,5 @@ func writeBack(f disk.File, end int64) error {
 	return f.Sync()
 }
 
-// dropCache does nothing here.
+// dropCache does nothing on this system.
 func dropCache(disk.File) {}
