@@ -23,7 +23,7 @@ import (
 	"parley/realnet/internal/buildinfo"
 )
 
-// NewKey draws a key for an account or a certificate, as PEM.
+// NewKey generates a PEM-encoded private key for an ACME account or a certificate.
 func NewKey() string {
 	key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
 	der, _ := x509.MarshalPKCS8PrivateKey(key)
@@ -42,7 +42,7 @@ func parseKey(text string) (crypto.Signer, error) {
 	)
 }
 
-// refusal is a failure that asking again soon would not mend. It says what to do.
+// permanentError is a failure that a prompt retry won't fix. Its text tells the operator what to do.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
@@ -66,7 +66,8 @@ func newClient(d *chat.Domain) (*acme.Client, error) {
 	}, nil
 }
 
-// retrySoon repeats a request after a stale nonce or a hiccup. Longer pauses are the cluster's to keep.
+// retryBackoff returns the ACME client's delay before retrying a request after a stale nonce or a transient error, or 0
+// to give up. Longer delays are left to the cluster's replicated backoff.
 func retrySoon(tries int, _ *http.Request, answer *http.Response) time.Duration {
 	if tries > 5 || answer.StatusCode == http.StatusTooManyRequests || answer.Header.Get("Retry-After") != "" {
 		return 0
@@ -74,7 +75,7 @@ func retrySoon(tries int, _ *http.Request, answer *http.Response) time.Duration 
 	return time.Duration(tries) * 100 * time.Millisecond
 }
 
-// reservedNames belong to nobody (RFC 2606, RFC 6761, RFC 8375), so a public CA is not asked for them.
+// reservedNames are special-use domains (RFC 2606, RFC 6761, RFC 8375), for which no order is sent to a public CA.
 var reservedNames = strings.Fields(
 	"example.com example.net example.org example test invalid localhost local internal home.arpa",
 )
@@ -83,10 +84,11 @@ func isReserved(name string) bool {
 	return slices.ContainsFunc(reservedNames, func(r string) bool { return strings.HasSuffix("."+name, "."+r) })
 }
 
-// noProxy is part of the advice on records. A proxy that ends TLS cannot pass the challenge on.
+// proxyAdvice is appended to advice about DNS records. A proxy that terminates TLS can't forward the challenge.
 const noProxy = `A record must not lead through a proxy: at Cloudflare, choose "DNS only"`
 
-// obtain orders a certificate. publish must return only when all servers can answer the challenge with that token.
+// orderCertificate obtains a certificate for name from the CA. publish must not return until all servers can respond to
+// the challenge with the given token.
 func obtain(
 	ctx context.Context, d *chat.Domain, name string, publish func(token string) error,
 ) (chat.UpdateOrder, error) {
@@ -129,7 +131,7 @@ func obtain(
 	return issued(name, chain, keyPEM)
 }
 
-// authorize proves control of a name by TLS-ALPN-01 (RFC 8737), which needs no port but 443.
+// authorize proves control of a name with the TLS-ALPN-01 challenge (RFC 8737), which needs only port 443.
 func authorize(ctx context.Context, client *acme.Client, url string, publish func(token string) error) error {
 	authorization, err := client.GetAuthorization(ctx, url)
 	if err != nil || authorization.Status == acme.StatusValid {
@@ -156,7 +158,8 @@ const (
 	shortestLife = 10 * time.Second
 )
 
-// issued checks what the CA has sent, because it replaces a certificate that works.
+// validateIssued checks the chain that the CA has issued, because it will replace a working certificate, and returns
+// the command that stores it.
 func issued(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
 	var chain []byte
 	for _, der := range ders {
@@ -181,7 +184,8 @@ func issued(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
 		NotAfterMs: pair.Leaf.NotAfter.UnixMilli()}, nil
 }
 
-// explain turns the failure of an order into what went wrong, and what to do next.
+// describeOrderFailure converts the error of a failed order into a command whose message says what went wrong and what
+// to do next.
 func explain(err error, directory, name string) chat.UpdateOrder {
 	if r, ok := errors.AsType[refusal](err); ok {
 		return chat.UpdateOrder{Error: string(r)}
@@ -222,7 +226,7 @@ func explain(err error, directory, name string) chat.UpdateOrder {
 	return u
 }
 
-// detailOf prefers the CA's own sentence.
+// errorDetail returns the CA's own description of an error if there is one, and otherwise a generic one.
 func detailOf(err error) string {
 	problem, ok := errors.AsType[*acme.Error](err)
 	switch {
@@ -238,7 +242,7 @@ func detailOf(err error) string {
 
 const maxError = 300
 
-// oneLine makes a CA's text fit for terminals and logs.
+// oneLine sanitises and truncates text from a CA, so that it is safe to print in terminals and logs.
 func oneLine(text string) string {
 	words := strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool {
 		return unicode.IsSpace(r) || !unicode.IsPrint(r)

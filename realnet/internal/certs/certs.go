@@ -30,29 +30,31 @@ import (
 	"parley/realnet/wire"
 )
 
-// Cluster is what one server knows of its cluster's domain, and how it changes that. It is safe for concurrent use.
+// Cluster gives one server access to its cluster's domain settings: it holds the applied state and the callbacks that
+// change it. It is safe for concurrent use.
 type Cluster struct {
 	Self uint64
-	Fork uint64 // the cluster was restored from a backup at this index; 0: it was not restored
-	Dir  string // the server's
+	Fork uint64 // log index at which the cluster was restored from a backup, or 0
+	Dir  string // the server's data directory
 	Log  *slog.Logger
-	Warn func(topic, text string) // an empty text ends the topic's warning
+	Warn func(topic, text string) // sets a topic's warning; an empty text clears it
 
-	// Decide gives a command of an operator, and returns once this server has applied it.
+	// Decide proposes an operator command, and returns once this server has applied it.
 	Decide func(context.Context, chat.Command) (chat.Code, error)
-	// CatchUp waits until this server has applied all that was acknowledged before, or ctx ends.
+	// CatchUp waits until this server has applied every entry that was acknowledged before the call, or ctx is
+	// cancelled.
 	CatchUp func(context.Context)
-	// Look fails only if the server is stopping.
+	// Look returns the current state of the cluster. It returns false only if the server is stopping.
 	Look func(context.Context) (Situation, bool)
 
 	domain    atomic.Pointer[version]
-	requested atomic.Pointer[chat.SetDomain] // see TakeRequest
+	requested atomic.Pointer[chat.SetDomain] // the pending domain request; see TakeRequest
 	report    atomic.Pointer[report]
-	flag      atomic.Value // see StartedWith
-	uses      sync.Map     // of use: when it last happened, in Unix milliseconds
+	flag      atomic.Value // the value of --domain; see StartedWith
+	uses      sync.Map     // maps an oldNameUse to its latest time, in Unix milliseconds
 }
 
-// Situation is the cluster at one moment, as one server sees it.
+// Situation is one server's view of the cluster at a point in time.
 type Situation struct {
 	Time    int64 // cluster time
 	Level   uint8
@@ -62,11 +64,12 @@ type Situation struct {
 // Member is a server of the cluster.
 type Member struct {
 	ID      uint64
-	Address string // host:port, for the other servers
+	Address string // the host:port at which peers reach it
 	Up      bool
-	Shared  string // the origin that it shares with others: see wire.PageNote
+	Shared  string // the web origin that it shares with other servers; see wire.PageNote
 }
 
+// version is one published state of the domain. outdated is closed when a newer state replaces it.
 type version struct {
 	domain   *chat.Domain
 	outdated chan struct{}
@@ -77,7 +80,8 @@ type report struct {
 	records      []*wire.DNSRecord
 }
 
-// Publish takes the domain as it is applied. One goroutine calls it, first before any other method.
+// Publish makes d, the domain in the applied state, visible to other goroutines. Only one goroutine may call it, and it
+// must be called before any other method.
 func (c *Cluster) Publish(d *chat.Domain) {
 	if old := c.domain.Load(); old == nil {
 		c.domain.Store(&version{d, make(chan struct{})})
@@ -86,22 +90,22 @@ func (c *Cluster) Publish(d *chat.Domain) {
 	}
 }
 
-// Domain gives the present domain, or nil, and a channel that is closed when anything in it changes.
+// Domain returns the current domain, or nil if there is none, and a channel that is closed when the domain changes.
 func (c *Cluster) Domain() (*chat.Domain, <-chan struct{}) {
 	v := c.domain.Load()
 	return v.domain, v.outdated
 }
 
-// ShowCertificate puts a certificate that somebody else renews into the server's status.
+// ShowCertificate adds an externally managed certificate to the server's status.
 func (c *Cluster) ShowCertificate(cert *wire.CertificateStatus) {
 	c.report.Store(&report{certificates: []*wire.CertificateStatus{cert}})
 }
 
-// StartedWith notes the value of the server's --domain. A next start with the same flags would undo a
-// change of the domain.
+// StartedWith records the value of the server's --domain flag, so that the status can show when restarting with the
+// same flags would revert a change of domain.
 func (c *Cluster) StartedWith(flag string) { c.flag.Store(flag) }
 
-// Describe fills in a status. It tells no key.
+// Describe adds the domain, certificates and DNS records to status. It never includes private keys.
 func (c *Cluster) Describe(status *wire.StatusReply) {
 	if d, _ := c.Domain(); d != nil {
 		status.Domain = &wire.DomainStatus{Name: d.Name, Directory: d.Directory}
@@ -120,7 +124,7 @@ func (c *Cluster) Describe(status *wire.StatusReply) {
 	}
 }
 
-// pause waits so long, or until wake is closed; false: ctx has ended.
+// sleepOrWake waits for d or until wake is closed. It returns false if ctx has been cancelled.
 func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 	select {
 	case <-ctx.Done():

@@ -17,24 +17,24 @@ import (
 	"parley/realnet/wire"
 )
 
-// Each server checks the records that should lead to it. Behind NAT it does not know its public address, so it connects
-// to each address of its names, and sees whether that connection arrives at its own port.
+// Each server checks the DNS records that should point to it. A server behind NAT doesn't know its public address, so
+// it connects to every address of its names and observes whether the connection arrives at its own port.
 //
-// What it finds never forbids an order, because the CA may get other answers than this server's resolver.
+// The result is only advisory and never blocks an order, because the CA's resolver may see different records.
 
-// The states of a record.
+// The possible results of checking a DNS record.
 const (
 	right   = "ok"
 	missing = "missing"
 	wrong   = "wrong"
-	unknown = "unknown" // no resolver has answered, or this server cannot tell where the address leads
+	unknown = "unknown" // the lookup failed, or this server can't tell where the address leads
 )
 
-// findings are the result of one check.
+// dnsCheckResult is the result of one check of the server's DNS records.
 type findings struct {
 	records   []*wire.DNSRecord
-	addresses map[string]string // of each name, as one text
-	listened  bool              // the server had its port
+	addresses map[string]string // maps each name to its IP addresses, formatted as one string
+	listened  bool              // whether the server was listening on its HTTPS port
 }
 
 func (f *findings) faults(name string) []*wire.DNSRecord {
@@ -43,7 +43,7 @@ func (f *findings) faults(name string) []*wire.DNSRecord {
 	})
 }
 
-// advise says what is wrong with a record, and what to do.
+// recordAdvice describes what is wrong with a DNS record and how to fix it.
 func advise(r *wire.DNSRecord) string {
 	record := fmt.Sprintf("the DNS record %q", r.GetName()+" "+r.GetType()+" "+r.GetValue())
 	switch {
@@ -56,8 +56,8 @@ func advise(r *wire.DNSRecord) string {
 	return record + " does not lead to this server: correct it, or let port 443 through to this server. " + noProxy
 }
 
-// Record is the one that leads a name to a server which the others reach at address. Its value is words
-// if that is no IP address.
+// Record returns the DNS record that points name to a server whose peer address is address. If that isn't a usable IP
+// address, the record's value is a placeholder text.
 func Record(name string, server uint64, address string) *wire.DNSRecord {
 	host, _, _ := net.SplitHostPort(address)
 	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsLoopback() {
@@ -74,21 +74,22 @@ func recordOf(name string, server uint64, ip netip.Addr, state string) *wire.DNS
 	return r
 }
 
-// answer is what a resolver has said of a name.
+// lookupResult holds the IP addresses that a name resolves to. isReliable is false if the lookup failed or was ignored.
 type answer struct {
 	ips   []netip.Addr
 	known bool
 }
 
-// evidence is all that a server has found out.
+// dnsObservations holds the lookup and probe results from which a server classifies its DNS records.
 type evidence struct {
 	self        Member
 	shared, own string
-	answers     map[string]answer     // for these two names, and for each member's name and host
-	leads       map[netip.Addr]string // for the addresses of the two names: whether they lead here
+	answers     map[string]answer     // by name: the two names above, and each member's name and host
+	leads       map[netip.Addr]string // by address of the two names: whether it reaches this server
 }
 
-// judge lists the records that lead to this server or should, and those of the shared name that lead to no server.
+// classifyRecords returns the records that point to this server or should do so, and the records of the shared name
+// that point to no server.
 func (e evidence) judge() (records []*wire.DNSRecord) {
 	var claimed []netip.Addr
 	for name, a := range e.answers {
@@ -116,8 +117,8 @@ func (e evidence) judge() (records []*wire.DNSRecord) {
 	return records
 }
 
-// needed is the record that a name lacks. An address that is known to lead here is a better guess than
-// the advertised one.
+// expectedRecord returns the record that name needs in order to point to this server. It prefers an address that a
+// probe has confirmed to the advertised one.
 func (e evidence) needed(name string) *wire.DNSRecord {
 	r := Record(name, e.self.ID, e.self.Address)
 	for _, ip := range slices.Concat(e.answers[e.shared].ips, e.answers[e.own].ips) {
@@ -125,7 +126,7 @@ func (e evidence) needed(name string) *wire.DNSRecord {
 			r = recordOf(name, e.self.ID, ip, "")
 		}
 	}
-	// the record is there, and the port is closed
+	// If the record already exists, the probe failed because the port is closed.
 	isWrong := func(ip netip.Addr) bool { return ip.String() == r.GetValue() }
 	r.State = missing
 	if !e.answers[name].known || slices.ContainsFunc(e.answers[name].ips, isWrong) {
@@ -135,8 +136,9 @@ func (e evidence) needed(name string) *wire.DNSRecord {
 }
 
 const (
-	checkEvery      = 30 * time.Second
-	checkAgainEvery = 3 * time.Second // while a record is missing or wrong, somebody is likely to wait for the result
+	checkEvery = 30 * time.Second
+	// dnsRecheckInterval applies while a record is missing or wrong, because an operator is probably waiting.
+	checkAgainEvery = 3 * time.Second
 	lookupWithin    = 3 * time.Second
 	probeWithin     = 2 * time.Second
 )
@@ -187,7 +189,7 @@ func (k *Keeper) checkDNS(ctx context.Context, d *chat.Domain, members []Member)
 		case k.probe(ctx, ip):
 			return right
 		case slices.Contains(proven, ip.String()) && behindNAT(ip):
-			// the CA got through, but many routers let nobody back in from inside
+			// The CA has reached this address, and many routers don't support NAT hairpinning.
 			return unknown
 		}
 		return wrong
@@ -196,7 +198,7 @@ func (k *Keeper) checkDNS(ctx context.Context, d *chat.Domain, members []Member)
 	return f
 }
 
-// inParallel calls f once for each key.
+// inParallel calls f concurrently, once for each distinct key, and returns the results by key.
 func inParallel[K comparable, V any](keys []K, f func(K) V) map[K]V {
 	values := make([]V, len(keys))
 	var calls sync.WaitGroup
@@ -215,12 +217,12 @@ func inParallel[K comparable, V any](keys []K, f func(K) V) map[K]V {
 
 const (
 	maxAddresses = 32
-	// Go's words for an answer without records, from a DNS server that claims neither authority nor recursion
+	// lameReferralError is Go's error text for an empty DNS response that is neither authoritative nor recursive.
 	emptyAnswer = "lame referral"
 )
 
-// lookUp does not believe an answer with loopback: many systems have their own name so in /etc/hosts,
-// whatever DNS says.
+// lookUp resolves name. It ignores results that contain a loopback address, because many systems map their own name to
+// loopback in /etc/hosts, regardless of DNS.
 func lookUp(ctx context.Context, name string) answer {
 	ctx, cancel := context.WithTimeout(ctx, lookupWithin)
 	defer cancel()
@@ -239,8 +241,8 @@ func lookUp(ctx context.Context, name string) answer {
 	return answer{ips[:min(len(ips), maxAddresses)], true}
 }
 
-// probe says whether port 443 of an address leads to this server. It begins a handshake for a name that
-// nobody else knows.
+// probe reports whether port 443 at ip reaches this server. It starts a TLS handshake with a random server name and
+// checks whether this server's listener has seen that name.
 func (k *Keeper) probe(ctx context.Context, ip netip.Addr) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
@@ -254,7 +256,7 @@ func (k *Keeper) probe(ctx context.Context, ip netip.Addr) bool {
 	return arrived == true
 }
 
-// behindNAT says whether ip is public, and this machine has no public address of its kind.
+// behindNAT reports whether ip is a public address and this machine has no public address of the same IP version.
 func behindNAT(ip netip.Addr) bool {
 	own, _ := net.InterfaceAddrs()
 	return isPublic(ip) && !slices.ContainsFunc(own, func(a net.Addr) bool {

@@ -19,18 +19,19 @@ import (
 	"parley/realnet/wire"
 )
 
-// Keeper looks after one server's certificates for as long as the domain keeps its name.
+// Keeper manages one server's certificates for a domain. A change of the domain's name requires a new Keeper.
 type Keeper struct {
 	cluster     *Cluster
-	shared, own string // the two names that this server serves
+	shared, own string // the cluster-wide name and this server's own name
 
-	listens atomic.Bool // it has the port
+	listens atomic.Bool // whether the server is listening on its HTTPS port
 	dns     atomic.Pointer[findings]
-	probes  sync.Map // of server names that this server is sending to itself: whether each has arrived
-	pairs   sync.Map // of names: the *pair that was parsed last
-	advice  sync.Map // of names: the last advice
+	probes  sync.Map // maps the server name of each running probe to whether it has arrived
+	pairs   sync.Map // maps a name to its most recently parsed *parsedCert
+	advice  sync.Map // maps a name to its latest renewalInfo
 
-	catchingUp chan struct{} // has one place, because anybody can pose as the CA
+	// catchUpSlot allows only one catch-up at a time, because any client can pretend to be the CA and trigger one.
+	catchingUp chan struct{}
 }
 
 type pair struct {
@@ -38,15 +39,16 @@ type pair struct {
 	cert  *tls.Certificate
 }
 
-// NewKeeper makes the keeper for the name that d has.
+// NewKeeper returns a Keeper for the current name of d.
 func NewKeeper(c *Cluster, d *chat.Domain) *Keeper {
 	return &Keeper{cluster: c, shared: d.Name, own: d.ServerName(c.Self), catchingUp: make(chan struct{}, 1)}
 }
 
-// Listens says that the server has its port. It orders nothing before: the CA could not validate.
+// Listens records that the server is listening on its HTTPS port. No certificate is ordered before then, because the CA
+// couldn't validate the name.
 func (k *Keeper) Listens() { k.listens.Store(true) }
 
-// Run orders, checks the DNS records, and keeps the status and the warnings up to date, until ctx ends.
+// Run orders certificates, checks the DNS records and updates the status and warnings until ctx is cancelled.
 func (k *Keeper) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	work.Go(func() { k.watchDNS(ctx) })
@@ -62,7 +64,7 @@ func (k *Keeper) Run(ctx context.Context) {
 
 func (k *Keeper) names() []string { return []string{k.shared, k.own} }
 
-// each calls f every second, and when the domain has changed.
+// poll calls f every second and whenever the domain changes, until ctx is cancelled.
 func (k *Keeper) each(ctx context.Context, f func(*chat.Domain, Situation)) {
 	for {
 		d, changed := k.cluster.Domain()
@@ -75,14 +77,14 @@ func (k *Keeper) each(ctx context.Context, f func(*chat.Domain, Situation)) {
 	}
 }
 
-// look leaves out the members that do not serve the domain.
+// servingSituation returns the cluster's state, omitting the members that don't serve the domain.
 func (k *Keeper) look(ctx context.Context) (Situation, bool) {
 	now, ok := k.cluster.Look(ctx)
 	now.Members = slices.DeleteFunc(now.Members, func(m Member) bool { return m.Shared != "https://"+k.shared })
 	return now, ok
 }
 
-// beginning is the command with which this server would begin an order now.
+// beginCommand returns the command that this server would propose to begin an order for name now.
 func (k *Keeper) beginning(d *chat.Domain, name string, now Situation) chat.BeginOrder {
 	begin := chat.BeginOrder{Name: name, Server: k.cluster.Self, Order: rand.Uint64(), DateMs: time.Now().UnixMilli()}
 	begin.Down = d.Certificate(name).Server
@@ -101,17 +103,18 @@ func (k *Keeper) beginning(d *chat.Domain, name string, now Situation) chat.Begi
 	return begin
 }
 
-// orderNext carries out one order, if one is due.
+// orderNext places one certificate order, if one is due.
 func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 	if dns := k.dns.Load(); dns == nil || !dns.listened {
 		return
 	}
-	// a drill would use up the validations of the original, which shares the CA's account
+	// A test restore shares the original cluster's ACME account, so its orders would use up the original's rate limit.
 	if d.Inherited(k.cluster.Fork) {
 		return
 	}
 	for _, name := range k.names() {
-		if cert := d.Certificate(name); cert.Open && cert.Server == k.cluster.Self { // of an earlier life
+		// Left open by an interrupted attempt.
+		if cert := d.Certificate(name); cert.Open && cert.Server == k.cluster.Self {
 			_, _ = k.cluster.Decide(ctx, chat.UpdateOrder{Name: name, Order: cert.Order, Away: true,
 				Error: "the order was interrupted. The servers try again"})
 			return
@@ -126,7 +129,8 @@ func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 }
 
 func (k *Keeper) order(ctx context.Context, begin chat.BeginOrder) {
-	d, _ := k.cluster.Domain() // with the CA that was in force at the beginning, or else the order has ended
+	// If the order is still open, d still names the CA that was configured when the order began.
+	d, _ := k.cluster.Domain()
 	if d == nil || d.Certificate(begin.Name).Order != begin.Order || !d.Certificate(begin.Name).Open {
 		return
 	}
@@ -144,10 +148,11 @@ func (k *Keeper) order(ctx context.Context, begin chat.BeginOrder) {
 	}
 	end.Name = begin.Name
 	end.Order = begin.Order
-	_, _ = k.cluster.Decide(ctx, end) // it waits for a majority. An order that stays open is ended by orderNext
+	// Decide waits for a majority. If it fails, orderNext closes the order later.
+	_, _ = k.cluster.Decide(ctx, end)
 }
 
-// report writes the status and the warnings.
+// updateStatus publishes the state of the certificates and DNS records, and the related warnings.
 func (k *Keeper) report(d *chat.Domain, now Situation) {
 	dns := cmp.Or(k.dns.Load(), &findings{})
 	r := &report{records: dns.records}
@@ -156,7 +161,7 @@ func (k *Keeper) report(d *chat.Domain, now Situation) {
 		status := &wire.CertificateStatus{Name: name, NotBeforeMs: cert.NotBeforeMs, NotAfterMs: cert.NotAfterMs,
 			RenewAtMs: cert.RenewAtMs(), Ordering: cert.Open, Error: cert.Error}
 		if d.Inherited(k.cluster.Fork) {
-			status.Ordering = false // that order was the old cluster's
+			status.Ordering = false // the open order belongs to the cluster that was backed up
 		} else if !cert.Open && (cert.Error != "" || cert.Wanted) {
 			status.RetryInMs = max(0, d.Wait(k.beginning(d, name, now), now.Time).Milliseconds())
 		}
@@ -168,9 +173,10 @@ func (k *Keeper) report(d *chat.Domain, now Situation) {
 	k.cluster.report.Store(r)
 }
 
-// warnings has a text for each of the keeper's topics; an empty one if all is well. What concerns all servers comes
-// from the first that is up, so that it stands in the status once. Such a topic begins with "cluster", and parleyd adds
-// no server's name to it. So administrators are not warned again when another server takes over.
+// warnings returns the text for each of the Keeper's warning topics, which is empty if there is no problem.
+// Cluster-wide problems are reported only by the first server that is up, so that they appear in the status once. Their
+// topics begin with "cluster", which stops parleyd from adding a server name, so administrators aren't warned again
+// when another server takes over.
 func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *findings) map[string]string {
 	advice := func(name string, server uint64) string {
 		var list []string
@@ -203,7 +209,8 @@ func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *findings) map[s
 	}
 }
 
-// trouble is the warning about a certificate, or empty. The CA may reach any of the given servers under its name.
+// certificateWarning returns the warning about a certificate, or "" if there is none. servers lists the members that
+// the CA may reach under the certificate's name.
 func trouble(cert chat.Certificate, servers []Member, now time.Time) string {
 	end := time.UnixMilli(cert.NotAfterMs)
 	date := end.UTC().Format("2006-01-02 15:04 UTC")
@@ -228,7 +235,8 @@ func trouble(cert chat.Certificate, servers []Member, now time.Time) string {
 	return text
 }
 
-// TLSConfig serves the certificates by name, and answers challenges. It offers HTTP/1.1 only, as the page always does.
+// TLSConfig returns a configuration that selects certificates by server name and responds to ACME challenges. It offers
+// only HTTP/1.1, as the web app always does.
 func (k *Keeper) TLSConfig() *tls.Config {
 	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: k.certificate,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -242,7 +250,8 @@ func (k *Keeper) TLSConfig() *tls.Config {
 		}}
 }
 
-// certificate gives that of the shared name to whoever asks for a name that is not this server's.
+// certificate selects the certificate for a TLS handshake. It falls back to the shared name's certificate if the
+// requested name has none or belongs to another server.
 func (k *Keeper) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	d, _ := k.cluster.Domain()
 	if d == nil {
@@ -268,7 +277,8 @@ func (k *Keeper) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 
 const catchUpWithin = 3 * time.Second
 
-// challenge answers the CA. Another server may have published the token a moment ago, so this one catches up first.
+// challenge returns the certificate for a TLS-ALPN-01 challenge. Another server may have only just published the token,
+// so this server first catches up with the log.
 func (k *Keeper) challenge(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	ctx, cancel := context.WithTimeout(hello.Context(), catchUpWithin)
 	defer cancel()

@@ -11,16 +11,16 @@ import (
 	"parley/realnet/wire"
 )
 
-// After a change of the domain, the earlier names work until their certificates end. Programs and installed pages keep
-// using them, so each server notes when that last happened.
+// After a change of domain, the previous names keep working until their certificates expire. Bots, webhooks and
+// installed web apps continue to use them, so each server records when each old name was last used.
 
-// User is who has made a request.
+// User is the kind of client that made a request.
 type User uint8
 
-// The kinds of User. Crawlers visit every name that has had a certificate, so Other causes no warning.
+// The kinds of User. Crawlers visit every name that has ever had a certificate, so Other never triggers a warning.
 const (
 	Other   User = iota
-	Program      // a webhook, or a bot of the Web API
+	Program      // a webhook, or a bot that uses the Web API
 	Page
 )
 
@@ -31,17 +31,17 @@ type use struct {
 
 const (
 	warnBeforeEnd = 14 * 24 * time.Hour
-	inUseFor      = 8 * 24 * time.Hour // after a request, so that a weekly job counts
+	inUseFor      = 8 * 24 * time.Hour // long enough for a weekly job to count as a current user
 )
 
 var serverLabel = regexp.MustCompile(`^n\d+\.`)
 
-// isOld says that a certificate is for an earlier domain, or for a server under one.
+// isForOldDomain reports whether cert was issued for a previous domain, or for a server name under one.
 func isOld(d *chat.Domain, cert chat.Certificate) bool {
 	return cert.Chain != "" && cert.Name != d.Name && serverLabel.ReplaceAllString(cert.Name, "") != d.Name
 }
 
-// NoteUse records a request under a name, if that is an old one.
+// NoteUse records a request for name, if name belongs to a previous domain.
 func (c *Cluster) NoteUse(name string, by User) {
 	if d, _ := c.Domain(); d != nil && name != d.Name {
 		if cert := d.Certificate(strings.ToLower(name)); isOld(d, cert) {
@@ -56,8 +56,8 @@ func (c *Cluster) lastUseMs(name string, by User) int64 {
 	return ms
 }
 
-// describeOldNames puts the old names into a status, with a warning for each that is in use near its end. It leaves out
-// the names of single servers that no program or page has used.
+// describeOldNames adds the previous names to status, with a warning for each one that is still in use shortly before
+// its certificate expires. It omits per-server names that no bot, webhook or browser has used.
 func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now time.Time) {
 	for _, cert := range d.Certificates {
 		if !isOld(d, cert) {

@@ -16,32 +16,34 @@ import (
 	"parley/core/chat"
 )
 
-// A CA that revokes a certificate, or is about to, says so by ACME Renewal Information (RFC 9773). Each server asks
-// about the two certificates that it serves. Package acme lacks this request.
+// A CA announces that it has revoked a certificate, or is about to, through ACME Renewal Information (RFC 9773). Each
+// server polls that information for the two certificates that it serves. Package acme doesn't implement the request.
 
 const (
-	askEvery      = 6 * time.Hour // unless the CA wants it more often
+	askEvery      = 6 * time.Hour // the default; the CA may request a shorter interval
 	askAtMost     = time.Minute
 	askAfterError = time.Hour
 )
 
-// window is when the CA wants a certificate renewed.
+// renewalWindow is the period in which the CA suggests renewing a certificate.
 type window struct{ Start, End time.Time }
 
-// isEarly says that the usual renewal would be too late for a window, and that the window has begun.
+// isEarly reports whether the window has begun and ends before the certificate's regular renewal time.
 func (w window) isEarly(cert chat.Certificate, now time.Time) bool {
 	return !w.Start.IsZero() && w.End.After(w.Start) && w.End.UnixMilli() < cert.RenewAtMs() && now.After(w.Start)
 }
 
-// advice is what the CA has last said of a name.
+// renewalInfo is the CA's latest renewal information for a name. chain identifies the certificate that it applies to.
 type advice struct {
 	window
 	chain string
-	// when to ask again. A new certificate waits too, so a CA that recalls each one causes no flood of orders
+	// nextPoll is the time of the next request. It also applies to a new certificate, so that a CA that demands early
+	// renewal of every certificate can't cause a flood of orders.
 	next time.Time
 }
 
-// followAdvice asks the CA when that is due, and has all certificates renewed if it wants one of them replaced.
+// checkRenewalInfo polls the CA when a poll is due. If the CA wants any certificate replaced early, it requests the
+// renewal of all certificates.
 func (k *Keeper) followAdvice(ctx context.Context, d *chat.Domain, now time.Time) {
 	for _, name := range k.names() {
 		cert := d.Certificate(name)
@@ -69,7 +71,7 @@ func (k *Keeper) followAdvice(ctx context.Context, d *chat.Domain, now time.Time
 			k.advice.Store(name, a)
 		}
 		if latest, _ := k.cluster.Domain(); latest == d && !cert.Wanted && !cert.Open && k.recalled(cert, now) != "" {
-			_, _ = k.cluster.Decide(ctx, chat.RenewCertificates{}) // the next look repeats it
+			_, _ = k.cluster.Decide(ctx, chat.RenewCertificates{}) // the next call retries after a failure
 			return
 		}
 	}
@@ -81,7 +83,7 @@ func (k *Keeper) adviceOn(name string) advice {
 	return a
 }
 
-// recalled returns the warning about a certificate that the CA wants replaced, or nothing.
+// earlyRenewalWarning returns a warning if the CA wants cert replaced early, and "" otherwise.
 func (k *Keeper) recalled(cert chat.Certificate, now time.Time) string {
 	if a := k.adviceOn(cert.Name); a.chain != cert.Chain || !a.isEarly(cert, now) {
 		return ""
@@ -90,7 +92,8 @@ func (k *Keeper) recalled(cert chat.Certificate, now time.Time) string {
 		" replaced early, and may have revoked it. The servers order a new one: parleyd domain shows how far that is"
 }
 
-// askWindow returns the zero window if the CA does not offer this.
+// fetchRenewalWindow requests the renewal window for cert and returns it with the delay until the next poll. The window
+// is zero if the CA doesn't support renewal information.
 func askWindow(ctx context.Context, d *chat.Domain, cert chat.Certificate) (_ window, pause time.Duration, _ error) {
 	client, err := newClient(d)
 	if err != nil {
@@ -136,14 +139,15 @@ func retryAfter(header string) time.Duration {
 	return min(max(pause, askAtMost), askEvery)
 }
 
-// renewalID names a certificate by its issuer's key and its serial number in DER (section 4.1).
+// renewalID returns the certificate's identifier, which consists of its authority key ID and its DER-encoded serial
+// number (RFC 9773, section 4.1).
 func renewalID(cert chat.Certificate) (string, error) {
 	pair, err := tls.X509KeyPair([]byte(cert.Chain), []byte(cert.Key))
 	if err != nil {
 		return "", err
 	}
 	var serial asn1.RawValue
-	der, _ := asn1.Marshal(pair.Leaf.SerialNumber) // a number
+	der, _ := asn1.Marshal(pair.Leaf.SerialNumber) // marshalling an integer can't fail
 	_, err = asn1.Unmarshal(der, &serial)
 	return base64.RawURLEncoding.EncodeToString(pair.Leaf.AuthorityKeyId) + "." +
 		base64.RawURLEncoding.EncodeToString(serial.Bytes), err

@@ -15,18 +15,18 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// A domain that is given to init or serve waits in a file until the cluster has taken it. That needs a majority and
-// feature level 7, and the server may be restarted before.
+// A domain that is passed to init or serve is stored in a file until the cluster has committed it. That requires a
+// majority and feature level 7, and the server may restart in the meantime.
 
 func requestFile(dir string) string { return filepath.Join(dir, "domain-request.json") }
 
-// Request has the server in dir give a command when it next starts to serve.
+// Request saves cmd in dir, so that the server proposes it the next time it starts.
 func Request(dir string, cmd chat.SetDomain) error {
-	text, _ := json.MarshalIndent(cmd, "", "  ") // plain data
+	text, _ := json.MarshalIndent(cmd, "", "  ") // marshalling plain data can't fail
 	return datadir.ReplaceFile(requestFile(dir), append(text, '\n'))
 }
 
-// Requested gives the command that waits in dir; nil: none does.
+// Requested returns the command that is pending in dir, or nil if there is none.
 func Requested(dir string) (*chat.SetDomain, error) {
 	text, err := os.ReadFile(requestFile(dir))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -38,13 +38,14 @@ func Requested(dir string) (*chat.SetDomain, error) {
 	if err := json.Unmarshal(text, cmd); err != nil {
 		return nil, fmt.Errorf("read %s: %w", requestFile(dir), err)
 	}
-	if cmd.AccountKey == "" { // also a command that turns the domain off has one
+	if cmd.AccountKey == "" { // even a command that turns the domain off has a key
 		return nil, fmt.Errorf("read %s: it is incomplete", requestFile(dir))
 	}
 	return cmd, cmd.Check()
 }
 
-// TakeRequest gives the command that waits in the server's directory, until the cluster has taken it or ctx ends.
+// TakeRequest proposes the command that is pending in the server's directory, and retries until it is committed or ctx
+// is cancelled.
 func (c *Cluster) TakeRequest(ctx context.Context) {
 	const topic = "domain request"
 	cmd, err := Requested(c.Dir)
@@ -68,9 +69,9 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 			if _, err := c.Decide(ctx, *cmd); err == nil {
 				break
 			}
-		} else if cmd.Name == "" && now.Level != 0 { // there is no domain below that level
+		} else if cmd.Name == "" && now.Level != 0 { // below that level, there is no domain to turn off
 			break
-		} else if looks > 4 { // a new cluster puts its level in force a moment after its first election
+		} else if looks > 4 { // a new cluster activates its feature level shortly after its first election
 			c.Warn(topic, fmt.Sprintf("the domain %s waits for parleyd upgrade, once all servers run this version",
 				cmd.Name))
 		}

@@ -14,11 +14,12 @@ import (
 	"parley/core/chat"
 )
 
-// Revoke makes the domain's keys worthless to a thief. It returns a sentence for each step that has
-// succeeded, and can be repeated.
+// Revoke invalidates the domain's keys after a compromise. It returns a description of each step that succeeded, and is
+// safe to retry.
 //
-// The account goes first, so that nobody orders with it meanwhile. Each certificate is then revoked with its own key,
-// which needs no account, and proves to the CA that the key is compromised (RFC 8555, section 7.6).
+// It deactivates the ACME account first, so that an attacker can't order more certificates meanwhile. It then revokes
+// each certificate using the certificate's own key, which needs no account and proves to the CA that the key is
+// compromised (RFC 8555, section 7.6).
 func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 	d, _ := c.Domain()
 	if d == nil {
@@ -31,7 +32,7 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 	} else {
 		done = append(done, text)
 	}
-	if latest, _ := c.Domain(); latest != nil { // an order may have ended meanwhile
+	if latest, _ := c.Domain(); latest != nil { // an order may have completed meanwhile
 		d = latest
 	}
 	for _, cert := range d.Certificates {
@@ -60,13 +61,13 @@ func deactivate(ctx context.Context, d *chat.Domain) (done string, _ error) {
 		return "", err
 	}
 	defer client.HTTPClient.CloseIdleConnections()
-	account, err := client.GetReg(ctx, "") // DeactivateReg would take any failure of this for a missing account
+	account, err := client.GetReg(ctx, "") // DeactivateReg would report any lookup failure as a missing account
 	problem, _ := errors.AsType[*acme.Error](err)
 	switch {
 	case errors.Is(err, acme.ErrNoAccount):
 		return "the CA knows no account with the cluster's key. If it has issued certificates, a thief may have changed that key: tell the CA", nil
 	case problem != nil && strings.HasSuffix(problem.ProblemType, ":unauthorized"):
-		// it is deactivated already (section 7.3.6)
+		// The account is already deactivated (RFC 8555, section 7.3.6).
 		err = nil
 	case err == nil && account.Status != acme.StatusDeactivated:
 		client.KID = acme.KeyID(account.URI)
