@@ -15,17 +15,17 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// Name is the file in a server's directory.
+// Name is the name of the record's file in a server's data directory.
 const Name = "contact.json"
 
-// Record is the content of the file. The zero value stands for a directory that has none.
+// Record is the content of the contact file. The zero value represents a missing file.
 type Record struct {
-	DateMs   int64  `json:"date_ms"`    // the wall clock when it was written
-	CutOffMs int64  `json:"cut_off_ms"` // how long the server had been without a majority by then
-	Inode    uint64 `json:"inode"`      // of the directory; 0: the system has none
+	DateMs   int64  `json:"date_ms"`    // wall-clock time of the write
+	CutOffMs int64  `json:"cut_off_ms"` // time without contact with a majority, as of DateMs
+	Inode    uint64 `json:"inode"`      // the data directory's inode, or 0 if the system has none
 }
 
-// Read gives the record in dir.
+// Read returns the record in dir, or the zero Record if the file doesn't exist.
 func Read(d disk.Disk, dir string) (Record, error) {
 	var r Record
 	path := filepath.Join(dir, Name)
@@ -39,19 +39,20 @@ func Read(d disk.Disk, dir string) (Record, error) {
 	return r, nil
 }
 
-// Write records that the server in dir has been without a majority for cutOff. The inode stays the first one: a copy
-// that has run is still a copy.
+// Write records that the server in dir has had no contact with a majority for cutOff. It keeps the inode that was first
+// recorded, so that a copied directory is still recognised after a server has run in it.
 func Write(d disk.Disk, dir string, dateMs int64, cutOff time.Duration) error {
-	// a damaged record is replaced
+	// Ignore the error, so that a corrupt record is replaced.
 	before, _ := Read(d, dir)
-	text, _ := json.Marshal(Record{dateMs, cutOff.Milliseconds(), cmp.Or(before.Inode, inode(dir))}) // plain data
+	text, _ := json.Marshal(Record{dateMs, cutOff.Milliseconds(), cmp.Or(before.Inode, inode(dir))}) // can't fail
 	return datadir.ReplaceFileOn(d, filepath.Join(dir, Name), append(text, '\n'))
 }
 
-// mostMs is a century. A wild clock must not overflow a Duration.
+// maxDurationMs is a century. It keeps a wildly wrong clock from overflowing a time.Duration.
 const mostMs = 100 * 365 * 24 * 3600 * 1000
 
-// CutOff adds the time since the record was written. A clock that was set back takes nothing away.
+// CutOff returns how long the server has had no contact with a majority as of dateMs: the recorded duration plus the
+// time since the record was written. A clock that was set back doesn't reduce the recorded duration.
 func (r Record) CutOff(dateMs int64) time.Duration {
 	if r == (Record{}) {
 		return 0
@@ -60,15 +61,15 @@ func (r Record) CutOff(dateMs int64) time.Duration {
 	return time.Duration(bounded(bounded(r.CutOffMs)+bounded(dateMs-r.DateMs))) * time.Millisecond
 }
 
-// Inode tells a directory from its copies; 0: the system has none.
+// Inode returns the inode of dir, which distinguishes it from its copies, or 0 if the system has no inodes.
 func Inode(dir string) uint64 { return inode(dir) }
 
-// Copied says that dir is a copy of the directory in which the server first ran. It cannot tell the clone
-// of a whole disk.
+// Copied reports whether dir is a copy of the directory in which the server first ran. It can't detect a clone of a
+// whole disk.
 func (r Record) Copied(dir string) bool { return r.Inode != 0 && r.Inode != inode(dir) }
 
-// Original says that dir is certainly no copy, short of the clone of a whole disk. The roots of all disks of a kind
-// have one inode, so they prove nothing.
+// Original reports whether dir is certainly not a copy, unless the whole disk was cloned. It returns false for a mount
+// point, because the root directories of all file systems of one type have the same inode.
 func (r Record) Original(dir string) bool {
 	return r.Inode != 0 && !r.Copied(dir) && !isMountPoint(dir)
 }
